@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Do not import anything before the version check: an older Node could not even parse it.
+// This file has no static imports: an older Node would fail to parse them before the version check runs.
 const minNodeVersion = [22, 17] as const;
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 
@@ -18,9 +18,9 @@ if (process.platform === 'win32') {
 }
 
 async function run(args: readonly string[]): Promise<void> {
-  const { selectProgram, isPeerStartCommand } = await import('./daemon/updater/launch.ts');
+  const { selectVersion, isPeerStartCommand } = await import('./daemon/updater/launch.ts');
   if (isPeerStartCommand(args)) (await import('./daemon/updater/re-exec.ts')).reExecWithLowMemory();
-  const otherEntryPoint = await selectProgram(import.meta.url, args);
+  const otherEntryPoint = await selectVersion(import.meta.url, args);
   if (otherEntryPoint !== null) return import(otherEntryPoint);
   const { main } = await import('./cli/main.ts');
   await main(args);

@@ -33,7 +33,7 @@ export class Fleet implements AsyncDisposable {
       const name = `peer-${index + 1}`;
       const given: BenchPeerOptions = { name, folder: join(this.#folder, name), meshKeyHex, ...options };
       const child = fork(fileURLToPath(new URL('peer.ts', import.meta.url)), [JSON.stringify(given)], {
-        execArgv: [...process.execArgv, lowMemorySettings.option],
+        execArgv: [...process.execArgv, lowMemorySettings.nodeOption],
         env: { ...process.env, ...lowMemorySettings.env },
       });
       const peer: BenchPeer = { name, child, known: 0 };

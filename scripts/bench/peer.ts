@@ -71,12 +71,12 @@ const service = await startPeer({
     log: () => {},
   }),
   store,
-  restored: await restoreState(store, identity.verify),
-  agents: () =>
+  restoredState: await restoreState(store, identity.verify),
+  createAgentRunner: () =>
     new NoopAgents(options.workMs, ({ task, attempt }) =>
       tell({ type: 'started', task: task.id, attempt, atNs: nowNs() }),
     ),
-  checkpoints: new CheckpointFolder(options.folder),
+  checkpointFolder: new CheckpointFolder(options.folder),
   log: () => {},
   onFatal: (error) => {
     console.error(error);
@@ -105,7 +105,7 @@ async function handle(message: ToBenchPeer): Promise<void> {
   switch (message.type) {
     case 'submit': {
       const askedNs = nowNs();
-      const reply = await service.command({
+      const reply = await service.sendCommand({
         type: 'submit',
         draft: draftOf({ key: promptKey(message.key) }),
         again: false,

@@ -1,11 +1,16 @@
 import { Hono } from 'hono';
 import { z } from 'zod';
-import { issueSchema, loginSchema, placeCheckSchema, rightsSchema } from '../../src/cli/github/peer-queries.ts';
+import {
+  issueSchema,
+  loginSchema,
+  permissionReportSchema,
+  targetCheckSchema,
+} from '../../src/cli/github/peer-queries.ts';
 import {
   gitHubRoutes,
   issueSchema as issueQuestionSchema,
-  placeSchema,
   repositoryNameSchema,
+  targetRequestSchema,
 } from '../../src/daemon/requests/github.ts';
 import { gitHubRoutePaths } from '../../src/daemon/requests/github-paths.ts';
 import { HttpStatusByCode } from '../../src/peer/control/app.ts';
@@ -28,8 +33,8 @@ export function linesOfRoute(route: Route): readonly string[] {
   const place = `${route.method.toUpperCase()} ${route.path}`;
   const { properties = {} } = route.query === undefined ? {} : toJsonSchema(route.query);
   return [
-    ...(route.statuses ?? [200]).map((status) => `${place} answers ${status} ${route.answer}`),
-    ...(route.body ?? []).map((body) => `${place} takes ${body}`),
+    ...(route.successStatuses ?? [200]).map((status) => `${place} answers ${status} ${route.response}`),
+    ...(route.bodySchemas ?? []).map((body) => `${place} takes ${body}`),
     ...(route.isPublic ? [`${place} needs no token`] : []),
     ...Object.keys(route.headers ?? {}).map((header) => `${place} takes the header ${header}`),
     ...Object.entries(properties).flatMap(([name, schema]) => accepted(`${place} ?${name}`, schema)),
@@ -42,7 +47,7 @@ const sharedShapes = { Peer: peerJsonSchema, Watch: watchJsonSchema, Cause: know
 function linesOfShapes(): readonly string[] {
   const registry = z.registry<{ id: string }>();
   for (const [id, schema] of Object.entries({ ...schemas, ...sharedShapes })) registry.add(schema, { id });
-  const requests = routes.flatMap(({ body = [] }): readonly string[] => body);
+  const requests = routes.flatMap(({ bodySchemas = [] }): readonly string[] => bodySchemas);
   const made = z.toJSONSchema(registry, { io: 'input', uri: (id) => id });
   return Object.entries(made.schemas).flatMap(([name, schema]) =>
     requests.includes(name) ? accepted(name, schema as Schema) : answered(name, schema as Schema),
@@ -51,14 +56,14 @@ function linesOfShapes(): readonly string[] {
 
 const questions: Readonly<Record<string, z.ZodType>> = {
   [gitHubRoutePaths.issue]: issueQuestionSchema,
-  [gitHubRoutePaths.place]: placeSchema,
+  [gitHubRoutePaths.place]: targetRequestSchema,
   [gitHubRoutePaths.rights]: repositoryNameSchema,
 };
 const answers: Readonly<Record<string, z.ZodType>> = {
   [gitHubRoutePaths.issue]: issueSchema,
-  [gitHubRoutePaths.place]: placeCheckSchema,
+  [gitHubRoutePaths.place]: targetCheckSchema,
   [gitHubRoutePaths.login]: loginSchema,
-  [gitHubRoutePaths.rights]: rightsSchema,
+  [gitHubRoutePaths.rights]: permissionReportSchema,
 };
 
 /** What commands ask the running peer on the control socket only. One of the two may be older than the other. */

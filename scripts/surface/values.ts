@@ -9,7 +9,7 @@ import { toEventJson } from '../../src/peer/control/events.ts';
 import type { PeerEvent } from '../../src/peer/core/step/io.ts';
 import { originGenerationOf } from '../../src/protocol/generation.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
-import { agentEnvironment } from '../../src/sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../src/sandbox/processes/environment.ts';
 import { alpha, beta, FakeService, makeView } from '../../test/peer/control/fake-service.ts';
 import { accepted, toJsonSchema } from './json-schema.ts';
 
@@ -79,7 +79,9 @@ export const linesOfNotices = (): readonly string[] => [
 
 /** What a person's own agent gets and may do, and the fields of a specialist's file. */
 export const linesOfAgents = (): readonly string[] => [
-  ...Object.keys({ ...agentEnvironment('', {}), ...taskVariables('', '') }).map((name) => `agent variable ${name}`),
+  ...Object.keys({ ...buildAgentEnvironment('', {}), ...taskVariables('', '') }).map(
+    (name) => `agent variable ${name}`,
+  ),
   ...fieldsOf('agent task file', buildTaskFile({ task: view.task, attempt: 1, specialist: defaultSpecialist })),
   `agent exit code ${questionExitCode}: question`,
   ...accepted('specialist file', toJsonSchema(fieldsSchema)),

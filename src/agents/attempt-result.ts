@@ -15,16 +15,18 @@ export type AttemptResult = Extract<AgentReport, { type: 'done' | 'failed' | 're
 
 export type AttemptFailure = Extract<AttemptResult, { type: 'failed' }>;
 
-export const failedResult = (reason: string, costUsd: number | null, final = false): AttemptFailure => ({
+/** Builds a failure result. If `isFinal` is true, the task is not retried. */
+export const failedResult = (reason: string, costUsd: number | null, isFinal = false): AttemptFailure => ({
   type: 'failed',
   reason: truncateReason(reason),
-  final,
+  final: isFinal,
   costUsd,
 });
 
 /**
- * The result for an agent that changed nothing. If the agent gave a reason (for example, the bug is already fixed), a
- * retry would end the same way, so the failure is final. `shouldAskUser` turns the reason into a question for the user.
+ * Builds the result for an agent that changed nothing. If the agent gave a reason (for example, the bug is already
+ * fixed), the failure is final, because a retry would end the same way. `shouldAskUser` turns the reason into a
+ * question for the user.
  */
 export function unchangedResult(
   summary: string | null,
@@ -38,13 +40,16 @@ export function unchangedResult(
     : result;
 }
 
-/** The result for a problem that is not the task's fault. Another PC may take the task, or this PC may later. */
+/**
+ * Builds the result for a problem that is not the task's fault. The task can still run on another PC, or later on this
+ * PC.
+ */
 export const refusedResult = (cause: Cause): AttemptResult => ({ type: 'refused', why: cause });
 
 export const stoppedResult = (costUsd: number | null): AttemptResult =>
   costUsd === null ? { type: 'stopped' } : { type: 'stopped', costUsd };
 
-/** The refusal cause for a PC that cannot run the test command. */
+/** Returns the refusal cause for a PC that cannot run the test command. */
 export const cannotTestCause = (command: string): Cause => ({
   code: 'cannot-test',
   command: oneLine(command, Limits.line - 1),
@@ -69,23 +74,24 @@ export function describeAttemptResult(result: AttemptResult): string {
 }
 
 /**
- * Converts an error into the attempt's result. A fault of this PC (`PcTrouble`) is a refusal, never a failure.
+ * Converts an error into the attempt's result. A `HostFaultError` always becomes a refusal, which does not count
+ * against the task.
  *
- * `canRetry` is true if a retry would not rerun an agent: none has started yet, or its finished work is saved.
- * Otherwise every other error counts as a failure. The agent may have caused the error, for example by filling the
- * disk, and would be run and paid for on one peer after another.
+ * Other PC-specific or transient errors become refusals only if `isRetryFree` is true: no agent has started yet, or its
+ * finished work is saved. An agent that caused the error itself, for example by filling the disk, would otherwise be
+ * rerun and billed on one peer after another.
  */
-export function errorToAttemptResult(error: unknown, costUsd: number | null, canRetry = true): AttemptResult {
+export function errorToAttemptResult(error: unknown, costUsd: number | null, isRetryFree = true): AttemptResult {
   const remedy = remedyFor(error);
   if (remedy !== null && remedy.by !== 'time')
     return failedResult(formatRefusal(error, remedy), costUsd, remedy.by !== 'agent');
-  const cause = error instanceof HostFaultError ? error.why : canRetry ? refusalCauseOf(error) : null;
+  const cause = error instanceof HostFaultError ? error.faultCause : isRetryFree ? refusalCauseOf(error) : null;
   if (cause !== null) return refusedResult(cause);
   const message = messageOf(error);
   return failedResult(message, costUsd, isPermanentError(error));
 }
 
-const gitHubCauses: Readonly<Partial<Record<ForgeErrorCode, Cause>>> = {
+const causeByForgeError: Readonly<Partial<Record<ForgeErrorCode, Cause>>> = {
   unauthorized: { code: 'token-rejected' },
   forbidden: { code: 'token-rights' },
   'not-found': { code: 'no-repository' },
@@ -93,7 +99,7 @@ const gitHubCauses: Readonly<Partial<Record<ForgeErrorCode, Cause>>> = {
   network: { code: 'unreachable' },
 };
 
-const gitCauses: Readonly<Partial<Record<GitErrorCode, Cause>>> = {
+const causeByGitError: Readonly<Partial<Record<GitErrorCode, Cause>>> = {
   auth: { code: 'git-login-rejected' },
   forbidden: { code: 'git-read-only' },
   'not-found': { code: 'no-repository' },
@@ -104,7 +110,7 @@ const gitCauses: Readonly<Partial<Record<GitErrorCode, Cause>>> = {
   'no-ssh': { code: 'no-ssh' },
 };
 
-/** Maps git login causes to token causes, because git authenticates to GitHub with the token. */
+/** Maps git authentication failures to token failures, because git authenticates to GitHub with the GitHub token. */
 export function toGitHubCause(cause: Cause): Cause {
   switch (cause.code) {
     case 'git-login-rejected':
@@ -117,12 +123,12 @@ export function toGitHubCause(cause: Cause): Cause {
 }
 
 /** System errors that are a problem of this PC, not of the task. */
-const systemErrors = new Set(['EROFS', 'EMFILE', 'ENFILE', 'EACCES', 'EPERM', 'EIO']);
+const hostFaultErrorCodes = new Set(['EROFS', 'EMFILE', 'ENFILE', 'EACCES', 'EPERM', 'EIO']);
 
 /** Returns the cause if the error is specific to this PC or temporary. Returns null if the task is at fault. */
 export function refusalCauseOf(error: unknown): Cause | null {
-  if (error instanceof ForgeError) return gitHubCauses[error.code] ?? null;
-  if (error instanceof GitError) return gitCauses[error.code] ?? null;
+  if (error instanceof ForgeError) return causeByForgeError[error.code] ?? null;
+  if (error instanceof GitError) return causeByGitError[error.code] ?? null;
   const code = codeOf(error) ?? '';
   const message = oneLine(messageOf(error), Limits.line - 1);
   switch (code) {
@@ -135,7 +141,7 @@ export function refusalCauseOf(error: unknown): Cause | null {
     case 'EDQUOT':
       return { code: 'disk-full', said: message };
     default:
-      return systemErrors.has(code) ? { code: 'system-error', said: message } : null;
+      return hostFaultErrorCodes.has(code) ? { code: 'system-error', said: message } : null;
   }
 }
 

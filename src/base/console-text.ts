@@ -15,29 +15,28 @@ export const sanitizeLine = (text: string): string =>
 
 export const clipText = clip;
 
-/** Matches East Asian characters and emoji, which take two terminal cells. */
+/** Matches East Asian characters and emoji, which are two terminal columns wide. */
 const wideCharacterPattern =
   /^[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}]|\p{Emoji_Presentation}|\ufe0f/u;
-const cellsOf = (character: string): number => (wideCharacterPattern.test(character) ? 2 : 1);
+const characterWidth = (character: string): number => (wideCharacterPattern.test(character) ? 2 : 1);
 
 /**
- * Returns the approximate width in terminal cells. `width.ts` is more exact, but its library takes as long to load as
- * Node itself.
+ * Returns the approximate width of text in terminal columns. Avoids an exact Unicode width library, which takes as long
+ * to load as Node itself.
  */
 export const widthOf = (text: string): number =>
-  /^[ -~]*$/.test(text) ? text.length : [...graphemesOf(text)].reduce((sum, { segment }) => sum + cellsOf(segment), 0);
+  /^[ -~]*$/.test(text)
+    ? text.length
+    : [...graphemesOf(text)].reduce((sum, { segment }) => sum + characterWidth(segment), 0);
 
-/**
- * Truncates text to at most `width` terminal cells. Never cuts inside a command in backticks: the whole command is
- * dropped instead.
- */
+/** Truncates text to at most `width` terminal columns. A command in backticks is either kept whole or dropped. */
 export function truncateToWidth(text: string, width: number): string {
   if (widthOf(text) <= width) return text;
   let prefix = '';
-  let cells = 1;
+  let usedWidth = 1;
   for (const { segment } of graphemesOf(text)) {
-    cells += cellsOf(segment);
-    if (cells > width) break;
+    usedWidth += characterWidth(segment);
+    if (usedWidth > width) break;
     prefix += segment;
   }
   const isInCommand = prefix.split('`').length % 2 === 0 && text.includes('`', prefix.length);

@@ -14,4 +14,4 @@ export function parseDurationMs(text: string): number | null {
   return ms < 1_000 || ms > 7 * unitMs.d ? null : ms;
 }
 
-export const expectedDuration = 'expected a duration from 1s to 7 days, such as 90s, 30m or 2h';
+export const invalidDurationMessage = 'expected a duration from 1s to 7 days, such as 90s, 30m or 2h';

@@ -1,8 +1,11 @@
-/** `interrupted` is 128 + SIGINT, as in a shell. */
+/**
+ * The exit codes of the CLI. `noPeer` means that no peer is running on this PC. `interrupted` is 128 + SIGINT, as in a
+ * shell.
+ */
 export const ExitCodes = { done: 0, failed: 1, usage: 2, cancelled: 3, noPeer: 4, interrupted: 130 } as const;
 export type ExitCode = (typeof ExitCodes)[keyof typeof ExitCodes];
 
-/** A failure that ends a command or the peer. The message is one line that ends with the fix. */
+/** An error that ends the process with an exit code. The message is one line, and ends with what the user should do. */
 export class CliError extends Error {
   override readonly name = 'CliError';
   readonly exitCode: ExitCode;

@@ -1,7 +1,10 @@
 import { StringDecoder } from 'node:string_decoder';
 import { stripVTControlCharacters } from 'node:util';
 
-/** Longer lines are emitted in pieces, so that output without newlines cannot exhaust memory. */
+/**
+ * Maximum length of a buffered line. Longer lines are emitted in pieces, so that output without newlines cannot exhaust
+ * memory.
+ */
 export const maxLineLength = 64 * 1024;
 
 /** Splits a byte stream into lines. A line ends with LF, CRLF, or the bare CR that progress bars use. */
@@ -53,7 +56,10 @@ export const firstLine = (text: string, maxLength: number): string => {
 
 let segmenter: Intl.Segmenter | undefined;
 
-/** Splits text into graphemes. The segmenter is created lazily: that takes 10 ms, and most commands never need it. */
+/**
+ * Splits text into graphemes. The segmenter is created lazily, because creating it takes 10 ms and most CLI commands
+ * never need it.
+ */
 export function graphemesOf(text: string): Intl.Segments {
   segmenter ??= new Intl.Segmenter(undefined, { granularity: 'grapheme' });
   return segmenter.segment(text);

@@ -2,9 +2,9 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, isAbsolute, join } from 'node:path';
 
 /**
- * Returns the path of the Node executable that runs this process. A peer runs for months, and an upgrade (by Homebrew,
- * for example) may remove that file. The fallback is `node` on the PATH. If that is missing too, the returned path does
- * not exist.
+ * Returns the path of the Node executable that runs this process. Falls back to `node` on the PATH, because an upgrade
+ * (by Homebrew, for example) can delete the executable of a long-running process. If neither exists, returns the
+ * deleted path.
  */
 export function findNodeExecutable(): string {
   const folders = (process.env.PATH ?? '').split(delimiter).filter(isAbsolute);

@@ -1,4 +1,4 @@
-/** The process environment and output streams that commands use. */
+/** The process environment and output streams that CLI commands use. */
 export interface ProcessContext {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
@@ -16,9 +16,9 @@ export interface ProcessContext {
 }
 
 /**
- * Parses `PEER_WATCHDOG`. Returns the pid of the parent watchdog and the build that it wants to run (`program`, null
- * for the installed build). Returns null if there is no watchdog. The variable's other values, `background` and
- * `crashed`, request a watchdog.
+ * Returns the watchdog (the parent process that restarts the peer), or null if there is none. Parses `PEER_WATCHDOG`,
+ * which has the form `<pid>:<program>`. `program` identifies the build to run, and is null for the installed build. The
+ * values `background` and `crashed` only request a watchdog, so they yield null.
  */
 export function watchdogOf(
   env: ProcessContext['env'],
@@ -28,7 +28,7 @@ export function watchdogOf(
 }
 
 /**
- * Returns the pid of the process that the user or service manager started. This pid stays the same when the peer
+ * Returns the pid of the watchdog, or of this process if there is none. The watchdog's pid stays the same when the peer
  * restarts.
  */
 export const peerPid = (): number => watchdogOf(process.env)?.pid ?? process.pid;

@@ -20,23 +20,23 @@ export async function withRetries<T>(
 }
 
 /**
- * Maximum wait before a retry. If the error demands a longer wait, the attempt frees its slot and a later attempt
- * continues the work.
+ * Maximum wait before a retry. If the server demands a longer wait, the error is rethrown, so that the PC is free for
+ * other tasks in the meantime.
  */
 const maxWaitMs = 90_000;
 
 /**
- * Waits before a retry, and honours the error's `waitMs`. Rethrows the error if it is not transient or the wait would
- * be too long.
+ * Waits before a retry. Honours the error's `waitMs`, the wait that the server demands. Rethrows the error if it is not
+ * transient or the wait exceeds `maxWaitMs`.
  */
 export async function waitBeforeRetry(error: unknown, delayMs: number, signal: AbortSignal): Promise<void> {
   const waitMs = error instanceof Error && 'waitMs' in error ? Number(error.waitMs) : 0;
   if (!isTransient(error) || waitMs > maxWaitMs) throw error;
-  // Add `delayMs` as a margin: a timer can fire a millisecond early by the wall clock.
+  // Add `delayMs` to the server's wait as a margin, because a timer can fire slightly early.
   await sleep(waitMs > 0 ? waitMs + delayMs : delayMs, undefined, { signal });
 }
 
-/** Whether the error is a network failure, timeout or rate limit from git or a forge. */
+/** Whether the error is a network failure, a timeout or a rate limit. */
 export const isTransient = (error: unknown): boolean =>
   ['network', 'timeout', 'rate-limited'].includes(codeOf(error) ?? '');
 

@@ -4,21 +4,22 @@ import type { Readable } from 'node:stream';
 
 export interface RunOptions {
   readonly cwd?: string | undefined;
-  /** The complete environment. Defaults to the peer's own. */
+  /** The complete environment. Defaults to `process.env`. */
   readonly env?: Readonly<Record<string, string | undefined>>;
+  /** Text to write to stdin. */
   readonly input?: string | undefined;
   /** A file to use as stdin. */
   readonly inputFile?: string | undefined;
   /** Receives stdout as it arrives. `RunResult.stdout` is then empty. */
   readonly onOutput?: ((bytes: Buffer) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Set this for a long-running command. The default only catches hangs. */
+  /** Set this for a long-running command. The default is meant for commands that finish at once. */
   readonly timeoutMs?: number | undefined;
 }
 
 /** The exit status and output of a child process. */
 export interface RunResult {
-  /** True unless the process exited with code 0 and its output fit the size limit. */
+  /** True if the process did not exit with code 0, or if its output exceeded the size limit. */
   readonly failed: boolean;
   /** Null if the process was killed or did not start. */
   readonly exitCode: number | null;
@@ -28,18 +29,20 @@ export interface RunResult {
   readonly errno: string | null;
   /** A short description, such as `exit code 1` or the spawn error's message. */
   readonly reason: string;
-  /** Without the trailing newline. */
+  /** The standard output, without the trailing newline. */
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Larger than any output that we expect, and about a fifth of the maximum string size. */
+/**
+ * Maximum size of stdout or stderr. Larger than any expected output, and about a fifth of Node's maximum string size.
+ */
 const maxOutputBytes = 100 * 1024 ** 2;
 const killGraceMs = 2_000;
 
 /**
- * The time after which a normally instant command is considered hung. It is generous because a busy PC can be a hundred
- * times slower, and callers often treat a timeout as a negative answer.
+ * Default timeout, meant to catch hangs in commands that normally finish at once. It is generous, because a busy PC can
+ * be a hundred times slower and callers often cannot tell a timeout from a real failure.
  */
 export const defaultCommandTimeoutMs = 120_000;
 
@@ -69,23 +72,23 @@ async function waitForExit(
 ): Promise<RunResult> {
   let killTimer: NodeJS.Timeout | undefined;
   // Send SIGTERM first, so that git can remove its lock files.
-  const stop = (): void => {
+  const terminate = (): void => {
     killGroup(child.pid, 'SIGTERM');
     killTimer ??= setTimeout(() => killGroup(child.pid, 'SIGKILL'), killGraceMs);
   };
   let timedOut = false;
   const timeoutTimer = setTimeout(() => {
     timedOut = true;
-    stop();
+    terminate();
   }, timeoutMs);
-  signal?.addEventListener('abort', stop, { once: true });
+  signal?.addEventListener('abort', terminate, { once: true });
   if (onOutput !== undefined) child.stdout?.on('data', onOutput);
-  const stdout = collectOutput(onOutput ? null : child.stdout, stop);
-  const stderr = collectOutput(child.stderr, stop);
+  const stdout = collectOutput(onOutput ? null : child.stdout, terminate);
+  const stderr = collectOutput(child.stderr, terminate);
   const { promise, resolve } = Promise.withResolvers<RunResult>();
   child.once('error', (error) => resolve(spawnFailure(error)));
   child.once('close', (exitCode, killedBy) => {
-    const isOutputComplete = stdout.isWhole() && stderr.isWhole();
+    const isOutputComplete = stdout.isComplete() && stderr.isComplete();
     const exitDescription = exitCode === null ? `ended by ${killedBy}` : `exit code ${exitCode}`;
     const reason = isOutputComplete ? exitDescription : 'it printed more than 100 MiB';
     const output = { stdout: stdout.text(), stderr: stderr.text() };
@@ -94,7 +97,7 @@ async function waitForExit(
   return promise.finally(() => {
     clearTimeout(timeoutTimer);
     clearTimeout(killTimer);
-    signal?.removeEventListener('abort', stop);
+    signal?.removeEventListener('abort', terminate);
   });
 }
 
@@ -117,7 +120,7 @@ function collectOutput(stream: Readable | null, onOverflow: () => void) {
     else onOverflow();
   });
   return {
-    isWhole: () => bytes <= maxOutputBytes,
+    isComplete: () => bytes <= maxOutputBytes,
     text: () =>
       Buffer.concat(chunks)
         .toString()

@@ -1,11 +1,14 @@
 import { clip, oneLine } from './lines.ts';
 import { secrets } from './secrets/secrets.ts';
 
-/** Inserted into a command, this keeps the forge from recognizing it. The text looks unchanged to users. */
+/**
+ * An invisible character. Inserting it into `@user` or `#45` keeps the forge (a git host such as GitHub) from acting on
+ * the text.
+ */
 const zeroWidthSpace = '\u200B';
 
-/** Patterns of text that a forge acts on. Each match ends where the zero-width space is inserted. */
-const commandPatterns: readonly RegExp[] = [
+/** Patterns of text that triggers an action on a forge. The zero-width space is inserted at the end of each match. */
+const triggerPatterns: readonly RegExp[] = [
   // `#45`, `owner/repo#45`, `GH-45`: these close an issue if they follow `fixes`.
   /(?:#|\bGH-)(?=\d)/gi,
   // `fixes https://github.com/owner/repo/issues/45`. The link itself stays usable.
@@ -14,8 +17,8 @@ const commandPatterns: readonly RegExp[] = [
   /(?<!\w)@(?=\w)/g,
   // `[skip ci]`, `[ci skip]`, `[no ci]`, `[skip actions]`, `[skip netlify]`, `***NO_CI***`, …
   /(?:\[|\*{3})(?=[^\][*\n\u200B]{0,30}\b(?:skip|no[ _-]ci)\b)/gi,
-  // Trailers such as `Co-authored-by: …`, `Signed-off-by: …`, `skip-checks: true` and `Mesh-Task: …`. Purely
-  // descriptive trailers are exempt.
+  // Commit trailers such as `Co-authored-by: …`, `Signed-off-by: …`, `skip-checks: true` and `Mesh-Task: …`. Trailers
+  // that trigger nothing, such as `Change-Id`, are exempt.
   /^[ \t]*(?!(?:breaking-change|change-id|release-notes?)[ \t]*:)[a-z]+(?:-[a-z]+)+(?=[ \t]*:)/gim,
 ];
 
@@ -24,15 +27,14 @@ const commandPatterns: readonly RegExp[] = [
  * trailer, and it contains no known secret.
  */
 export const sanitizeForForge = (text: string): string =>
-  commandPatterns.reduce(
+  triggerPatterns.reduce(
     (sanitized, pattern) => sanitized.replaceAll(pattern, `$&${zeroWidthSpace}`),
     secrets.redactRegistered(text),
   );
 
 /**
- * Sanitizes code for GitHub. Only issue-closing phrases are changed, so that the code can still be copied. They matter
- * because a squash merge turns the description into a commit message, where GitHub acts on `fixes #45` even inside
- * code.
+ * Sanitizes code for GitHub. Changes only issue-closing phrases, so that the code can still be copied. A squash merge
+ * turns a pull request's description into a commit message, where `fixes #45` takes effect even inside a code block.
  */
 export const sanitizeCodeForForge = (code: string): string =>
   code.replaceAll(

@@ -1,38 +1,42 @@
 import { messageOf } from './exit.ts';
 
-// Runs a peer's background work: comments, polls, notifications and event observers. A failure is reported to listeners
+// Runs a peer's background jobs, such as polling GitHub and sending notifications. A failure is reported to listeners
 // and never becomes an unhandled rejection, which would end the process. All timers here are unref'd.
 
 /** A job to run in the background. May return a promise. */
-type Work = () => unknown;
+type BackgroundJob = () => unknown;
 
 export interface Failure {
-  /** A user-facing description of the work, such as "saving the costs". */
+  /** A user-facing description of the job, such as "saving the costs". */
   readonly name: string;
   readonly error: unknown;
-  /** The number of consecutive failures under this name. */
+  /** The number of consecutive failures of the job with this name. */
   readonly count: number;
 }
 
 const initialDelayMs = 1_000;
-/** Caps the first retry delay, so that hourly work does not wait an hour to retry. */
+/** Caps the first retry delay, so that an hourly job does not wait an hour to retry. */
 const maxInitialDelayMs = 30_000;
 const maxDelayMs = 5 * 60_000;
-/** The number of consecutive failures at which the user should be informed. */
+/** A job counts as persistently failing after this many consecutive failures. */
 const persistentFailureThreshold = 3;
-/** A failure stops being reported if its work has not run for this long. */
-const expiryMs = 2 * maxDelayMs;
+/** A failure stops being reported if its job has not run for this long. */
+const failureExpiryMs = 2 * maxDelayMs;
 
 const failures = new Map<string, Failure & { readonly atMs: number }>();
 const listeners = new Set<(failure: Failure) => void>();
 
 /**
- * Starts `work` in the background. With `retryUntil`, failed work is retried with exponential backoff until it succeeds
- * or the signal aborts. Omit `retryUntil` for work that is not idempotent.
+ * Starts `job` in the background. With `retryUntil`, a failed job is retried with exponential backoff until it succeeds
+ * or the signal aborts. Omit `retryUntil` if the job is not idempotent.
  */
-export function spawn(name: string, work: Work, { retryUntil }: { readonly retryUntil?: AbortSignal } = {}): void {
+export function spawn(
+  name: string,
+  job: BackgroundJob,
+  { retryUntil }: { readonly retryUntil?: AbortSignal } = {},
+): void {
   const run = (failureCount: number): void =>
-    runOnce(name, work, (succeeded) => {
+    runOnce(name, job, (succeeded) => {
       if (succeeded || retryUntil === undefined) return;
       schedule(backoffMs(initialDelayMs, failureCount), retryUntil, () => run(failureCount + 1));
     });
@@ -40,17 +44,17 @@ export function spawn(name: string, work: Work, { retryUntil }: { readonly retry
 }
 
 /**
- * Runs `work` repeatedly, waiting `intervalMs` between runs, so that runs never overlap. After a failure, the delay
+ * Runs `job` repeatedly, waiting `intervalMs` between runs, so that runs never overlap. After a failure, the delay
  * starts at `intervalMs` or 30 s, whichever is less, and doubles up to 5 minutes. Returns a function that stops the
  * loop.
  */
-export function every(name: string, intervalMs: number, work: Work): () => void {
+export function every(name: string, intervalMs: number, job: BackgroundJob): () => void {
   const abortController = new AbortController();
   const scheduleNext = (failureCount: number): void =>
     schedule(
       failureCount === 0 ? intervalMs : backoffMs(Math.min(intervalMs, maxInitialDelayMs), failureCount - 1),
       abortController.signal,
-      () => runOnce(name, work, (succeeded) => scheduleNext(succeeded ? 0 : failureCount + 1)),
+      () => runOnce(name, job, (succeeded) => scheduleNext(succeeded ? 0 : failureCount + 1)),
     );
   scheduleNext(0);
   return () => {
@@ -65,17 +69,17 @@ export function onFailure(listener: (failure: Failure) => void): () => void {
   return () => listeners.delete(listener);
 }
 
-/** Returns the background work that keeps failing. */
+/** Returns the background jobs that keep failing. */
 export function persistentFailures(): readonly { readonly name: string; readonly reason: string }[] {
   return [...failures.values()]
-    .filter(({ count, atMs }) => count >= persistentFailureThreshold && performance.now() - atMs < expiryMs)
+    .filter(({ count, atMs }) => count >= persistentFailureThreshold && performance.now() - atMs < failureExpiryMs)
     .map(({ name, error }) => ({ name, reason: messageOf(error) }));
 }
 
 const backoffMs = (firstMs: number, failureCount: number): number => Math.min(firstMs * 2 ** failureCount, maxDelayMs);
 
-function runOnce(name: string, work: Work, onSettled: (succeeded: boolean) => void): void {
-  new Promise((resolve) => resolve(work())).then(
+function runOnce(name: string, job: BackgroundJob, onSettled: (succeeded: boolean) => void): void {
+  new Promise((resolve) => resolve(job())).then(
     () => {
       failures.delete(name);
       onSettled(true);

@@ -2,7 +2,7 @@ import stringWidth from 'string-width';
 import { dropUnclosedParenthesis, graphemesOf } from './lines.ts';
 
 /**
- * Whether every character takes exactly one column in any terminal. This is the fast path: measuring other text is a
+ * Whether every character takes exactly one column in any terminal. Enables a fast path: measuring other text is a
  * hundred times slower.
  */
 export const isSingleWidth = (text: string): boolean => /^[\x20-\x7e\u00c0-\u024f·–…─│↑↓←→]*$/.test(text);
@@ -27,8 +27,8 @@ const exceedsWidth = (text: string, width: number): boolean =>
   isSingleWidth(text) ? text.length > width : takeColumns(text, width).length < text.length;
 
 /**
- * Truncates text to `width` columns, ending in `…`. Half a command is useless, so a command in backticks is dropped
- * whole, with any parenthesis that it is in.
+ * Truncates text to `width` columns, ending in `…`. Never cuts inside a shell command in backticks: drops the whole
+ * command instead, along with any parenthesized remark that contains it.
  */
 export function shorten(text: string, width: number): string {
   if (!exceedsWidth(text, width)) return text;

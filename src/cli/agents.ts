@@ -1,32 +1,34 @@
 import { resolve } from 'node:path';
 import { mergeSpecialistFolders, readCatalogue, specialistWarningsOf } from '../agents/specialists/catalogue.ts';
 import { readRepositorySpecialists } from '../agents/specialists/folder.ts';
-import { formatSpecialistProblem, noSpecialists, type SpecialistFolder } from '../agents/specialists/specialist.ts';
+import { formatSpecialistProblem, noSpecialists, type SpecialistReadResult } from '../agents/specialists/specialist.ts';
 import { sanitizeLine } from '../base/console-text.ts';
 import { ExitCodes, usageError } from '../base/exit.ts';
 import { git } from '../git/git.ts';
 import { locateHome } from '../peer/home/home.ts';
 import type { Context } from './context.ts';
-import { agentsJson, describeAgents } from './output/describe-agents.ts';
+import { describeAgents, toAgentsJson } from './output/describe-agents.ts';
 
 export interface AgentsFlags {
   readonly repo?: string;
   readonly json?: boolean;
 }
 
-/** `peer agents`: lists the specialists of this PC and of a repository. */
+/** `peer agents`: lists the specialists (agent definitions) that are configured on this PC and in a repository. */
 export async function showAgents(context: Context, flags: AgentsFlags): Promise<void> {
   const catalogue = await readCatalogue(locateHome(context.env).folder);
-  const merged = mergeSpecialistFolders(catalogue, await readCheckoutSpecialists(context, flags));
-  context.out(flags.json === true ? JSON.stringify(agentsJson(merged)) : describeAgents(merged, context.columns));
-  for (const warning of specialistWarningsOf(merged))
+  const specialists = mergeSpecialistFolders(catalogue, await readCheckoutSpecialists(context, flags));
+  context.out(
+    flags.json === true ? JSON.stringify(toAgentsJson(specialists)) : describeAgents(specialists, context.columns),
+  );
+  for (const warning of specialistWarningsOf(specialists))
     context.err(`peer: warning: ${sanitizeLine(formatSpecialistProblem(warning))}`);
-  if (merged.problems.length === 0) return;
-  for (const problem of merged.problems) context.err(`peer: ${sanitizeLine(formatSpecialistProblem(problem))}`);
-  context.exit(ExitCodes.usage);
+  if (specialists.problems.length === 0) return;
+  for (const problem of specialists.problems) context.err(`peer: ${sanitizeLine(formatSpecialistProblem(problem))}`);
+  context.setExitCode(ExitCodes.usage);
 }
 
-async function readCheckoutSpecialists({ cwd }: Context, { repo }: AgentsFlags): Promise<SpecialistFolder> {
+async function readCheckoutSpecialists({ cwd }: Context, { repo }: AgentsFlags): Promise<SpecialistReadResult> {
   const root = await git(['rev-parse', '--show-toplevel'], { cwd: resolve(cwd, repo ?? '.') }).catch(() => null);
   if (root !== null) return readRepositorySpecialists(root.stdout);
   if (repo !== undefined) throw usageError(`--repo: ${repo} is not in a git checkout: give a folder inside one`);

@@ -2,13 +2,16 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isMac } from '../base/systems/macos.ts';
-import { isWsl, windowsOpener } from '../base/systems/wsl.ts';
+import { isWsl, windowsOpenUrlCommand } from '../base/systems/wsl.ts';
 import type { Context } from './context.ts';
 
-/** Assume success after this time. On some systems, the opener does not exit until the browser is closed. */
+/**
+ * The command that opens the browser counts as successful if it still runs after this time. On some systems, it does
+ * not exit until the browser is closed.
+ */
 const openerTimeoutMs = 2_000;
 
-/** Opens a page in this PC's browser. Returns false if there is none, for example over SSH. */
+/** Opens a URL in this PC's browser. Returns false if no browser is available, for example over SSH. */
 export async function openInBrowser(url: string, env: Context['env']): Promise<boolean> {
   const [opener, ...args] = openerCommand(env);
   if (opener === undefined) return false;
@@ -25,7 +28,7 @@ export async function openInBrowser(url: string, env: Context['env']): Promise<b
 
 function openerCommand(env: Context['env']): readonly string[] {
   if (isMac) return ['open'];
-  if (isWsl(env)) return windowsOpener;
+  if (isWsl(env)) return windowsOpenUrlCommand;
   // Without a display, xdg-open would start a text browser that nobody sees.
   return env.DISPLAY || env.WAYLAND_DISPLAY || env.BROWSER ? ['xdg-open'] : [];
 }

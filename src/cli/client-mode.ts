@@ -33,8 +33,8 @@ const quietPeriodMs = 500;
 const maxSyncWaitMs = 5_000;
 
 /**
- * Joins the mesh as a client for the duration of a command. A client has a temporary identity, is never an elector or
- * worker, and leaves no files behind. With `needsTasks`, waits until the mesh's tasks have synced.
+ * Joins the mesh as a temporary client for the duration of a command. A client has a throwaway identity, never votes on
+ * or runs tasks, and leaves no files behind. With `needsTasks`, waits until the mesh's tasks have synced.
  * @throws CliError with exit code 4 if no peer is found within 15 s.
  */
 export async function joinAsClient(
@@ -48,29 +48,29 @@ export async function joinAsClient(
     throw error;
   });
   const socket = join(folder, 'peer.sock');
-  const control = await serveControl(service, socket, () => {});
+  const controlServer = await serveControl(service, socket, () => {});
   const leave = async (): Promise<void> => {
-    await control.close();
+    await controlServer.close();
     await rm(folder, { recursive: true, force: true });
     await service.stop();
   };
   let leavePromise: Promise<void> | undefined;
   const connection: MeshConnection = {
     client: new ControlClient(socket),
-    isClient: true,
+    isTemporaryClient: true,
     // Idempotent, because a long-running command may disconnect before it exits.
     [Symbol.asyncDispose]: () => (leavePromise ??= leave()),
   };
-  const peers = () => service.view().peers();
-  if (await waitUntil(service, () => peers().length > 0, discoveryTimeoutMs)) {
+  const listPeers = () => service.view().peers();
+  if (await waitUntil(service, () => listPeers().length > 0, discoveryTimeoutMs)) {
     if (needsTasks) {
-      // Load this PC's record of ended pull requests. Other peers may have been offline at the time, and older versions
-      // do not share this information.
-      await importLegacyEndedPulls(service, locateHome(context.env).pulls);
+      // Import the merged and dismissed pull requests that older versions saved only in a file on this PC. Other peers
+      // may not know about them.
+      await importLegacyEndedPulls(service, locateHome(context.env).legacyPulls);
       await waitForTaskSync(service);
-      // The first peer has reported the other peers by now. Wait for connections to them, or they would be shown as
-      // unreachable.
-      await waitUntil(service, () => peers().every(({ connected }) => connected), maxSyncWaitMs);
+      // By now, the first connected peer has sent its list of peers. Wait until all of them are connected, or the
+      // output would show them as unreachable.
+      await waitUntil(service, () => listPeers().every(({ connected }) => connected), maxSyncWaitMs);
     }
     return connection;
   }
@@ -112,9 +112,9 @@ async function startClient(context: Context, mesh: MeshCredentials, folder: stri
       mdns: config.mdns ?? true,
     }),
     store,
-    restored: await withOwnName(await restoreState(store, identity.verify), context),
-    agents: () => noopAgents,
-    checkpoints: new CheckpointFolder(folder),
+    restoredState: await withLocalPeerName(await restoreState(store, identity.verify), context),
+    createAgentRunner: () => noopAgents,
+    checkpointFolder: new CheckpointFolder(folder),
     log: () => {},
     onFatal: (error) => {
       throw error;
@@ -122,8 +122,8 @@ async function startClient(context: Context, mesh: MeshCredentials, folder: stri
   });
 }
 
-/** Adds this PC's name to the known peers, so that the output can show it although the local peer is not running. */
-async function withOwnName(restored: RestoredState, { env }: Context): Promise<RestoredState> {
+/** Adds this PC to the restored peer list, so that the output can show its name although no peer is running here. */
+async function withLocalPeerName(restored: RestoredState, { env }: Context): Promise<RestoredState> {
   const home = locateHome(env);
   const peer = (await readIdentity(home))?.peer;
   const name = (await loadConfig(home)).name ?? (await readSavedName(home)) ?? defaultName();
@@ -143,8 +143,8 @@ async function waitForTaskSync(service: PeerService): Promise<void> {
   unsubscribe();
 }
 
-/** A no-op stand-in for the agents: a client never runs work. */
-const noopAgents: ReturnType<PeerOptions['agents']> = {
+/** A no-op agent runner: a client never runs tasks. */
+const noopAgents: ReturnType<PeerOptions['createAgentRunner']> = {
   start: () => {
     throw new Error('bug: a client was given work');
   },

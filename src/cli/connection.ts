@@ -7,12 +7,12 @@ import { withProgress } from './output/progress.ts';
 export interface MeshConnection extends AsyncDisposable {
   readonly client: ControlClient;
   /** True if no peer is running on this PC and the command joined the mesh as a temporary client. */
-  readonly isClient: boolean;
+  readonly isTemporaryClient: boolean;
 }
 
 /**
- * Connects to the local peer. If none is running, joins the mesh as a client for the duration of the command. With
- * `needsTasks`, a client first waits until the mesh's tasks have synced.
+ * Connects to the local peer. If none is running, joins the mesh as a temporary client until the command ends. With
+ * `needsTasks`, the temporary client first waits until the mesh's tasks have synced.
  * @throws CliError with exit code 4 if no peer is found.
  */
 export async function connectToMesh(
@@ -20,7 +20,7 @@ export async function connectToMesh(
   { needsTasks }: { readonly needsTasks: boolean },
 ): Promise<MeshConnection> {
   const client = clientOf(context);
-  if (await client.isPeerRunning()) return { client, isClient: false, [Symbol.asyncDispose]: async () => {} };
+  if (await client.isPeerRunning()) return { client, isTemporaryClient: false, [Symbol.asyncDispose]: async () => {} };
   const { loadMesh } = await import('../peer/home/mesh.ts');
   const mesh = await loadMesh(locateHome(context.env), context.env);
   if (mesh === null) {

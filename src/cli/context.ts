@@ -8,12 +8,12 @@ import { socketPath } from '../peer/home/socket.ts';
 export interface Context extends ProcessContext {
   /** Standard input. */
   readonly input: () => AsyncIterable<Uint8Array>;
-  /** Prints to stdout without redaction, for a secret that the user asked for. `out` and `err` always redact. */
-  readonly show: (text: string) => void;
+  /** Prints to stdout without redacting secrets. Use it for a secret that the user asked for, such as a join code. */
+  readonly printUnredacted: (text: string) => void;
   /** Prompts the user. Null if stdin is not a terminal. */
   readonly ask: ((question: string) => Promise<string>) | null;
   /** Sets the exit code without stopping the command. */
-  readonly exit: (code: ExitCode) => void;
+  readonly setExitCode: (code: ExitCode) => void;
 }
 
 /** Creates a client for the local peer's control socket. */

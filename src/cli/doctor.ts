@@ -7,7 +7,7 @@ import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
 import { checkStart } from '../daemon/checks/start-checks.ts';
 import type { StartFlags } from '../daemon/start-options.ts';
-import { checkDisk, freeBytesOf } from '../git/disk-space.ts';
+import { freeBytesOf, requireWritableDisk } from '../git/disk-space.ts';
 import { findForeignOwnedFolders } from '../git/folders.ts';
 import { git } from '../git/git.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained.ts';
@@ -18,19 +18,19 @@ import { findExistingAncestor, type Home, inspectHome, locateHome } from '../pee
 import { agentsText } from '../view/peer-text.ts';
 import type { Context } from './context.ts';
 import { fetchPeerLogin, type GitHubLoginView } from './github/peer-queries.ts';
-import { checkGitHubRights } from './github/rights.ts';
+import { checkGitHubPermissions } from './github/rights.ts';
 import { ServiceFiles } from './service/start-script.ts';
 
 type CheckFunction<Args extends readonly unknown[]> = (...args: Args) => Promise<Finding | readonly Finding[]>;
 type Env = Context['env'];
 
 const minFreeBytes = 1024 ** 3;
-/** A clone with its dependencies can need this many inodes. */
+/** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
 
 /**
- * Runs all checks of `peer doctor`, including those that `peer start` would run with these flags. Never throws, and
- * does not create the state folder or an identity.
+ * Runs all checks of `peer doctor`, including the startup checks of `peer start` with the given flags. Never throws,
+ * and does not create the state folder or an identity.
  */
 export async function runDoctorChecks(
   { env, cwd }: Pick<Context, 'env' | 'cwd'>,
@@ -39,8 +39,10 @@ export async function runDoctorChecks(
 ): Promise<readonly Check[]> {
   const home = locateHome(env);
   const [homeCheck] = await runCheck('state folder', () => checkStateFolder(home));
-  const runHomeCheck = (name: string, check: CheckFunction<[Home]>): Promise<readonly Check[]> =>
-    runCheck(name, async () => (homeCheck?.state === 'bad' ? warningFinding('see the state folder') : check(home)));
+  const runHomeCheck = (name: string, checkFunction: CheckFunction<[Home]>): Promise<readonly Check[]> =>
+    runCheck(name, async () =>
+      homeCheck?.state === 'bad' ? warningFinding('see the state folder') : checkFunction(home),
+    );
   const startOptions = { context: { env, cwd }, home: home, flags, isAlone: false, log: () => {} };
   const checks = await Promise.all([
     runCheck('node', async () => goodFinding(process.versions.node)),
@@ -48,14 +50,14 @@ export async function runDoctorChecks(
     homeCheck === undefined ? [] : [homeCheck],
     homeCheck?.state === 'bad'
       ? []
-      : startChecks(startOptions, client).catch((error) => [{ name: 'start', ...badFinding(messageOf(error)) }]),
+      : runStartupChecks(startOptions, client).catch((error) => [{ name: 'start', ...badFinding(messageOf(error)) }]),
     runHomeCheck('secrets', (checkedHome) => checkSecretPermissions(checkedHome, env)),
     runHomeCheck('store', checkDamagedStores),
     runHomeCheck('disk', checkDiskSpace),
     runHomeCheck('kept work', checkUnsavedWork),
-    runHomeCheck('clones', checkForeignFiles),
+    runHomeCheck('clones', checkUndeletableClones),
     runCheck('GitHub', () => checkGitHubLogin(env, client)),
-    runCheck('GitHub rights', () => checkGitHubRights(cwd, env, client)),
+    runCheck('GitHub rights', () => checkGitHubPermissions(cwd, env, client)),
     runCheck('network', async () =>
       (await isBehindWslNat(env)) ? warningFinding(wslNatWarning) : checkNetworkInterfaces(),
     ),
@@ -65,40 +67,44 @@ export async function runDoctorChecks(
 }
 
 /**
- * Runs the checks of `peer start`. If a peer is running, its actual mesh, sandbox and agents replace the predicted
- * results.
+ * Runs the startup checks of `peer start`, which predict the mesh, sandbox and agents that a new peer would use. If a
+ * peer is running, reports that peer's actual values instead.
  */
-async function startChecks(
+async function runStartupChecks(
   startOptions: Parameters<typeof checkStart>[0],
   client: ControlClient,
 ): Promise<readonly Check[]> {
   const { checks } = await checkStart(startOptions);
   if (!(await client.isPeerRunning())) return checks;
   const { mesh, peers } = await client.peers();
-  const self = peers.find((candidate) => candidate.self);
-  const agents = self?.executor == null ? null : `${agentsText(self, Date.now())} (the running peer)`;
+  const localPeer = peers.find((candidate) => candidate.self);
+  const runningAgentsText =
+    localPeer?.executor == null ? null : `${agentsText(localPeer, Date.now())} (the running peer)`;
   const firstExecutorCheck = checks.find(({ name }) => name === 'executor');
   return checks.flatMap((check): readonly Check[] => {
     const { name, state, detail } = check;
     if (name === 'mesh') return [{ name, ...goodFinding(sanitizeName(mesh)) }];
-    if (name === 'sandbox' && state === 'good' && self?.sandbox === null)
+    if (name === 'sandbox' && state === 'good' && localPeer?.sandbox === null)
       return [
         {
           name,
           ...warningFinding('the running peer has none, but it would work here: restart it with `--sandbox auto`'),
         },
       ];
-    if (name !== 'executor' || agents === null) return [check];
-    if (state === 'bad') return [{ name, ...warningFinding(`${detail}; ${agents}`) }];
-    return check === firstExecutorCheck ? [{ name, ...goodFinding(agents) }] : [];
+    if (name !== 'executor' || runningAgentsText === null) return [check];
+    if (state === 'bad') return [{ name, ...warningFinding(`${detail}; ${runningAgentsText}`) }];
+    return check === firstExecutorCheck ? [{ name, ...goodFinding(runningAgentsText) }] : [];
   });
 }
 
 async function checkStateFolder(home: Home): Promise<Finding> {
-  const { isThere } = await inspectHome(home);
-  if (!isThere) return goodFinding(`${home.folder}, which the first \`peer start\` creates`);
-  // Do a real write: after a disk error, the system may reject writes to files that look writable.
-  const writeError = await checkDisk(home.folder, async () => Number.POSITIVE_INFINITY).then(() => null, messageOf);
+  const { exists } = await inspectHome(home);
+  if (!exists) return goodFinding(`${home.folder}, which the first \`peer start\` creates`);
+  // Test with a real write: after a disk error, the system may reject writes although the permissions allow them.
+  const writeError = await requireWritableDisk(home.folder, async () => Number.POSITIVE_INFINITY).then(
+    () => null,
+    messageOf,
+  );
   return writeError === null
     ? goodFinding(home.folder)
     : badFinding(`${home.folder} cannot be written (${writeError}): check the disk`);
@@ -117,53 +123,55 @@ async function checkSecretPermissions(home: Home, env: Env): Promise<Finding> {
     : badFinding(`other users can read them: run \`chmod 600 ${exposedFiles.map(shellQuote).join(' ')}\``);
 }
 
-/** Reports stores that `peer start` could not read and moved aside. */
+/** Reports databases that `peer start` found corrupt and renamed to `*.damaged-*`. */
 async function checkDamagedStores({ folder, store }: Home): Promise<Finding> {
   const names = await readdir(folder).catch(() => []);
-  const damaged = names.filter((name) => name.startsWith(`${basename(store)}.damaged-`));
-  if (damaged.length === 0) return goodFinding('not damaged');
-  const paths = damaged.map((name) => join(folder, name)).join(', ');
+  const damagedStoreNames = names.filter((name) => name.startsWith(`${basename(store)}.damaged-`));
+  if (damagedStoreNames.length === 0) return goodFinding('not damaged');
+  const paths = damagedStoreNames.map((name) => join(folder, name)).join(', ');
   return warningFinding(`a damaged store was moved to ${paths}: check the disk, and remove what you do not need`);
 }
 
 async function checkDiskSpace(home: Home): Promise<Finding> {
   const folder = await findExistingAncestor(home.folder);
   const [{ files, ffree }, freeBytes] = await Promise.all([statfs(folder), freeBytesOf(folder)]);
-  const free = `${(freeBytes / 1024 ** 3).toFixed(1)} GiB free${isWsl() ? ', counting C: too' : ''}`;
-  // File systems without an inode limit report 0 of 0.
+  const freeSpaceText = `${(freeBytes / 1024 ** 3).toFixed(1)} GiB free${isWsl() ? ', counting C: too' : ''}`;
+  // `files` is the total inode count, and `ffree` the free count. Both are 0 on a file system without an inode limit.
   if (files > 0 && ffree < minFreeInodes)
-    return badFinding(`${free}, but only ${ffree} more files fit: remove some (see \`df -i\`)`);
-  return freeBytes < minFreeBytes ? badFinding(`${free}: free some space for clones`) : goodFinding(free);
+    return badFinding(`${freeSpaceText}, but only ${ffree} more files fit: remove some (see \`df -i\`)`);
+  return freeBytes < minFreeBytes
+    ? badFinding(`${freeSpaceText}: free some space for clones`)
+    : goodFinding(freeSpaceText);
 }
 
 /** Reports clones that the peer cannot delete, because they contain another user's files. */
-async function checkForeignFiles({ work }: Home): Promise<readonly Finding[]> {
-  const foreign = await findForeignOwnedFolders(work);
-  if (foreign.length === 0) return [];
-  const fix = `when no agent works, run \`sudo rm -r ${foreign.map(shellQuote).join(' ')}\``;
+async function checkUndeletableClones({ workspaces }: Home): Promise<readonly Finding[]> {
+  const foreignOwnedFolders = await findForeignOwnedFolders(workspaces);
+  if (foreignOwnedFolders.length === 0) return [];
+  const fix = `when no agent works, run \`sudo rm -r ${foreignOwnedFolders.map(shellQuote).join(' ')}\``;
   return [warningFinding(`clones contain files of another user, perhaps of a container, and stay on the disk: ${fix}`)];
 }
 
 /** Reports clones that were kept because their work is not saved anywhere else. */
-async function checkUnsavedWork({ work }: Home): Promise<Finding> {
-  const keptClones = await listRetainedWorkspaces(work);
+async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
+  const keptClones = await listRetainedWorkspaces(workspaces);
   if (keptClones.length === 0) return goodFinding('none');
-  const mib = Math.ceil((await retainedSizeBytes(keptClones)) / 1024 ** 2);
+  const sizeMib = Math.ceil((await retainedSizeBytes(keptClones)) / 1024 ** 2);
   const countText = keptClones.length === 1 ? '1 clone' : `${keptClones.length} clones`;
   return warningFinding(
-    `${countText} with unpublished work, ${mib} MiB: copy what you need from ${work}/kept-*, and remove the rest`,
+    `${countText} with unpublished work, ${sizeMib} MiB: copy what you need from ${workspaces}/kept-*, and remove the rest`,
   );
 }
 
 /**
- * Reports the running peer's GitHub login. Also warns if this shell's login is rejected, because the next start from
- * this shell would use it.
+ * Reports the running peer's GitHub login. Also warns if GitHub rejects the login in this shell's environment, because
+ * a peer started from this shell would use that login.
  */
 async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);
   if (peerLogin === null) return [loginFinding(await readShellLogin(env), '', '')];
   const peerFinding = loginFinding(peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
-  // Skip a `gh` login, which is the same in every shell.
+  // Do not check a login from the `gh` CLI again: it is the same in every shell.
   const shellLogin = gitHubSettings(env).login.type === 'gh' ? null : await readShellLogin(env);
   return shellLogin?.type === 'refused'
     ? [peerFinding, warningFinding(`this terminal: ${shellLogin.reason}`)]
@@ -208,15 +216,15 @@ async function checkPeer(client: ControlClient): Promise<Finding | readonly Find
     ...problems.map(({ type, text }) => (type === 'other-mesh' ? warningFinding : badFinding)(sanitizeLine(text))),
   ];
   if (findings.length > 0) return findings;
-  const otherCount = peers.length - 1;
+  const otherPeerCount = peers.length - 1;
   return goodFinding(
-    `${sanitizeName(name)} is running and sees ${otherCount} ${otherCount === 1 ? 'other' : 'others'}`,
+    `${sanitizeName(name)} is running and sees ${otherPeerCount} ${otherPeerCount === 1 ? 'other' : 'others'}`,
   );
 }
 
-async function runCheck(name: string, check: CheckFunction<[]>): Promise<readonly Check[]> {
+async function runCheck(name: string, checkFunction: CheckFunction<[]>): Promise<readonly Check[]> {
   try {
-    return [await check()].flat().map((finding) => ({ name, ...finding }));
+    return [await checkFunction()].flat().map((finding) => ({ name, ...finding }));
   } catch (error) {
     return [{ name, ...badFinding(messageOf(error)) }];
   }

@@ -17,7 +17,10 @@ export interface ExitReport {
   readonly message: string | null;
 }
 
-/** Errors in the setup or the command line. Each message is one line that names the fix. */
+/**
+ * Error classes that indicate a problem with the user's setup or command line. Their one-line messages already say how
+ * to fix it.
+ */
 const setupErrors = [HomeError, StoreError, NetworkError, ForgeError, TextError] as const;
 
 /** Maps any error to a message and an exit code. `command` is the name of the failed command. */
@@ -37,7 +40,10 @@ export function toExitReport(thrown: unknown, command: string): ExitReport {
   };
 }
 
-/** Matches by name instead of `instanceof`: importing the classes would load the git code for every command. */
+/**
+ * Identifies an error by name instead of `instanceof`. Importing these error classes would make every CLI command load
+ * the git modules.
+ */
 const hasErrorName = (error: unknown, name: GitError['name'] | RepositoryError['name']): boolean =>
   error instanceof Error && error.name === name;
 
@@ -59,7 +65,10 @@ const controlErrorExitCodes: Readonly<Record<ControlErrorCode, ExitCode>> = {
   internal: ExitCodes.failed,
 };
 
-/** Commander reports `--help` and `--version` as errors with exit code 0, after printing their output. */
+/**
+ * Maps an error of the Commander argument parser. Commander also throws after printing `--help` or `--version`, with
+ * exit code 0.
+ */
 function commanderExitReport(error: CommanderError, command: string): ExitReport {
   if (error.exitCode === 0) return { exitCode: ExitCodes.done, message: null };
   // `peer service` without a subcommand has already printed its help.

@@ -13,22 +13,22 @@ import type { Context } from './context.ts';
 import { toExitReport } from './errors.ts';
 import { wrapLines } from './output/table.ts';
 
-type ProcessIo = Omit<Context, 'exit' | 'version' | 'show'>;
+type ProcessIo = Omit<Context, 'setExitCode' | 'version' | 'printUnredacted'>;
 
 /** The CLI's entry point. No other module calls `process.exit`. */
 export async function main(args: readonly string[]): Promise<void> {
-  process.stdout.on('error', (error) => onBrokenOutput(error));
+  process.stdout.on('error', (error) => exitOnStdoutError(error));
   // A closed stderr must not stop the command.
   process.stderr.on('error', () => {});
   const cwd = currentFolder();
   normalizeHomeEnv(process.env);
   // The current folder may be deleted while the peer runs, and spawning a process in it would then fail.
   if (isPeerStartCommand(args)) process.chdir('/');
-  // Disable zod's JIT compilation of schemas, which only pays off in a long-running process. This is equivalent to
-  // `z.config`, but avoids loading zod, which some commands do not need.
+  // Short-lived commands disable zod's JIT compilation, which only pays off in a long-running process. Setting this
+  // global instead of calling `z.config` avoids loading zod.
   else Object.assign(globalThis, { __zod_globalConfig: { jitless: true } });
-  // A peer must keep running when its terminal is stopped or closed.
-  const write =
+  // `peer start` writes to stderr through `stderrWriter`, so that a paused or closed terminal cannot stop the peer.
+  const writeStderr =
     args[0] === 'start' ? stderrWriter().writeLine : (text: string) => void process.stderr.write(`${text}\n`);
   const code = await run(args, {
     env: process.env,
@@ -38,14 +38,17 @@ export async function main(args: readonly string[]): Promise<void> {
     screenColumns: terminalWidth(process.stdout) ?? terminalWidth(process.stderr),
     input: readInput,
     out: (text) => void process.stdout.write(`${text}\n`),
-    err: (text) => write(wrapLines(text, terminalWidth(process.stderr))),
+    err: (text) => writeStderr(wrapLines(text, terminalWidth(process.stderr))),
     ask: process.stdin.isTTY === true ? ask : null,
   });
   // Exit explicitly: an open handle must not keep a finished command alive.
-  process.stdout.write('', (error) => (error == null ? process.exit(code) : onBrokenOutput(error, code)));
+  process.stdout.write('', (error) => (error == null ? process.exit(code) : exitOnStdoutError(error, code)));
 }
 
-/** Returns the working directory. If it was deleted, changes to `/`, because no process can be spawned without one. */
+/**
+ * Returns the working directory. If it was deleted, changes to `/` first: spawning a process needs a valid working
+ * directory.
+ */
 function currentFolder(): string {
   try {
     return process.cwd();
@@ -60,8 +63,11 @@ const terminalWidth = ({ isTTY, columns }: NodeJS.WriteStream): number | null =>
 
 const diskFullCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG'];
 
-/** A closed pipe (`peer tasks | head`) or terminal is not an error; a full disk is. */
-function onBrokenOutput(error: Error, code: ExitCode = ExitCodes.done): void {
+/**
+ * Exits after a write error on stdout. A full disk is reported as a failure. A closed pipe (`peer tasks | head`) or
+ * terminal is not.
+ */
+function exitOnStdoutError(error: Error, code: ExitCode = ExitCodes.done): void {
   if (!('code' in error && diskFullCodes.includes(error.code))) process.exit(code);
   process.stderr.write(`peer: cannot write the output (${error.message}): free some space or redirect the output\n`);
   process.exit(ExitCodes.failed);
@@ -93,9 +99,9 @@ export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<Ex
     env,
     out: (text) => io.out(secrets.redact(text)),
     err: (text) => io.err(secrets.redact(text)),
-    show: io.out,
+    printUnredacted: io.out,
     version: readPackageVersion(),
-    exit: (exitCode) => {
+    setExitCode: (exitCode) => {
       code = exitCode;
     },
   };
@@ -124,7 +130,7 @@ export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<Ex
   }
 }
 
-/** Aliases for command names from other tools that are unambiguous here. */
+/** Accepts command names that users know from other tools, such as `ls`. */
 export const aliases: Readonly<Record<string, string>> = {
   ls: 'tasks',
   list: 'tasks',
@@ -136,7 +142,7 @@ export const aliases: Readonly<Record<string, string>> = {
   '-V': '--version',
 };
 
-/** Command names of other tools, and the command to suggest for each. */
+/** Maps an unknown command name to the command that the "Did you mean" hint suggests. */
 const suggestedCommands: Readonly<Record<string, string>> = {
   add: 'submit',
   create: 'submit',
@@ -196,50 +202,50 @@ type RegisterCommand = (program: Command, context: Context) => void;
 type CommandLoaders = Readonly<Record<string, () => Promise<RegisterCommand>>>;
 
 /**
- * The commands, in the order of `peer --help`. The help loads all of these modules, so each command imports slow
+ * Lazy loaders for the commands, in the order of `peer --help`. To keep the help fast, a command must import slow
  * dependencies (libp2p, git, GitHub, YAML) only when it runs.
  */
 const commandGroups: Readonly<Record<string, CommandLoaders>> = {
   'Connect your PCs:': {
-    init: async () => (await import('./commands/mesh.ts')).addInit,
-    invite: async () => (await import('./commands/mesh.ts')).addInvite,
-    join: async () => (await import('./commands/mesh.ts')).addJoin,
+    init: async () => (await import('./commands/mesh.ts')).addInitCommand,
+    invite: async () => (await import('./commands/mesh.ts')).addInviteCommand,
+    join: async () => (await import('./commands/mesh.ts')).addJoinCommand,
     members: async () => (await import('./members/command.ts')).addMembers,
     remove: async () => (await import('./members/command.ts')).addRemove,
-    start: async () => (await import('./commands/start.ts')).addStart,
-    pause: async () => (await import('./commands/pause.ts')).addPause,
-    resume: async () => (await import('./commands/pause.ts')).addResume,
-    stop: async () => (await import('./commands/pause.ts')).addStop,
-    restart: async () => (await import('./commands/pause.ts')).addRestart,
-    service: async () => (await import('./commands/service.ts')).addService,
+    start: async () => (await import('./commands/start.ts')).addStartCommand,
+    pause: async () => (await import('./commands/pause.ts')).addPauseCommand,
+    resume: async () => (await import('./commands/pause.ts')).addResumeCommand,
+    stop: async () => (await import('./commands/pause.ts')).addStopCommand,
+    restart: async () => (await import('./commands/pause.ts')).addRestartCommand,
+    service: async () => (await import('./commands/service.ts')).addServiceCommand,
     update: async () => (await import('./update/command.ts')).addUpdateCommand,
   },
   'Turn issues into pull requests:': {
-    submit: async () => (await import('./commands/submit.ts')).addSubmit,
-    run: async () => (await import('./commands/run.ts')).addRun,
-    watch: async () => (await import('./commands/watch.ts')).addWatch,
-    unwatch: async () => (await import('./commands/watch.ts')).addUnwatch,
+    submit: async () => (await import('./commands/submit.ts')).addSubmitCommand,
+    run: async () => (await import('./commands/run.ts')).addRunCommand,
+    watch: async () => (await import('./commands/watch.ts')).addWatchCommand,
+    unwatch: async () => (await import('./commands/watch.ts')).addUnwatchCommand,
   },
   'Follow and steer the work:': {
-    status: async () => (await import('./commands/status.ts')).addStatus,
-    tasks: async () => (await import('./commands/tasks.ts')).addTasks,
-    task: async () => (await import('./commands/tasks.ts')).addTask,
-    cost: async () => (await import('./cost/command.ts')).addCost,
-    logs: async () => (await import('./commands/logs.ts')).addLogs,
+    status: async () => (await import('./commands/status.ts')).addStatusCommand,
+    tasks: async () => (await import('./commands/tasks.ts')).addTasksCommand,
+    task: async () => (await import('./commands/tasks.ts')).addTaskCommand,
+    cost: async () => (await import('./cost/command.ts')).addCostCommand,
+    logs: async () => (await import('./commands/logs.ts')).addLogsCommand,
     diff: async () => (await import('./work/commands.ts')).addDiffCommand,
     checkout: async () => (await import('./work/commands.ts')).addCheckoutCommand,
-    open: async () => (await import('./commands/tasks.ts')).addOpen,
-    answer: async () => (await import('./commands/retry.ts')).addAnswer,
-    cancel: async () => (await import('./commands/cancel.ts')).addCancel,
-    retry: async () => (await import('./commands/retry.ts')).addRetry,
-    dismiss: async () => (await import('./commands/cancel.ts')).addDismiss,
-    adopt: async () => (await import('./commands/adopt.ts')).addAdopt,
+    open: async () => (await import('./commands/tasks.ts')).addOpenCommand,
+    answer: async () => (await import('./commands/retry.ts')).addAnswerCommand,
+    cancel: async () => (await import('./commands/cancel.ts')).addCancelCommand,
+    retry: async () => (await import('./commands/retry.ts')).addRetryCommand,
+    dismiss: async () => (await import('./commands/cancel.ts')).addDismissCommand,
+    adopt: async () => (await import('./commands/adopt.ts')).addAdoptCommand,
   },
   'Get help:': {
-    doctor: async () => (await import('./commands/doctor.ts')).addDoctor,
-    agents: async () => (await import('./commands/agents.ts')).addAgents,
+    doctor: async () => (await import('./commands/doctor.ts')).addDoctorCommand,
+    agents: async () => (await import('./commands/agents.ts')).addAgentsCommand,
     skill: async () => (await import('./work/skill.ts')).addSkillCommand,
-    completion: async () => (await import('./completion/command.ts')).addCompletion,
+    completion: async () => (await import('./completion/command.ts')).addCompletionCommand,
   },
 };
 
@@ -247,7 +253,9 @@ const commands: CommandLoaders = Object.assign({}, ...Object.values(commandGroup
 
 const isCommand = (name: string): boolean => Object.hasOwn(commands, name);
 
-/** Returns the commands to load, given the first argument: that command alone, or all commands for the help. */
+/**
+ * Returns the names of the commands to load: only `firstArg` if it is a command, none for `--version`, otherwise all.
+ */
 function commandsToLoad(firstArg: string): readonly string[] {
   if (isCommand(firstArg)) return [firstArg];
   return firstArg === '--version' ? [] : Object.keys(commands);
@@ -260,11 +268,11 @@ export async function createProgram(firstArg: string, context: Context): Promise
     .exitOverride()
     .configureOutput({
       writeOut: (text) => context.out(text.trimEnd()),
-      // `run` prints the error itself, on one line.
+      // Silence Commander's error output: `run` prints the error on one line.
       writeErr: () => {},
       getOutHelpWidth: () => Math.min(80, context.columns ?? 80),
     })
-    .addHelpText('after', examples);
+    .addHelpText('after', helpFooter);
   const commandNames = commandsToLoad(firstArg);
   for (const [heading, loaders] of Object.entries(commandGroups)) {
     program.commandsGroup(heading);
@@ -294,7 +302,7 @@ function toCompletionWords(typedWords: readonly string[]): readonly string[] {
   return typedWords.length > 1 ? resolveAliases(typedWords) : typedWords;
 }
 
-const examples = `
+const helpFooter = `
 Examples:
   peer start --specialties backend --command ~/agent.sh
   peer submit 7 --repo acme/widgets --follow

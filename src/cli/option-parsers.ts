@@ -1,25 +1,25 @@
 import { InvalidArgumentError } from 'commander';
 import { clipText, sanitizeLine } from '../base/console-text.ts';
-import { expectedDuration, parseDurationMs } from '../base/duration.ts';
-import { expectedFolder, parseSubfolder } from '../base/files/subfolder.ts';
+import { invalidDurationMessage, parseDurationMs } from '../base/duration.ts';
+import { invalidFolderMessage, parseSubfolder } from '../base/files/subfolder.ts';
 import { parseUsd } from '../base/user-input/amount.ts';
 import { parseList } from '../base/user-input/list.ts';
 import { cleanPastedText, parseReference } from '../base/user-input/reference.ts';
 import { parseHttpAddress } from '../peer/home/address.ts';
 import { type ExecutorSetting, Executors, NamedExecutors } from '../peer/home/choices.ts';
 import { Limits } from '../protocol/values/limits.ts';
-import { expectedModel, modelPattern, namePattern, specialtyPattern } from '../protocol/values/names.ts';
+import { modelNameHint, modelPattern, namePattern, specialtyPattern } from '../protocol/values/names.ts';
 
 /**
  * Parsers for CLI option values. Each returns the parsed value, or throws an error that describes the expected format.
  */
 
-/** Creates a parser that throws `expected` when `parse` returns null. */
+/** Creates a parser that throws an error with `errorMessage` when `parse` returns null. */
 const createParser =
-  <T>(expected: string, parse: (text: string) => T | null) =>
+  <T>(errorMessage: string, parse: (text: string) => T | null) =>
   (text: string): T => {
     const value = parse(text);
-    if (value === null) throw new InvalidArgumentError(expected);
+    if (value === null) throw new InvalidArgumentError(errorMessage);
     return value;
   };
 
@@ -58,13 +58,13 @@ export function parseDisplayName(text: string): string {
   return text;
 }
 
-/** Parses a list whose items may contain spaces, such as labels. */
+/** Parses a comma-separated list. Items may contain spaces, as labels do. */
 export const parseCommaList = (text: string, previous: readonly string[] = []): readonly string[] => [
   ...previous,
   ...parseList(text),
 ];
 
-/** Parses a list whose items may also be separated by spaces, such as addresses. */
+/** Parses a list that is separated by commas or spaces. */
 export const parseWordList = (text: string, previous: readonly string[] = []): readonly string[] => [
   ...previous,
   ...parseList(text, { spaces: true }),
@@ -77,7 +77,7 @@ export const collectRepeated = (text: string, previous: readonly string[] = []):
 ];
 
 /** Parses a duration such as `90s`, `30m` or `2h` to milliseconds. */
-export const parseDurationOption = createParser(expectedDuration, parseDurationMs);
+export const parseDurationOption = createParser(invalidDurationMessage, parseDurationMs);
 
 export const parseUsdOption = createParser('expected an amount in US dollars above 0, such as 2.50', (text) => {
   const usd = parseUsd(text);
@@ -89,10 +89,10 @@ export const taskArgumentHelp =
   'an issue or pull request (7, acme/shop#7 or a URL), or the beginning of a task id (3f9a)';
 
 /**
- * Parses a task reference. Strips the `#` of `#7`: messages repeat the argument in suggested commands, where a shell
- * would read `#7` as a comment.
+ * Parses a task reference. Turns `#7` into `7`, because the result appears in suggested shell commands, where `#`
+ * starts a comment.
  */
-export const parseTaskHandle = createParser(
+export const parseTaskReference = createParser(
   'expected an issue such as 7 or acme/shop#7, a URL, or the beginning of a task id: `peer tasks` lists them',
   (text) => {
     const id = cleanPastedText(text).toLowerCase();
@@ -104,9 +104,9 @@ export const parseTaskHandle = createParser(
 );
 
 /** Collects the references of a variadic task argument. */
-export const collectTaskHandles = (text: string, previous: readonly string[] = []): readonly string[] => [
+export const collectTaskReferences = (text: string, previous: readonly string[] = []): readonly string[] => [
   ...previous,
-  parseTaskHandle(text),
+  parseTaskReference(text),
 ];
 
 export const parseAttemptNumber = createParser('expected the number of an attempt, from 1', (text) =>
@@ -121,7 +121,9 @@ export const parseMonth = createParser('expected a month such as 2026-03', (text
   /^20\d\d-(?:0[1-9]|1[0-2])$/.test(text) ? text : null,
 );
 
-/** Creates a parser that accepts one of `words`. Exposes `words` for shell completion. */
+/**
+ * Creates a parser that accepts one of `words`. Shell completion reads the choices from the parser's `words` property.
+ */
 export const createChoiceParser = <const Word extends string>(words: readonly Word[]) =>
   Object.assign(
     createParser(
@@ -146,12 +148,12 @@ export const parseExecutorList = Object.assign(
 );
 
 /** Parses the path of a folder inside the repository. */
-export const normalizeSubfolder = createParser(expectedFolder, parseSubfolder);
+export const parseSubfolderOption = createParser(invalidFolderMessage, parseSubfolder);
 
 const formatLengthError = (text: string, maxLength: number): string =>
   `expected 1 to ${maxLength} characters${text.length > maxLength ? `, got ${text.length}` : ''}`;
 
-export const parseModelName = createParser(`expected ${expectedModel}`, (text) =>
+export const parseModelName = createParser(`expected ${modelNameHint}`, (text) =>
   modelPattern.test(text) ? text : null,
 );
 

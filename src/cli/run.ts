@@ -25,8 +25,8 @@ const pollIntervalMs = 500;
 export type RunFlags = SubmitFlags & Pick<StartFlags, 'executor' | 'command' | 'sandbox'>;
 
 /**
- * `peer run`: starts a standalone peer for the duration of one command. `loadStartFlags` returns this command's options
- * merged with those of the last `peer start`.
+ * `peer run`: submits tasks and follows them. If no peer is running, starts a temporary standalone peer for the
+ * duration of the command. `loadStartFlags` returns this command's options merged with those of the last `peer start`.
  */
 export async function run(context: Context, flags: RunFlags, loadStartFlags: () => Promise<StartFlags>): Promise<void> {
   const submitFlags = { ...flags, follow: true };
@@ -39,7 +39,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
     return submitRequests(context, submitFlags, requests);
   }
   await withProgress(context, 'checking the GitHub login', checkLogin(context, requests));
-  const ready = Promise.withResolvers<void>();
+  const peerReady = Promise.withResolvers<void>();
   const quietContext: Context = {
     ...context,
     env: { LOG_LEVEL: 'error', ...context.env },
@@ -48,58 +48,62 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
   };
   const { executor, command, sandbox } = await loadStartFlags();
   const agentFlags = { ...(executor && { executor }), ...(command && { command }), ...(sandbox && { sandbox }) };
-  const peer = runPeer(
+  const peerExit = runPeer(
     quietContext,
     { ...agentFlags, ...standaloneFlags },
-    { isAlone: true, onReady: () => ready.resolve() },
+    { isAlone: true, onReady: () => peerReady.resolve() },
   );
-  await withProgress(context, 'starting', Promise.race([ready.promise, peer]));
-  let code: ExitCode = ExitCodes.done;
+  await withProgress(context, 'starting', Promise.race([peerReady.promise, peerExit]));
+  let finalExitCode: ExitCode = ExitCodes.done;
   let hasQuestion = false;
-  // Track which tasks are ours: this PC may store older tasks, and another command may share this peer.
+  // Track which tasks this command submitted. The PC may also store older tasks, and other commands may use the same
+  // peer.
   let preexistingIds: ReadonlySet<string> = new Set();
-  const ownTaskIds: string[] = [];
-  const openTasks = async (): Promise<readonly TaskJson[]> =>
+  const submittedTaskIds: string[] = [];
+  const fetchNewOpenTasks = async (): Promise<readonly TaskJson[]> =>
     (await client.tasks()).filter((task) => !isEnded(task) && !preexistingIds.has(task.id));
-  const isOwn = ({ id }: TaskJson): boolean => ownTaskIds.includes(id);
+  const isFromThisCommand = ({ id }: TaskJson): boolean => submittedTaskIds.includes(id);
   const exit = (exitCode: ExitCode): void => {
-    code = exitCode;
-    context.exit(exitCode);
+    finalExitCode = exitCode;
+    context.setExitCode(exitCode);
   };
   try {
     await resumeIfRecoverable(client);
     preexistingIds = new Set((await client.tasks()).map(({ id }) => id));
-    const check = (task: TaskJson): Promise<void> => {
+    const checkTask = (task: TaskJson): Promise<void> => {
       hasQuestion ||= task.question !== null;
       return assertNotBlocked(client, task);
     };
-    await submitRequests({ ...context, exit }, submitFlags, requests, check, ownTaskIds);
+    await submitRequests({ ...context, setExitCode: exit }, submitFlags, requests, checkTask, submittedTaskIds);
   } catch (error) {
     if (!(error instanceof CliError) || error.exitCode === ExitCodes.noPeer) throw error;
-    const isCancelled = await cancelPrompts(client, (await openTasks()).filter(isOwn));
+    const isCancelled = await cancelPromptTasks(client, (await fetchNewOpenTasks()).filter(isFromThisCommand));
     if (error.exitCode !== ExitCodes.interrupted) throw error;
-    const hasOpenIssue = requests.some(({ type }) => type === 'issue') && (await client.tasks()).some(isOpenIssue);
+    const hasOpenIssue = requests.some(({ type }) => type === 'issue') && (await client.tasks()).some(isOpenIssueTask);
     const cancelText = isCancelled ? 'the task is cancelled' : 'it was too late to cancel the task';
     throw new CliError(
       ExitCodes.interrupted,
       `interrupted: ${hasOpenIssue ? 'the same command continues the work' : cancelText}`,
     );
   } finally {
-    await waitForOtherCommands(context, async () => (await openTasks()).some((task) => !isOwn(task)));
+    await waitForOtherCommands(context, async () =>
+      (await fetchNewOpenTasks()).some((task) => !isFromThisCommand(task)),
+    );
     await client.stop();
-    await peer;
+    await peerExit;
   }
   const startCommand =
     (await loadMesh(locateHome(context.env), context.env)) === null ? 'peer init`, then `peer start' : 'peer start';
   if (hasQuestion) context.err(`to answer, first start a peer: \`${startCommand}\``);
-  else if (context.isTerminal) context.err(await nextStepHint(context, code));
+  else if (context.isTerminal) context.err(await nextStepHint(context, finalExitCode));
 }
 
 /**
- * Suggests the next command. The usual advice, such as `peer retry`, needs a running peer, and this peer has stopped.
+ * Suggests what to do next. Does not suggest `peer retry`, which needs a running peer: the temporary peer has stopped
+ * by now.
  */
-async function nextStepHint({ env }: Context, code: ExitCode): Promise<string> {
-  if (code === ExitCodes.failed) return 'to try again without a running peer: the same command with --again';
+async function nextStepHint({ env }: Context, finalExitCode: ExitCode): Promise<string> {
+  if (finalExitCode === ExitCodes.failed) return 'to try again without a running peer: the same command with --again';
   return (await loadMesh(locateHome(env), env)) === null
     ? 'to work on several PCs: `peer start` here, `peer invite`, and `peer join CODE` on the others'
     : 'to share the work with your other PCs: `peer start`';
@@ -109,17 +113,17 @@ async function nextStepHint({ env }: Context, code: ExitCode): Promise<string> {
 async function checkLogin({ env }: Context, requests: readonly SubmitRequest[]): Promise<void> {
   const repository = requests.map((request) => request.repository).find(({ type }) => type === 'github');
   if (repository === undefined) return;
-  const token = await checkToken(env);
-  if (token.type === 'none') {
+  const tokenCheck = await checkToken(env);
+  if (tokenCheck.type === 'none') {
     const message = `work on ${formatRepository(repository)} needs a GitHub login`;
     throw usageError(`${message}: set GITHUB_TOKEN or run \`gh auth login\``);
   }
-  if (token.type === 'refused' && token.error.code === 'unauthorized') throw token.error;
+  if (tokenCheck.type === 'refused' && tokenCheck.error.code === 'unauthorized') throw tokenCheck.error;
 }
 
 /**
- * Resumes this PC if an earlier run left it unavailable because of a rejected login, an API outage or a similar
- * problem. The cause may be fixed by now.
+ * Makes this PC accept work again if an earlier run left it unavailable, for example after a rejected login or an API
+ * outage. The problem may have been fixed since.
  */
 async function resumeIfRecoverable(client: ControlClient): Promise<void> {
   const cause = await fetchUnavailableCause(client);
@@ -127,9 +131,9 @@ async function resumeIfRecoverable(client: ControlClient): Promise<void> {
 }
 
 /**
- * Aborts if the task is blocked. No other PC can take it, so only wait for conditions that clear by themselves, such as
- * a usage limit.
- * @throws CliError if the user must fix something first.
+ * Throws if the task is blocked by a problem that will not clear by itself. A standalone peer has no other PC to hand
+ * the task to. Temporary conditions, such as a usage limit, do not throw.
+ * @throws CliError
  */
 async function assertNotBlocked(client: ControlClient, task: TaskJson): Promise<void> {
   const cause = task.waiting && findBlockingCause(task, await fetchUnavailableCause(client));
@@ -138,30 +142,32 @@ async function assertNotBlocked(client: ControlClient, task: TaskJson): Promise<
 }
 
 /**
- * Returns the problem that the user must fix before this PC can take the task, or null. `unavailable` takes precedence,
- * because it is newer than `task.waiting`.
+ * Returns the problem that the user must fix before this PC can take the task, or null. `unavailableCause` says why
+ * this PC accepts no work. It takes precedence over `task.waiting`, which may be stale.
  */
 export function findBlockingCause(
   task: Pick<TaskJson, 'waiting' | 'attempts'>,
-  unavailable: Cause | null,
+  unavailableCause: Cause | null,
 ): Cause | null {
   const { waiting } = task;
-  const cause = unavailable ?? (waiting?.type === 'declined' ? waiting.declined[0]?.why : undefined);
+  const cause = unavailableCause ?? (waiting?.type === 'declined' ? waiting.declined[0]?.why : undefined);
   if (cause === undefined) return null;
-  return needsUserAction(cause) || (cause.code === 'api-down' && !task.attempts.some(mayHaveWorked)) ? cause : null;
+  return needsUserAction(cause) || (cause.code === 'api-down' && !task.attempts.some(mayHaveMadeProgress))
+    ? cause
+    : null;
 }
 
 /**
- * An attempt that ran longer than this has reached its model's API. If the API never responds (a wrong URL, for
- * example), the agent gives up within three minutes.
+ * An attempt that ran longer than this must have reached the model API: an agent gives up on an unreachable API within
+ * three minutes.
  */
 const minProductiveAttemptMs = 4 * 60_000;
 
 /**
- * Whether the attempt may have done work that is worth waiting for. Also checks the duration, because some agents
- * report no cost.
+ * Whether the attempt probably did some work: it reported a cost, or it ran long enough. The duration matters because
+ * some agents report no cost.
  */
-const mayHaveWorked = ({ costUsd, startedAt, endedAt }: TaskJson['attempts'][number]): boolean =>
+const mayHaveMadeProgress = ({ costUsd, startedAt, endedAt }: TaskJson['attempts'][number]): boolean =>
   (costUsd ?? 0) > 0 || (endedAt !== null && Date.parse(endedAt) - Date.parse(startedAt) > minProductiveAttemptMs);
 
 /** Returns why this PC accepts no work at all, or null. */
@@ -170,6 +176,7 @@ async function fetchUnavailableCause(client: ControlClient): Promise<Cause | nul
   return peers.find(({ self }) => self)?.unavailable?.why ?? null;
 }
 
+/** Start flags for the temporary peer. */
 const standaloneFlags = {
   mdns: false,
   http: null,
@@ -179,16 +186,16 @@ const standaloneFlags = {
   logFormat: 'text',
 } as const satisfies StartFlags;
 
-const isPrompt = ({ key }: TaskJson): boolean => parseTaskKey(key)?.type === 'prompt';
-const isOpenIssue = (task: TaskJson): boolean => !isEnded(task) && !isPrompt(task);
+const isPromptTask = ({ key }: TaskJson): boolean => parseTaskKey(key)?.type === 'prompt';
+const isOpenIssueTask = (task: TaskJson): boolean => !isEnded(task) && !isPromptTask(task);
 
 /**
- * Cancels this run's prompt tasks. Issue tasks stay open because rerunning the command resumes them, but nobody expects
- * a later command to resume an old prompt. Returns whether any task was cancelled.
+ * Cancels the tasks that were created from a prompt, and returns whether any was cancelled. Tasks created from an issue
+ * stay open, so that rerunning the command resumes them.
  */
-async function cancelPrompts(client: ControlClient, ownTasks: readonly TaskJson[]): Promise<boolean> {
+async function cancelPromptTasks(client: ControlClient, submittedTasks: readonly TaskJson[]): Promise<boolean> {
   let isCancelled = false;
-  for (const { id } of ownTasks.filter(isPrompt)) {
+  for (const { id } of submittedTasks.filter(isPromptTask)) {
     const { type } = await client.cancel(id);
     isCancelled ||= type === 'cancelled' || type === 'cancel-pending';
   }
@@ -196,8 +203,8 @@ async function cancelPrompts(client: ControlClient, ownTasks: readonly TaskJson[
 }
 
 /**
- * Keeps the peer running until other commands' tasks have ended. A second `peer run` on this PC shares this peer, and
- * nothing else would continue its work.
+ * Waits until the tasks of other commands have ended. A second `peer run` on this PC uses the same temporary peer,
+ * which must not stop while that work is running.
  */
 async function waitForOtherCommands(context: Context, hasOtherTasks: () => Promise<boolean>): Promise<void> {
   if (!(await hasOtherTasks())) return;

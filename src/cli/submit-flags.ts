@@ -18,8 +18,12 @@ export interface SubmitFlags extends TaskOptions {
   readonly issue?: readonly string[];
   readonly prompt?: readonly string[];
   readonly file?: readonly string[];
+  /** `--here`: send the current clone's unpushed commits and uncommitted changes with the task. */
   readonly here?: boolean;
-  /** The conversation id, or true if `--session` has no value. */
+  /**
+   * `--session`: the id of a Claude Code or Codex conversation to send with the task, or true for the latest
+   * conversation.
+   */
   readonly session?: string | true;
   readonly follow?: boolean;
   readonly json?: boolean;
@@ -35,14 +39,14 @@ export async function parseSubmitFlags(context: Context, flags: SubmitFlags): Pr
     throw usageError('--session needs --here: a conversation goes with its work');
   const skipsDefaultPrompt = session === undefined || issue.length + file.length > 0;
   const prompt = flags.prompt ?? (skipsDefaultPrompt ? [] : ['Finish the work of this conversation']);
-  const givenSources = [issue, prompt, file].filter(({ length }) => length > 0);
-  if (givenSources.length === 0) {
+  const nonEmptySources = [issue, prompt, file].filter(({ length }) => length > 0);
+  if (nonEmptySources.length === 0) {
     throw usageError('say what to do: give an issue, --prompt or --file, such as `peer submit 7`');
   }
   if (prompt.length > 0 && issue.some((text) => !/\d/.test(text))) {
     throw usageError("put the whole prompt in quotes, such as --prompt 'Fix the typo'");
   }
-  if (givenSources.length > 1) throw usageError('give only one of issues, --prompt and --file');
+  if (nonEmptySources.length > 1) throw usageError('give only one of issues, --prompt and --file');
   const requests: SubmitRequest[] = [];
   for (const text of issue.flatMap(splitIssueList)) requests.push(await createIssueRequest(context, text, flags));
   for (const text of prompt)
@@ -75,7 +79,7 @@ export async function readPrompt(context: Context, file: string): Promise<string
   try {
     const { text, warning } = await (file === '-'
       ? readTextStream(context.input(), limit)
-      : readText(resolve(context.cwd, file), { limit, mayBePipe: true }));
+      : readText(resolve(context.cwd, file), { maxBytes: limit, allowsPipe: true }));
     if (warning !== null) context.err(`note: ${source} is ${warning}`);
     return text;
   } catch (error) {

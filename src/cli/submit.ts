@@ -6,10 +6,10 @@ import type { Draft } from '../protocol/record.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
 import { type AbortCheck, follow } from './follow/follow.ts';
-import { createGitHubSources } from './github/peer-queries.ts';
+import { createSubmissionLookups } from './github/peer-queries.ts';
 import { withProgress } from './output/progress.ts';
-import { printSubmitted } from './output/submitted.ts';
-import { taskName, titleText } from './output/task-name.ts';
+import { printSubmission } from './output/submitted.ts';
+import { sanitizeTitle, taskName } from './output/task-name.ts';
 import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
 import { submitHere, warnAboutLocalWork } from './work/submit-here.ts';
 
@@ -20,27 +20,27 @@ export async function submit(context: Context, flags: SubmitFlags): Promise<void
 }
 
 /**
- * Submits a task for each request, then follows the tasks. Calls `check` whenever a followed task changes, and appends
- * the ids of the followed tasks to `followedIds`.
+ * Submits a task for each request. With `--follow`, then follows the tasks and calls `abortCheck` whenever one changes.
+ * Appends the ids of the followed tasks to `followedIds`.
  */
 export async function submitRequests(
   context: Context,
   flags: SubmitFlags,
   requests: readonly SubmitRequest[],
-  check?: AbortCheck,
+  abortCheck?: AbortCheck,
   followedIds: string[] = [],
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: false });
   const { client } = connection;
   if (flags.budgetUsd !== undefined) await warnIfCostUnknown(context, client);
-  const pendingDrafts = buildDrafts(context, client, flags, requests);
-  const drafts = await withProgress(context, 'reading the issues and checking the repository', pendingDrafts);
+  const draftsPromise = buildDrafts(context, client, flags, requests);
+  const drafts = await withProgress(context, 'reading the issues and checking the repository', draftsPromise);
   const promptRequest = flags.here === true ? undefined : requests.find(({ type }) => type === 'prompt');
-  // Ignore errors: this is only a hint, so an unreadable clone must not block the task.
+  // The warning is optional, so ignore errors such as an unreadable clone.
   if (promptRequest !== undefined) await warnAboutLocalWork(context, promptRequest.repository).catch(() => {});
   const exitCodes: ExitCode[] = [];
-  const names = new Map<string, string>();
-  const taskContext: Context = { ...context, exit: (code) => void exitCodes.push(code) };
+  const taskNamesById = new Map<string, string>();
+  const taskContext: Context = { ...context, setExitCode: (code) => void exitCodes.push(code) };
   for (const [index, draft] of drafts.entries()) {
     const reply = await (flags.here === true
       ? submitHere(taskContext, client, draft, flags)
@@ -51,22 +51,23 @@ export async function submitRequests(
         ));
     if (reply.type === 'refused' && drafts.length > 1) {
       const summary = `${drafts.length - index} of ${drafts.length} tasks were not submitted`;
-      throw new CliError(ExitCodes.failed, `${summary}, from ${titleText(draft.title)} on: ${reply.reason}`);
+      throw new CliError(ExitCodes.failed, `${summary}, from ${sanitizeTitle(draft.title)} on: ${reply.reason}`);
     }
-    const task = printSubmitted(taskContext, reply, flags);
+    const task = printSubmission(taskContext, reply, flags);
     if (task === null) continue;
     followedIds.push(task.id);
-    names.set(task.id, taskName(task));
+    taskNamesById.set(task.id, taskName(task));
   }
   for (const id of followedIds) {
-    if (followedIds.length > 1 && flags.json !== true) context.out(`\n── ${names.get(id)}`);
-    await follow(taskContext, client, id, flags.json === true, check);
+    if (followedIds.length > 1 && flags.json !== true) context.out(`\n── ${taskNamesById.get(id)}`);
+    await follow(taskContext, client, id, flags.json === true, abortCheck);
   }
-  context.exit(exitCodes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
+  context.setExitCode(exitCodes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
 }
 
 /**
- * Builds and validates all drafts before any is submitted, so one invalid request cannot cause a partial submission.
+ * Builds and validates a draft (a task that is not yet submitted) for every request. Doing this up front prevents a
+ * partial submission if one request is invalid.
  */
 async function buildDrafts(
   context: Context,
@@ -74,9 +75,9 @@ async function buildDrafts(
   flags: SubmitFlags,
   requests: readonly SubmitRequest[],
 ): Promise<readonly Draft[]> {
-  const sources = createGitHubSources(client, context.env);
+  const sources = createSubmissionLookups(client, context.env);
   const drafts = new Map<string, Draft>();
-  const origin: RequestOrigin = { ...context, note: (text) => context.err(`note: ${text(asFlag)}`) };
+  const origin: RequestOrigin = { ...context, warn: (text) => context.err(`note: ${text(asFlag)}`) };
   for (const request of requests) {
     const draft = await buildCheckedDraft(origin, flags, request, sources);
     drafts.set(draft.key, draft);

@@ -12,7 +12,7 @@ export function formatUsageError({ code, message }: CommanderError, command: str
   const subject = flags === '' ? argumentLabelOf(name) : (/--[\w-]+/.exec(flags)?.[0] ?? flags);
   switch (code) {
     case 'commander.invalidArgument':
-      // `expected` comes from the parsers in values.ts.
+      // `expected` is the error message of a value parser in values.ts.
       return `${subject} '${clipText(sanitizeLine(value), 60)}' is not valid: ${expected}`;
     case 'commander.optionMissingArgument':
       return `${subject} needs a value, ${/<.+>/.exec(flags)?.[0] ?? ''}: ${help}`;

@@ -8,18 +8,20 @@ import { importLegacyEndedPulls } from './watching/ended-pulls.ts';
 import { IdlePullCache } from './watching/idle-pull-cache.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';
 
-/** Starts watching repositories, updating comments on issues, and notifying the user. */
+/** Starts the jobs that poll watched repositories, update progress comments on issues, and notify the user. */
 export async function startWatchersAndNotifier(peer: RunningPeer): Promise<RunningWatcher> {
   const { context, home, service, options, offer, log, resources } = peer;
-  await importLegacyEndedPulls(service, home.pulls);
+  await importLegacyEndedPulls(service, home.legacyPulls);
   const watcher = startWatching(context, service, offer.catalogue, log, new IdlePullCache(home.idlePulls));
   resources.defer(() => watcher.close());
-  resources.defer(startProgressReporter(context, service, watcher.freeAt));
-  resources.defer(await startNotifier(service, { path: home.told, channels: createChannels(options, context), log }));
+  resources.defer(startProgressReporter(context, service, watcher.nextRequestAt));
+  resources.defer(
+    await startNotifier(service, { path: home.sentNotifications, channels: createChannels(options, context), log }),
+  );
   return watcher;
 }
 
 const createChannels = ({ notify }: StartOptions, { env }: ProcessContext): Channels => ({
   desktop: notify.desktop ? createDesktopChannel(env) : null,
-  own: notify.own === null ? null : createCustomChannel(notify.own, env),
+  custom: notify.customTarget === null ? null : createCustomChannel(notify.customTarget, env),
 });

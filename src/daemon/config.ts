@@ -12,7 +12,7 @@ const isRepository = (name: string): boolean => /^(?:[\w-]+\/[\w.-]+$|\/|[^:]+:)
 /**
  * Loads config.json and normalizes its repository keys (web URL, clone URL or folder) to the names that tasks use.
  * Calls `warn` for each entry that has no effect.
- * @throws HomeError
+ * @throws HomeError if config.json is invalid.
  */
 export async function loadNormalizedConfig(
   env: Environment,

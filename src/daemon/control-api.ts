@@ -12,32 +12,32 @@ import { updateRoutes } from './updater/routes.ts';
 import type { RunningWatcher } from './watching/start-watching.ts';
 
 interface ControlApiOptions {
-  readonly http: HttpApi | null;
+  readonly httpApi: HttpApi | null;
   readonly watcher: RunningWatcher | null;
-  readonly costs: ControlAppDeps['costs'];
+  readonly costs: ControlAppDeps['readCosts'];
   readonly stop: (restart?: boolean) => void;
 }
 
 /** Serves the control API on the peer's Unix socket, and over TCP if `--http` is set. */
 export async function serveControlApi(
   peer: RunningPeer,
-  { http, watcher, costs, stop }: ControlApiOptions,
+  { httpApi, watcher, costs, stop }: ControlApiOptions,
 ): Promise<void> {
   const { context, home, service, meshFile, rollout, isAlone, log, resources } = peer;
-  const extend: ControlAppDeps['extend'] = (app) => {
+  const extend: ControlAppDeps['addExtraRoutes'] = (app) => {
     gitHubRoutes(context.env)(app);
     if (!isAlone) memberRoutes(service, meshFile, rollout)(app);
     if (rollout !== null) updateRoutes(service, rollout)(app);
-    pageLinkRoutes(http)(app);
+    pageLinkRoutes(httpApi)(app);
   };
   const control = await serveControl(service, socketPath(home), stop, {
     ...stubControlDeps,
     log,
-    costs,
-    extend,
-    draft: createDraftBuilder(context, service),
-    ...(watcher && { watching: watcher, persistPause: createPauseSaver(home, log) }),
+    readCosts: costs,
+    addExtraRoutes: extend,
+    createDraft: createDraftBuilder(context, service),
+    ...(watcher && { watchService: watcher, persistPause: createPauseSaver(home, log) }),
   });
   resources.defer(() => control.close());
-  http?.serve(control.fetch);
+  httpApi?.serve(control.fetch);
 }

@@ -13,9 +13,9 @@ import {
   type CostRow,
   costRowSchema,
   dayText,
-  endedCosts,
+  endedAttemptCosts,
   mergeByMaximum,
-  runningCosts,
+  runningAttemptCosts,
   sumRows,
 } from '../view/costs.ts';
 
@@ -24,9 +24,12 @@ const retentionMs = 366 * dayMs;
 const saveIntervalMs = 3_600_000;
 
 const ledgerSchema = z.object({
-  /** When this PC last read the mesh's tasks. */
+  /** When the ledger was last updated from the task list, in epoch ms. */
   seenAt: z.number(),
-  /** The [from, to] intervals in which this PC missed tasks, because it was off for longer than tasks are retained. */
+  /**
+   * The [from, to] intervals that the ledger has no data for: this PC was off, and the tasks of that time expired
+   * before it came back.
+   */
   gaps: z.array(z.tuple([z.number(), z.number()])),
   rows: z.array(costRowSchema),
 });
@@ -37,30 +40,30 @@ export interface CostLedger extends AsyncDisposable {
   rows(): readonly CostRow[];
 }
 
-interface Options {
+interface CostLedgerOptions {
   readonly path: string;
   readonly log: Log;
   readonly now?: () => number;
 }
 
 /**
- * Opens the ledger that retains the mesh's agent costs for a year. Each PC computes daily totals from its own copy of
- * the tasks before they expire, so the result does not depend on which PCs are online.
+ * Opens the ledger, which keeps daily totals of the mesh's agent costs for a year. Each PC builds its own ledger from
+ * its copy of the tasks, so the totals do not depend on which PCs are online.
  */
 export async function openCostLedger(
   service: Pick<PeerService, 'view'>,
-  { path, log, now = Date.now }: Options,
+  { path, log, now = Date.now }: CostLedgerOptions,
 ): Promise<CostLedger> {
   let savedText = (await tryReadFile(path)) ?? '';
   let ledger = parseLedger(savedText);
-  const refresh = (): readonly CostRow[] => {
+  const updateAndGetRunningCosts = (): readonly CostRow[] => {
     const tasks = tasksJson(service.view());
     const nowMs = now();
-    ledger = updateLedger(ledger, endedCosts(tasks), nowMs);
-    return runningCosts(tasks, nowMs);
+    ledger = updateLedger(ledger, endedAttemptCosts(tasks), nowMs);
+    return runningAttemptCosts(tasks, nowMs);
   };
   const save = async (): Promise<void> => {
-    refresh();
+    updateAndGetRunningCosts();
     const text = serializeLedger(ledger);
     if (text === savedText) return;
     await writeAtomically(path, text);
@@ -71,8 +74,12 @@ export async function openCostLedger(
   await trySave();
   return {
     rows: () => {
-      const runningRows = refresh();
-      return sumRows([...ledger.rows, ...missedCosts(ledger, service.view().tombstones(), now()), ...runningRows]);
+      const runningRows = updateAndGetRunningCosts();
+      return sumRows([
+        ...ledger.rows,
+        ...recoverMissedCosts(ledger, service.view().tombstones(), now()),
+        ...runningRows,
+      ]);
     },
     [Symbol.asyncDispose]: async () => {
       stopSaving();
@@ -82,7 +89,7 @@ export async function openCostLedger(
 }
 
 function updateLedger({ seenAt, gaps, rows }: Ledger, endedRows: readonly CostRow[], nowMs: number): Ledger {
-  const tasksRetainedFrom = nowMs - defaultTiming.keepFinishedMs;
+  const tasksRetainedFrom = nowMs - defaultTiming.endedTaskRetentionMs;
   const firstDay = dayText(nowMs - retentionMs);
   return {
     // Never move backwards: with a dead hardware clock, the time may be months in the past.
@@ -92,8 +99,11 @@ function updateLedger({ seenAt, gaps, rows }: Ledger, endedRows: readonly CostRo
   };
 }
 
-/** Recovers costs from tombstones for tasks that began and ended within a gap. Only their totals are available. */
-function missedCosts({ gaps }: Ledger, tombstones: readonly Tombstone[], nowMs: number): readonly CostRow[] {
+/**
+ * Returns the costs of tasks that began and ended within a gap in the ledger. The costs come from the tombstones of the
+ * expired tasks, which hold only totals.
+ */
+function recoverMissedCosts({ gaps }: Ledger, tombstones: readonly Tombstone[], nowMs: number): readonly CostRow[] {
   return tombstones.flatMap(({ createdAt, endedAt, repository, attempts: runs, spentUsd }) => {
     const isMissed = gaps.some(([from, to]) => createdAt >= from && endedAt < to) && endedAt > nowMs - retentionMs;
     if (!isMissed || spentUsd === 0) return [];
@@ -102,18 +112,21 @@ function missedCosts({ gaps }: Ledger, tombstones: readonly Tombstone[], nowMs: 
 }
 
 /**
- * At the default quality, brotli blocks the event loop for seconds on a busy year, and the peer would lose its leases.
+ * Lowers the brotli quality. At the default, compressing a large ledger blocks the event loop for seconds, and the peer
+ * would lose its leases.
  */
 const fastBrotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
 
-/** Compresses the ledger. Rounds costs to a tenth of a cent, which is precise enough and compresses well. */
+/**
+ * Returns the ledger as brotli-compressed JSON in base64. Rounds costs to a tenth of a cent, which compresses better.
+ */
 function serializeLedger({ seenAt, gaps, rows }: Ledger): string {
   const roundedRows = rows.map((row) => ({ ...row, costUsd: row.costUsd && Math.round(row.costUsd * 1_000) / 1_000 }));
   const ledger: Ledger = { seenAt, gaps, rows: roundedRows };
   return brotliCompressSync(JSON.stringify(ledger), fastBrotliOptions).toString('base64');
 }
 
-/** Parses the ledger file. Returns an empty ledger if the file is missing or corrupt, to be refilled from the tasks. */
+/** Parses the ledger file's content. Returns an empty ledger if the content is empty or corrupt. */
 function parseLedger(text: string): Ledger {
   let json = '';
   try {

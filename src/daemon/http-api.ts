@@ -64,7 +64,7 @@ const externalInterfaces = (): NetworkInterfaces =>
 export const tokenLocation = ({ apiToken }: Home, env: ProcessContext['env']): string =>
   env.PEER_API_TOKEN ? 'PEER_API_TOKEN' : apiToken;
 
-/** Warns if the API listens beyond loopback. */
+/** Warns if the API listens on a non-loopback address. */
 export function warnIfApiExposed(url: string, log: Log): void {
   if (!isLoopback(new URL(url).hostname)) log('warn', 'http', { reason: noTlsWarning });
 }

@@ -8,9 +8,9 @@ import type { SandboxFactory } from '../sandbox/sandbox.ts';
 /** The agents, reviewer, specialists and sandboxes that this PC offers to the mesh. */
 export interface Offer {
   /** The selected agents, or the reason why there are none. */
-  readonly chosen: ChosenAgents | ExecutorChoiceFailure;
-  /** Null if reviews are not configured. */
-  readonly reviewing: Reviewer | null;
+  readonly agentChoice: ChosenAgents | ExecutorChoiceFailure;
+  /** The agent that reviews changes. Null if reviews are not configured. */
+  readonly reviewerChoice: Reviewer | null;
   readonly catalogue: SpecialistCatalogue;
   readonly sandboxes: SandboxFactory;
   /** Problems that keep this PC from taking work until the user fixes them and restarts the peer. */
@@ -19,14 +19,14 @@ export interface Offer {
 
 /** Describes this PC's agents in the form that is advertised to other peers. */
 export async function toAdvertisedAgents(
-  chosen: ChosenAgents | ExecutorChoiceFailure,
+  agentChoice: ChosenAgents | ExecutorChoiceFailure,
 ): Promise<CoreConfig['executor']> {
-  if ('reason' in chosen) return { fixes: chosen.fixes };
+  if ('reason' in agentChoice) return { fixes: agentChoice.fixes };
   const toAgent = async ({ executor: { name, isPrepaid = false }, env }: ChosenAgent): Promise<Agent> => ({
     name,
     account: await accountHashOf(name, env),
     isPrepaid,
   });
-  const [primary, ...fallbacks] = chosen.agents;
+  const [primary, ...fallbacks] = agentChoice.agents;
   return { ...(await toAgent(primary)), next: await Promise.all(fallbacks.map(toAgent)) };
 }

@@ -11,15 +11,15 @@ import type { Verify } from '../protocol/record.ts';
 export interface LocalPeerState {
   readonly identity: Identity & { readonly verify: Verify };
   readonly store: Store;
-  readonly restored: RestoredState;
+  readonly restoredState: RestoredState;
 }
 
 const maxListedRecords = 3;
 const maxReasonLength = 100;
 
 /**
- * Opens the store and the identity. If the store may have lost votes, discards the identity and creates a new one. The
- * mesh then treats the old peer as a PC that never returns.
+ * Opens the store and loads the peer's identity. If the store may have lost election votes, replaces the identity so
+ * that the peer cannot vote twice. The mesh then treats the old identity as permanently offline.
  * @throws StoreError or HomeError
  */
 export async function openPeerState(home: Home, log: Log): Promise<LocalPeerState> {
@@ -34,8 +34,9 @@ export async function openPeerState(home: Home, log: Log): Promise<LocalPeerStat
     await removeIdentity(home);
     return false;
   });
-  if (restored.unreadable.length > 0) log('warn', 'store', { reason: describeUnreadable(restored.unreadable) });
-  return { identity: { ...(await loadIdentity(home)), verify }, store, restored };
+  if (restored.unreadableRecords.length > 0)
+    log('warn', 'store', { reason: describeUnreadable(restored.unreadableRecords) });
+  return { identity: { ...(await loadIdentity(home)), verify }, store, restoredState: restored };
 }
 
 function describeLoss({ store }: Home, loss: DataLoss): string {
@@ -56,7 +57,7 @@ function describeLoss({ store }: Home, loss: DataLoss): string {
 function describeUnreadable(unreadable: readonly UnreadableRecord[]): string {
   const listedRecords = unreadable
     .slice(0, maxListedRecords)
-    .map(({ key, why }) => `${key} (${clipText(sanitizeLine(why), maxReasonLength)})`);
+    .map(({ key, reason }) => `${key} (${clipText(sanitizeLine(reason), maxReasonLength)})`);
   const omittedCount = unreadable.length - listedRecords.length;
   const countText = unreadable.length === 1 ? '1 record' : `${unreadable.length} records`;
   return `set aside ${countText} that cannot be read: ${[...listedRecords, ...(omittedCount > 0 ? [`${omittedCount} more`] : [])].join(', ')}`;

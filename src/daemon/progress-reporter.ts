@@ -9,28 +9,42 @@ import type { View } from '../peer/core/view.ts';
 import type { PeerService } from '../peer/service.ts';
 import { type TaskKey, type WallMs, wallMs } from '../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../protocol/values/task-key.ts';
-import { openFailures } from '../view/follow-ups.ts';
+import { findUnresolvedFailures } from '../view/follow-ups.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { supervisedClock } from './watching/start-watching.ts';
 
 /**
- * How often to check all comments. Each check retries failed updates, and picks up changes from while another PC was
- * the poller.
+ * Interval for checking all progress comments. Each check retries failed updates and catches up on changes that
+ * happened while another PC polled the repository.
  */
 const checkIntervalMs = 30_000;
-/** After a network partition or a restart, another PC may still be writing a comment for this long. */
+/**
+ * Delay before the comment cache is invalidated after a peer connects or the watches change. The previous poller may
+ * still be writing a comment until the delay ends.
+ */
 const recheckDelayMs = 10_000;
 
 const jobName = 'updating comments on GitHub';
 
 /**
- * Keeps the progress comments on issues up to date, in the repositories that this PC polls. `freeAt` returns when the
- * mesh may next use its login's GitHub rate limit. Returns a function that stops reporting.
+ * Keeps the progress comments on issues up to date, in the repositories that this PC polls. Returns a function that
+ * stops reporting.
+ *
+ * `rateLimitFreeAt` returns the time at which the GitHub rate limit allows requests again.
  */
-export function startProgressReporter({ env }: ProcessContext, service: PeerService, freeAt: () => WallMs): () => void {
+export function startProgressReporter(
+  { env }: ProcessContext,
+  service: PeerService,
+  rateLimitFreeAt: () => WallMs,
+): () => void {
   const github = new GitHub(gitHubSettings(env));
-  const comments = new ProgressComments(github, supervisedClock(jobName), wallMs(service.startedAt.getTime()), freeAt);
-  const report = (key: TaskKey | null): void => {
+  const comments = new ProgressComments(
+    github,
+    supervisedClock(jobName),
+    wallMs(service.startedAt.getTime()),
+    rateLimitFreeAt,
+  );
+  const updateComments = (key: TaskKey | null): void => {
     const view = service.view();
     const polledWatches = view.watches().filter(({ isOurs }) => isOurs);
     if (polledWatches.length === 0) return;
@@ -39,7 +53,7 @@ export function startProgressReporter({ env }: ProcessContext, service: PeerServ
       task: taskJson({ ...taskView, progress: null }),
       pull: taskView.pull,
       base: taskView.task.body.base,
-      failed: failedFollowUps(view, taskView),
+      failedFollowUps: failedFollowUps(view, taskView),
     }));
     const names = new Map<string, string>(view.names());
     const nameOf = (peer: string): string => names.get(peer) ?? 'another PC';
@@ -48,17 +62,17 @@ export function startProgressReporter({ env }: ProcessContext, service: PeerServ
   let recheckAt = Number.POSITIVE_INFINITY;
   const unsubscribe = service.subscribe((event) => {
     if (event.type === 'watches' || event.type === 'peer-up') recheckAt = Date.now() + recheckDelayMs;
-    if (event.type === 'watches') report(null);
+    if (event.type === 'watches') updateComments(null);
     if (event.type !== 'task') return;
     const { source, key, repository } = service.view().task(event.task)?.task.body ?? {};
-    if (source?.type === 'issue' && repository?.type === 'github' && key !== undefined) report(key);
+    if (source?.type === 'issue' && repository?.type === 'github' && key !== undefined) updateComments(key);
   });
   const stopTimer = every(jobName, checkIntervalMs, () => {
-    if (Date.now() >= recheckAt && freeAt() <= Date.now()) {
+    if (Date.now() >= recheckAt && rateLimitFreeAt() <= Date.now()) {
       recheckAt = Number.POSITIVE_INFINITY;
       comments.invalidateCache();
     }
-    report(null);
+    updateComments(null);
   });
   return () => {
     unsubscribe();
@@ -67,7 +81,10 @@ export function startProgressReporter({ env }: ProcessContext, service: PeerServ
   };
 }
 
-/** Returns the unresolved follow-up failures of the task's pull request, if the mesh still works on it. */
+/**
+ * Returns the failed follow-up tasks of a task's pull request that are still unresolved. Empty if the mesh no longer
+ * works on the pull request.
+ */
 function failedFollowUps(view: Pick<View, 'tasks'>, { task, pull }: TaskView): readonly TaskJson[] {
   const { repository } = task.body;
   if (repository.type !== 'github' || pull?.state !== 'open' || pull.isStopped) return [];
@@ -75,5 +92,5 @@ function failedFollowUps(view: Pick<View, 'tasks'>, { task, pull }: TaskView): r
   const followUps = view
     .tasks()
     .flatMap((taskView) => (taskView.task.body.key.startsWith(prefix) ? [taskJson(taskView)] : []));
-  return openFailures(followUps, pull.head);
+  return findUnresolvedFailures(followUps, pull.head);
 }

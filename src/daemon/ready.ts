@@ -1,24 +1,27 @@
 import { type ChosenAgents, type ExecutorChoiceFailure, formatExecutor } from '../agents/executors/choose.ts';
 import { sanitizeLine, sanitizeName } from '../base/console-text.ts';
 import { wrap } from '../base/width.ts';
-import type { TokenCheck } from '../github/api/access.ts';
+import type { TokenCheckResult } from '../github/api/access.ts';
 import type { PeerService } from '../peer/service.ts';
 
 /** The URL of the HTTP API and the location of its token. */
 export interface HttpApiInfo {
   readonly url: string;
-  /** A file path or the name of an environment variable. */
+  /** Where the token is stored: a file path or the name of an environment variable. */
   readonly tokenIn: string;
 }
 
 /** The data for the summary that the peer prints after startup. */
 export interface StartupOverview {
   readonly agents: ChosenAgents | ExecutorChoiceFailure;
-  /** Null if GitHub has not answered yet. */
-  readonly github: TokenCheck | null;
+  /** The result of checking the GitHub login. Null if GitHub has not answered yet. */
+  readonly github: TokenCheckResult | null;
   readonly api: HttpApiInfo | null;
-  /** Set only on the first start. `joinCode` is null where the code must not be shown, such as in a log file. */
-  readonly first: { readonly joinCode: string | null } | null;
+  /**
+   * Null unless this is the PC's first start. `joinCode` is null if the output is unsafe for secrets, such as a log
+   * file.
+   */
+  readonly firstStart: { readonly joinCode: string | null } | null;
 }
 
 type Row = readonly [label: string, text: string];
@@ -48,7 +51,7 @@ function toHostPort(multiaddr: string): string {
 }
 
 /** Formats the summary of this PC's capabilities. On the first start, adds the next steps. */
-export function overviewText({ agents, github, api, first }: StartupOverview, columns: number | null): string {
+export function overviewText({ agents, github, api, firstStart }: StartupOverview, columns: number | null): string {
   const rows: readonly Row[] = [
     ...agentRows(agents),
     ['GitHub', gitHubText(github)],
@@ -56,10 +59,10 @@ export function overviewText({ agents, github, api, first }: StartupOverview, co
     ...(columns === null
       ? []
       : [['stop', 'Ctrl-C; to run it without this terminal: peer start --background'] as const]),
-    ...(first === null || 'reason' in agents
+    ...(firstStart === null || 'reason' in agents
       ? []
       : [['next', `in another terminal: ${exampleCommand(github)}`] as const]),
-    ...(first === null ? [] : [morePcsRow(first.joinCode)]),
+    ...(firstStart === null ? [] : [addPcsHintRow(firstStart.joinCode)]),
   ];
   const lines = rows.flatMap(([label, text]) =>
     wrap(sanitizeLine(text), Math.max(20, (columns ?? defaultColumns) - labelWidth - 2)).map(
@@ -67,43 +70,43 @@ export function overviewText({ agents, github, api, first }: StartupOverview, co
     ),
   );
   // Put the join code on its own unwrapped line, so it is easy to copy.
-  const joinLines = first?.joinCode == null ? [] : [`  peer join ${first.joinCode}`, '  peer start'];
+  const joinLines = firstStart?.joinCode == null ? [] : [`  peer join ${firstStart.joinCode}`, '  peer start'];
   return [...lines, ...joinLines].join('\n');
 }
 
 /** Suggests a first command. Without a GitHub login, only local folders and other git servers work. */
-const exampleCommand = (github: TokenCheck | null): string =>
-  github?.type === 'none'
+const exampleCommand = (gitHubLogin: TokenCheckResult | null): string =>
+  gitHubLogin?.type === 'none'
     ? "peer submit --prompt 'What to do' --repo ./my-repository"
     : 'peer submit 7 --repo OWNER/NAME';
 
-const morePcsRow = (joinCode: string | null): Row => [
+const addPcsHintRow = (joinCode: string | null): Row => [
   'more PCs',
   joinCode === null
     ? '`peer invite` here prints the code for `peer join CODE` there'
     : 'install `peer` there, and run:',
 ];
 
-function agentRows(chosen: ChosenAgents | ExecutorChoiceFailure): readonly Row[] {
-  if ('reason' in chosen)
-    return [['agent', `none, so this PC takes no work: ${chosen.fixes.join(', or ') || chosen.reason}`]];
+function agentRows(agentChoice: ChosenAgents | ExecutorChoiceFailure): readonly Row[] {
+  if ('reason' in agentChoice)
+    return [['agent', `none, so this PC takes no work: ${agentChoice.fixes.join(', or ') || agentChoice.reason}`]];
   return [
-    ...chosen.agents.map((agent, index): Row => [index === 0 ? 'agent' : 'then', formatExecutor(agent)]),
-    ...chosen.missing.map(({ reason }): Row => ['missing', reason]),
+    ...agentChoice.agents.map((agent, index): Row => [index === 0 ? 'agent' : 'then', formatExecutor(agent)]),
+    ...agentChoice.unavailable.map(({ reason }): Row => ['missing', reason]),
   ];
 }
 
-function gitHubText(github: TokenCheck | null): string {
-  switch (github?.type) {
+function gitHubText(gitHubLogin: TokenCheckResult | null): string {
+  switch (gitHubLogin?.type) {
     case undefined:
       return 'does not answer yet';
     case 'valid':
-      return `logged in as ${github.login}`;
+      return `logged in as ${gitHubLogin.login}`;
     case 'none':
       return 'no login, so this PC opens no pull requests: set GITHUB_TOKEN or run `gh auth login`, then start again';
     case 'refused':
-      return github.error.code === 'unauthorized'
-        ? `this PC opens no pull requests, because ${github.error.message}`
-        : github.error.message;
+      return gitHubLogin.error.code === 'unauthorized'
+        ? `this PC opens no pull requests, because ${gitHubLogin.error.message}`
+        : gitHubLogin.error.message;
   }
 }

@@ -7,7 +7,7 @@ import { hasLogin } from '../github/api/access.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
 import { createMesh, loadMesh } from '../peer/home/mesh.ts';
-import { saveName, saveNameAfterClash } from '../peer/home/name.ts';
+import { saveName, saveNameAfterConflict } from '../peer/home/name.ts';
 import type { PeerService } from '../peer/service.ts';
 import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts';
 import { startWatchersAndNotifier } from './background-jobs.ts';
@@ -33,11 +33,11 @@ import { announceStart, formatAgents, logWarnings, printReady } from './startup-
 import type { RunningWatcher } from './watching/start-watching.ts';
 import { startWebhookListener, webhookPath } from './watching/webhooks.ts';
 
-/** Options and callbacks of the command that hosts the peer. */
+/** Options and callbacks of the CLI command that runs the peer in its process. */
 export interface PeerHost {
-  /** True for `peer run`: the peer connects to no other PC and watches no repository, and the host handles signals. */
+  /** True for `peer run`: the peer connects to no other PC, watches no repository and installs no signal handlers. */
   readonly isAlone: boolean;
-  /** Called once the peer is ready. Calling `crash` hands over the work and makes `runPeer` throw the error. */
+  /** Called once the peer is ready. The `crash` callback stops the peer and makes `runPeer` throw the given error. */
   readonly onReady: (crash: (error: unknown) => void) => void;
 }
 
@@ -48,35 +48,35 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   );
   const home = await openHome(context.env);
   stderrWriter().reopenIfDeleted(home.log);
-  const request = { context, home, flags, isAlone: host.isAlone, log };
-  const { options, offer } = await resolveOptions(request);
+  const startRequest = { context, home, flags, isAlone: host.isAlone, log };
+  const { options, offer } = await runStartupChecks(startRequest);
   if (flags.check === true) {
-    context.out(formatAgents(offer.chosen));
+    context.out(formatAgents(offer.agentChoice));
     return false;
   }
 
   await using resources = new DisposeStack();
   resources.defer(logFailures(log));
   let watcher: RunningWatcher | null = null;
-  // Bind the ports before joining the mesh, because they may be in use.
-  const http = await openHttp(options, home, context.env);
-  resources.defer(() => http?.close());
-  const webhooks = await startWebhookListener(context, options, (delivery) => watcher?.deliver(delivery));
+  // Bind the ports first, so a port conflict fails the start before the peer joins the mesh.
+  const httpApi = await openHttp(options, home, context.env);
+  resources.defer(() => httpApi?.close());
+  const webhooks = await startWebhookListener(context, options, (delivery) => watcher?.handleWebhook(delivery));
   resources.defer(() => webhooks?.close());
 
-  const { peer, isNewMesh, stop, crash, stopped } = await joinMesh(request, options, offer, resources);
+  const { peer, isNewMesh, stop, crash, stopped } = await joinMesh(startRequest, options, offer, resources);
   const { service, rollout } = peer;
   if (!host.isAlone) watcher = await startWatchersAndNotifier(peer);
   const costLedger = resources.use(await openCostLedger(service, { path: home.costs, log }));
   if (rollout !== null) resources.defer(rollout.start(service, () => stop(true)));
-  await serveControlApi(peer, { http, watcher, costs: costLedger.rows, stop });
+  await serveControlApi(peer, { httpApi, watcher, costs: costLedger.rows, stop });
 
-  const api = http && { url: http.url, tokenIn: tokenLocation(home, context.env) };
-  printReady(context, service, options.logFormat, api);
-  if (http !== null) warnIfApiExposed(http.url, log);
+  const apiInfo = httpApi && { url: httpApi.url, tokenIn: tokenLocation(home, context.env) };
+  printReady(context, service, options.logFormat, apiInfo);
+  if (httpApi !== null) warnIfApiExposed(httpApi.url, log);
   if (webhooks !== null) log('info', 'webhook', { reason: `listening on ${webhooks.url}${webhookPath}` });
   host.onReady(crash);
-  announceStart(peer, api, isNewMesh);
+  announceStart(peer, apiInfo, isNewMesh);
 
   const shouldRestart = await stopped;
   await resources[Symbol.asyncDispose]();
@@ -86,19 +86,19 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
 
 type StartRequest = Pick<RunningPeer, 'context' | 'home' | 'isAlone' | 'log'> & { readonly flags: StartFlags };
 
-/** Runs the startup checks, and logs their warnings. Throws if one fails. */
-async function resolveOptions(request: StartRequest): Promise<Pick<RunningPeer, 'options' | 'offer'>> {
-  const { flags, log } = request;
-  const reusedOptions = flags.last?.reusedText ?? '';
+/** Runs the startup checks, logs their warnings and returns the resolved options. Throws if a check fails. */
+async function runStartupChecks(startRequest: StartRequest): Promise<Pick<RunningPeer, 'options' | 'offer'>> {
+  const { flags, log } = startRequest;
+  const reusedOptions = flags.savedOptions?.reusedText ?? '';
   if (reusedOptions !== '')
     log('info', 'options', { reason: `${reusedOptions}, as last time; --defaults forgets them` });
-  const { checks, ready } = await checkStart(request);
-  if (ready === null) {
+  const { checks, startup } = await checkStart(startRequest);
+  if (startup === null) {
     const failedChecks = checks.filter(({ state }) => state === 'bad');
     throw usageError(failedChecks.map(({ detail }) => detail).join('; '));
   }
   logWarnings(checks, log);
-  return ready;
+  return startup;
 }
 
 /** Loads the mesh that this PC belongs to, or creates one. */
@@ -113,23 +113,26 @@ async function openMesh({ context, home, flags, isAlone }: StartRequest, { mdns 
   return { meshFile: new MeshFileWriter(home, mesh), isNewMesh: existingMesh === null };
 }
 
-/** Starts the peer's service, and connects everything that can stop it. `stopped` resolves to whether to restart. */
-async function joinMesh(request: StartRequest, options: StartOptions, offer: Offer, resources: DisposeStack) {
-  const { context, home, flags, isAlone, log } = request;
-  // Prefetch the login: the first bids depend on it, and `gh` is slow to answer.
+/**
+ * Starts the peer service and installs its shutdown handlers. The returned `stopped` promise resolves to true if the
+ * peer should restart.
+ */
+async function joinMesh(startRequest: StartRequest, options: StartOptions, offer: Offer, resources: DisposeStack) {
+  const { context, home, flags, isAlone, log } = startRequest;
+  // Cache the GitHub login now: the peer needs it to bid for tasks, and `gh` is slow.
   await hasLogin(context.env);
-  const { meshFile, isNewMesh } = await openMesh(request, options);
+  const { meshFile, isNewMesh } = await openMesh(startRequest, options);
   // Redact the notification target: a webhook URL often contains a token.
-  secrets.registerVariables({ notify: options.notify.own ?? undefined });
+  secrets.registerVariables({ notify: options.notify.customTarget ?? undefined });
 
   const stopped = Promise.withResolvers<boolean>();
   // Prevent an unhandled rejection until the caller awaits the promise.
   stopped.promise.catch(() => {});
-  // Until the service runs, a crash has no work to hand over.
+  // During startup there is no work to hand over, so a crash only rejects `stopped`.
   let crash = stopped.reject;
   const serviceOptions = { ...options, ...offer, isAlone };
-  const started = await startService(context, home, meshFile, serviceOptions, log, (error) => crash(error));
-  const { service, store } = started;
+  const startedService = await startService(context, home, meshFile, serviceOptions, log, (error) => crash(error));
+  const { service, store } = startedService;
 
   if (!isAlone) await restorePause(service, home, log);
   if (!isAlone) await recordSandboxState(home, options.sandbox, offer);
@@ -145,20 +148,20 @@ async function joinMesh(request: StartRequest, options: StartOptions, offer: Off
   resources.defer(meshFile.stopWhenRemoved(service, stopped.reject));
   if (!isAlone) resources.defer(handleSignals(context, stop, stopped.reject));
 
-  const peer: RunningPeer = { ...request, ...started, options, offer, meshFile, resources };
+  const peer: RunningPeer = { ...startRequest, ...startedService, options, offer, meshFile, resources };
   return { peer, isNewMesh, stop, crash, stopped: stopped.promise };
 }
 
 /**
- * Saves the options for the next start. Call it late: a start that fails because another peer is running must not
- * change that peer's options.
+ * Saves the options for the next start. Call this only once no other peer can be running in the state folder, or it
+ * would overwrite that peer's options.
  */
-async function saveOptions(home: Home, { name, last }: StartFlags): Promise<void> {
+async function saveOptions(home: Home, { name, savedOptions }: StartFlags): Promise<void> {
   if (name !== undefined) await saveName(home, name);
-  await last?.save();
+  await savedOptions?.save();
 }
 
 /** Saves the new name whenever a name clash renames this PC. Returns a function that unsubscribes. */
 const saveNameOnRename = (home: Home, service: PeerService): (() => void) =>
   // If saving fails, the next start resolves the clash again.
-  service.subscribe((event) => (event.type === 'renamed' ? saveNameAfterClash(home, event.name) : null));
+  service.subscribe((event) => (event.type === 'renamed' ? saveNameAfterConflict(home, event.name) : null));

@@ -7,7 +7,7 @@ import type { Offer } from './offer.ts';
 import type { StartOptions } from './start-options.ts';
 import type { StartedService } from './start-service.ts';
 
-/** A peer whose service has started. Its background jobs and its control API are built on this. */
+/** A started peer, with the dependencies that its background jobs and control API need. */
 export interface RunningPeer extends StartedService {
   readonly context: ProcessContext;
   readonly home: Home;
@@ -17,6 +17,6 @@ export interface RunningPeer extends StartedService {
   readonly meshFile: MeshFileWriter;
   /** True for `peer run`: the peer connects to no other PC and watches no repository. */
   readonly isAlone: boolean;
-  /** Closed in reverse order when the peer stops. */
+  /** Resources to dispose, in reverse order, when the peer stops. */
   readonly resources: DisposeStack;
 }

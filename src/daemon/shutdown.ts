@@ -5,21 +5,22 @@ import type { Log } from '../peer/driver.ts';
 import type { PeerService } from '../peer/service.ts';
 import { remainingTasksText } from '../view/task-text.ts';
 
-/** The handover can take 8 s. After this timeout, the process exits even if something hangs. */
+/**
+ * The process exits after this timeout even if the shutdown hangs. Handing running tasks over to other peers takes up
+ * to 8 s.
+ */
 const shutdownTimeoutMs = 9_500;
 
 interface ShutdownControls {
-  /**
-   * Begins the shutdown. The peer restarts only if every call asks for a restart. Repeated calls have no other effect.
-   */
+  /** Begins the shutdown. May be called repeatedly: the peer restarts only if every call passes `restart = true`. */
   readonly stop: (restart?: boolean) => void;
-  /** Shuts down after a fatal error. `stopped` then rejects with the error, unless the user has stopped the peer. */
+  /** Shuts down after a fatal error. The peer then exits with the error, unless the user has also requested a stop. */
   readonly fail: (error: unknown) => void;
 }
 
 /**
- * Creates the functions that hand over running work and stop the peer. `stopped` resolves to whether the peer should
- * restart.
+ * Creates the functions that hand running work over to other peers and stop this peer. When the shutdown ends, they
+ * resolve `stopped` with true if the peer should restart.
  */
 export function createShutdown(
   service: PeerService,
@@ -56,9 +57,12 @@ export function createShutdown(
 }
 
 /**
- * Installs signal handlers, and returns a function that removes them. The first signal hands over running work, and the
- * second exits immediately. SIGHUP never counts as the second, because a closing terminal may send it several times.
- * Without a terminal, as with `nohup`, SIGHUP is ignored.
+ * Installs signal handlers, and returns a function that removes them.
+ *
+ * The first SIGINT or SIGTERM starts a graceful shutdown. The second exits immediately.
+ *
+ * SIGHUP never forces an exit, because a closing terminal may send it several times. Without a terminal, as with
+ * `nohup`, SIGHUP is ignored.
  */
 export function handleSignals(
   context: ProcessContext,
@@ -69,7 +73,7 @@ export function handleSignals(
   const onHangUp = (): void => (hasTerminal ? stop() : undefined);
   let signalCount = 0;
   const onSignal = (signal: NodeJS.Signals): void => {
-    // Ignore a duplicate: at system shutdown, SIGTERM arrives both directly and forwarded by the watchdog.
+    // Ignore a duplicate SIGTERM: at system shutdown, the OS sends one and the watchdog process forwards another.
     if (signalCount > 0 && signal === 'SIGTERM' && watchdogOf(context.env) !== null) return;
     signalCount += 1;
     if (signalCount > 1) return forceExit(new CliError(ExitCodes.failed, 'stopped without handing over'));

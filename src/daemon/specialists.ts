@@ -2,8 +2,8 @@ import { resolveSpecialists, type SpecialistCatalogue } from '../agents/speciali
 import { findClosestWord } from '../peer/home/closest-word.ts';
 
 /**
- * Returns a warning that lists the specialties without a specialist, or null. This is often a typo, but a repository
- * may define the specialist.
+ * Returns a warning about specialties that have no matching specialist, or null if all match. It is only a warning,
+ * because a repository may define the specialist.
  */
 export function missingSpecialistWarning(
   specialties: readonly string[],

@@ -5,22 +5,24 @@ import type { ExecutorSetting, LogFormat, SandboxModes } from '../peer/home/choi
 import type { Config } from '../peer/home/config.ts';
 import { defaultName } from '../peer/home/name.ts';
 import { defaultVerify } from '../project/settings.ts';
-import { defaultMaxTasks } from '../sandbox/limits/limits.ts';
+import { defaultMaxThreads } from '../sandbox/limits/limits.ts';
 
 /** The flags of `peer start`. */
 export interface StartFlags {
   readonly name?: string;
   readonly specialties?: readonly string[];
   readonly capacity?: number;
-  /** In order of preference. */
+  /** The executors to use, in order of preference. */
   readonly executor?: readonly ExecutorSetting[];
   readonly command?: string;
   readonly dailyBudgetUsd?: number;
+  /** The checkpoint interval in milliseconds. */
   readonly checkpointEvery?: number;
   readonly sandbox?: (typeof SandboxModes)[number];
   readonly listen?: readonly string[];
+  /** Addresses of peers to dial. */
   readonly peer?: readonly string[];
-  /** Null disables the API, overriding config.json. */
+  /** The HTTP API's listen address. Null disables the API, overriding config.json. */
   readonly http?: HttpAddress | null;
   readonly webhook?: HttpAddress | null;
   /** False with --no-mdns, else true. */
@@ -30,12 +32,13 @@ export interface StartFlags {
   /** False with --no-notify, else true. */
   readonly notify: boolean;
   readonly logFormat: LogFormat;
+  /** Only run the startup checks, then exit. */
   readonly check?: boolean;
-  /** Absent if options are not saved between starts. */
-  readonly last?: LastOptions;
+  /** The options saved by the previous start. Absent if this command does not save options. */
+  readonly savedOptions?: SavedStartOptions;
 }
 
-export interface LastOptions {
+export interface SavedStartOptions {
   /** The options that are reused from the previous start, as command-line text. Empty if there are none. */
   readonly reusedText: string;
   /** Saves this start's options for the next start. */
@@ -45,6 +48,7 @@ export interface LastOptions {
 const defaultCheckpointIntervalMs = 60_000;
 const gib = 1024 ** 3;
 
+/** Whether any of the executors can use the `--command` option. */
 export const mayRunCommand = (executors: readonly string[]): boolean =>
   executors.some((name) => ['command', 'acp', 'auto'].includes(name));
 
@@ -67,12 +71,12 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
       `--command needs the command executor, but ${subject} for ${executors.join(', ')}: omit one of the two`,
     );
   }
-  const { memoryGiB = null, processes = defaultMaxTasks, freeDiskGiB = 0 } = config.agentLimits ?? {};
+  const { memoryGiB = null, processes = defaultMaxThreads, freeDiskGiB = 0 } = config.agentLimits ?? {};
   return {
     name: flags.name ?? config.name ?? savedName ?? defaultName(),
     specialties: flags.specialties ?? config.specialties ?? ['general'],
     capacity: flags.capacity ?? config.capacity ?? 1,
-    /** In order of preference. */
+    /** The executors to use, in order of preference. */
     executors,
     command,
     /** The executor that reviews the other executors' work. */
@@ -82,6 +86,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
       meshDailyUsd: config.meshDailyBudgetUsd ?? null,
     },
     model: config.model ?? null,
+    /** The parts of the user's own Claude Code or Codex configuration that agents may use. */
     personal: config.personal ?? [],
     planReservePercent: config.planReservePercent ?? 0,
     modelPrices: config.modelPrices ?? {},
@@ -95,9 +100,8 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     allowPaths: config.allowPaths ?? [],
     passEnv: config.passEnv ?? [],
     limits: { tasks: processes, memoryBytes: memoryGiB === null ? null : Math.round(memoryGiB * gib) },
-    /** Disk space that agents must leave free. */
-    keptFreeBytes: freeDiskGiB * gib,
-    /** Null means every interface, on port 4001 or the next free port. */
+    minFreeDiskBytes: freeDiskGiB * gib,
+    /** Listen addresses. Null means every interface, on port 4001 or the next free port. */
     listen: (flags.listen ?? config.listen)?.map(toMultiaddr) ?? null,
     peers: (flags.peer ?? config.peers ?? []).map(toMultiaddr),
     mdns: flags.mdns && (config.mdns ?? true),
@@ -107,10 +111,11 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     notify: {
       desktop: flags.notify && (config.desktopNotifications ?? true),
       /** The user's notification command or webhook URL. */
-      own: flags.notify ? (config.notify ?? null) : null,
+      customTarget: flags.notify ? (config.notify ?? null) : null,
     },
-    /** Null disables the HTTP API and the webhook listener, respectively. */
+    /** The HTTP API's listen address. Null disables the API. */
     http: flags.http === undefined ? parseHttpAddress(config.http ?? '') : flags.http,
+    /** The GitHub webhook listener's address. Null disables the listener. */
     webhook: flags.webhook === undefined ? parseHttpAddress(config.webhook ?? '') : flags.webhook,
     logFormat: flags.logFormat,
   };

@@ -14,7 +14,7 @@ import type { Identity } from '../peer/home/identity.ts';
 import { allKeysOf, commitSecretOf, firstKeyOf } from '../peer/home/mesh.ts';
 import { createLibp2pNetwork } from '../peer/network/libp2p.ts';
 import type { Network } from '../peer/network/network.ts';
-import { soloNetwork } from '../peer/network/solo.ts';
+import { createSoloNetwork } from '../peer/network/solo.ts';
 import type { PeerService } from '../peer/service.ts';
 import { startPeer } from '../peer/start.ts';
 import type { Store } from '../peer/store/store.ts';
@@ -31,7 +31,7 @@ import { Rollout } from './updater/rollout.ts';
 export interface StartedService {
   readonly service: PeerService;
   readonly store: Store;
-  readonly isFirst: boolean;
+  readonly isFirstStart: boolean;
   readonly rollout: Rollout | null;
 }
 
@@ -44,17 +44,17 @@ export async function startService(
   log: Log,
   onFatal: (error: unknown) => void,
 ): Promise<StartedService> {
-  const { identity, store, restored } = await openPeerState(home, log);
+  const { identity, store, restoredState } = await openPeerState(home, log);
   secrets.register('the key of this peer', identity.privateKey.raw.subarray(0, 32));
   // Safe to delete: the store is now locked, so no other peer uses this folder.
   await removeFolder(home.scratch);
   setTraceFolder(home.scratch);
   setPipesFolder(home.scratch);
   const host = hostIdSchema.parse(identity.peer);
-  const { chosen } = options;
+  const { agentChoice } = options;
   const { mesh } = meshFile;
-  const network = options.isAlone ? soloNetwork(identity.peer) : createNetwork(identity, mesh, options, log);
-  // A peer that runs from source accepts no package updates.
+  const network = options.isAlone ? createSoloNetwork(identity.peer) : createNetwork(identity, mesh, options, log);
+  // A peer that runs from TypeScript source cannot install updates.
   const acceptsUpdates = options.takeUpdates && !options.isAlone && cliPath.endsWith('.js');
   const rollout = acceptsUpdates ? new Rollout({ home, identity, network, log }) : null;
   const service = await startPeer({
@@ -73,51 +73,51 @@ export async function startService(
     budgets: options.budgets,
     version,
     host,
-    executor: await toAdvertisedAgents(chosen),
+    executor: await toAdvertisedAgents(agentChoice),
     sandbox: options.sandboxes.name,
     startProblems: options.problems,
     noGitHub: () => findLoginProblem(gitHubSettings(env).login),
     network,
     ...(rollout && { programs: rollout }),
     store,
-    restored,
-    agents: (files, fateOf, askForReview) =>
+    restoredState,
+    createAgentRunner: (files, getRetentionStatus, askForReview) =>
       new Runner({
         home: home.folder,
         host,
-        executor: 'reason' in chosen ? chosen : chosen.agents[0].executor,
-        extraExecutors: 'reason' in chosen ? [] : chosen.agents.slice(1).map(({ executor }) => executor),
-        reviewer: options.reviewing,
+        executor: 'reason' in agentChoice ? agentChoice : agentChoice.agents[0].executor,
+        extraExecutors: 'reason' in agentChoice ? [] : agentChoice.agents.slice(1).map(({ executor }) => executor),
+        reviewer: options.reviewerChoice,
         askForReview,
         forgeFor: createForgeResolver(env, home.scratch),
         files,
         specialists: options.catalogue,
         model: options.model,
         planReservePercent: options.planReservePercent,
-        checkpointEveryMs: options.checkpointEveryMs,
-        freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.keptFreeBytes),
+        checkpointIntervalMs: options.checkpointEveryMs,
+        freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.minFreeDiskBytes),
         sandboxes: options.sandboxes,
         verify: options.verify,
         signOff: options.signOff,
         setup: options.setup,
-        fateOf,
-        mesh: commitSecretOf(mesh),
+        retentionStatusOf: getRetentionStatus,
+        meshSecret: commitSecretOf(mesh),
       }),
-    checkpoints: new CheckpointFolder(home.folder),
+    checkpointFolder: new CheckpointFolder(home.folder),
     log,
     onFatal,
   });
   if (options.keepAwake) keepAwakeForWork(service, log);
-  // In text format, log these at debug level: the startup overview already shows them.
+  // With text logs, report the agents only at debug level: the startup summary already lists them.
   const isJson = options.logFormat === 'json';
-  if ('reason' in chosen)
-    log(isJson ? 'warn' : 'debug', 'no-executor', { reason: `this PC takes no work: ${chosen.reason}` });
+  if ('reason' in agentChoice)
+    log(isJson ? 'warn' : 'debug', 'no-executor', { reason: `this PC takes no work: ${agentChoice.reason}` });
   else {
-    for (const agent of chosen.agents)
-      log(isJson ? 'info' : 'debug', 'executor', { executor: agent.executor.name, why: agent.why });
-    for (const { reason } of chosen.missing) log(isJson ? 'warn' : 'debug', 'no-executor', { reason });
+    for (const agent of agentChoice.agents)
+      log(isJson ? 'info' : 'debug', 'executor', { executor: agent.executor.name, why: agent.choiceReason });
+    for (const { reason } of agentChoice.unavailable) log(isJson ? 'warn' : 'debug', 'no-executor', { reason });
   }
-  return { service, store, isFirst: restored.incarnation === 1, rollout };
+  return { service, store, isFirstStart: restoredState.incarnation === 1, rollout };
 }
 
 const createNetwork = (

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ChosenAgents, ExecutorChoiceFailure } from '../agents/executors/choose.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { spawn } from '../base/supervisor.ts';
-import { checkToken, type TokenCheck } from '../github/api/access.ts';
+import { checkToken, type TokenCheckResult } from '../github/api/access.ts';
 import type { Log } from '../peer/driver.ts';
 import type { LogFormat } from '../peer/home/choices.ts';
 import type { PeerService } from '../peer/service.ts';
@@ -16,18 +16,29 @@ import type { RunningPeer } from './running-peer.ts';
 /** How long the startup overview waits for GitHub's token check. */
 const gitHubWaitMs = 3_000;
 
-/** Prints the overview in the background, because it waits for GitHub. A JSON log gets only a warning about the login. */
+/**
+ * Prints the startup overview asynchronously, because it waits for the GitHub login check. With JSON logs, only warns
+ * if the login is missing or invalid.
+ */
 export function announceStart(peer: RunningPeer, api: HttpApiInfo | null, isNewMesh: boolean): void {
-  const { context, service, options, offer, isFirst, isAlone, log } = peer;
+  const { context, service, options, offer, isFirstStart, isAlone, log } = peer;
   // Create a join code only for a terminal, so it never ends up in a log file.
   const joinCode = isNewMesh && !isAlone && context.isTerminal ? createInvitation(service) : null;
-  const github = checkToken(context.env);
-  const overview = { agents: offer.chosen, github, api, first: isFirst ? { joinCode } : null };
-  if (options.logFormat === 'json') spawn('checking the login', async () => warnIfNoLogin(await github, log));
+  const tokenCheckPromise = checkToken(context.env);
+  const overview = {
+    agents: offer.agentChoice,
+    github: tokenCheckPromise,
+    api,
+    firstStart: isFirstStart ? { joinCode } : null,
+  };
+  if (options.logFormat === 'json')
+    spawn('checking the login', async () => warnIfNoLogin(await tokenCheckPromise, log));
   else spawn('printing the overview', () => printOverview(context, overview, log));
 }
 
-/** Logs the first few warnings of each check. A large set of specialists can produce hundreds. */
+/**
+ * Logs the first few warnings of each startup check. The limit matters because specialist files can produce hundreds.
+ */
 export function logWarnings(checks: readonly Check[], log: Log): void {
   for (const [name, event] of Object.entries(warningEventByCheck)) {
     const warnings = checks.filter((check) => check.name === name && check.state === 'warning');
@@ -40,8 +51,8 @@ export function logWarnings(checks: readonly Check[], log: Log): void {
 const maxWarningsPerCheck = 3;
 
 /**
- * Maps the checks whose warnings are logged to their log event. Likely typos come first. The startup overview covers
- * the other checks.
+ * Maps a check's name to the log event for its warnings, in logging order. Checks that are not listed here appear in
+ * the startup overview instead.
  */
 const warningEventByCheck: Readonly<Record<string, string>> = {
   specialists: 'specialties',
@@ -51,19 +62,19 @@ const warningEventByCheck: Readonly<Record<string, string>> = {
   GitHub: 'github',
 };
 
-export function formatAgents(chosen: ChosenAgents | ExecutorChoiceFailure): string {
-  if ('reason' in chosen) return `this PC takes no work: ${chosen.reason}`;
-  const names = chosen.agents.map(({ executor }) => executor.name).join(', then ');
-  return [`agent: ${names}`, ...chosen.missing.map(({ reason }) => `missing: ${reason}`)].join('\n');
+export function formatAgents(agentChoice: ChosenAgents | ExecutorChoiceFailure): string {
+  if ('reason' in agentChoice) return `this PC takes no work: ${agentChoice.reason}`;
+  const names = agentChoice.agents.map(({ executor }) => executor.name).join(', then ');
+  return [`agent: ${names}`, ...agentChoice.unavailable.map(({ reason }) => `missing: ${reason}`)].join('\n');
 }
 
 /** Warns if there is no valid GitHub login, because this PC then declines every GitHub task. */
-function warnIfNoLogin(token: TokenCheck, log: Log): void {
-  if (token.type === 'valid') return;
-  const cause = token.type === 'none' ? 'no login' : token.error.message;
+function warnIfNoLogin(tokenCheck: TokenCheckResult, log: Log): void {
+  if (tokenCheck.type === 'valid') return;
+  const cause = tokenCheck.type === 'none' ? 'no login' : tokenCheck.error.message;
   const hint = 'set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
   log('warn', 'github', {
-    reason: `this PC cannot open pull requests on GitHub: ${cause}${token.type === 'none' ? `: ${hint}` : ''}`,
+    reason: `this PC cannot open pull requests on GitHub: ${cause}${tokenCheck.type === 'none' ? `: ${hint}` : ''}`,
   });
 }
 
@@ -78,10 +89,13 @@ export function printReady(
   context.err(readyText(service));
 }
 
-/** Prints the startup overview below the ready line. If GitHub is slow, a login problem is logged later instead. */
+/**
+ * Prints the startup overview below the ready line. If the login check takes longer than `gitHubWaitMs`, prints without
+ * its result and logs any login problem later.
+ */
 async function printOverview(
   context: ProcessContext,
-  { github, ...overview }: Omit<StartupOverview, 'github'> & { readonly github: Promise<TokenCheck> },
+  { github, ...overview }: Omit<StartupOverview, 'github'> & { readonly github: Promise<TokenCheckResult> },
   log: Log,
 ): Promise<void> {
   const earlyTokenCheck = await Promise.race([github, delay(gitHubWaitMs, null, { ref: false })]);
@@ -89,7 +103,7 @@ async function printOverview(
   const columns = context.screenColumns ?? (context.isTerminal ? defaultColumns : null);
   const text = overviewText({ ...overview, github: earlyTokenCheck }, columns);
   // Bypass redaction: the join code is a secret, but the user needs to see it.
-  if (overview.first?.joinCode) stderrWriter().writeLine(text);
+  if (overview.firstStart?.joinCode) stderrWriter().writeLine(text);
   else context.err(text);
   if (earlyTokenCheck === null) warnIfNoLogin(await github, log);
 }

@@ -6,7 +6,10 @@ import { run } from '../base/run.ts';
 import { git } from '../git/git.ts';
 import { mayRunCommand } from './start-options.ts';
 
-/** Matches a word that the shell takes literally, apart from a leading `~`: no assignment, quotes or globs. */
+/**
+ * Matches a shell word without an assignment, quotes or globs. Such a word needs no expansion, apart from a leading
+ * `~/`.
+ */
 const literalWordPattern = /^(?:~\/)?[\p{L}\p{M}\p{N}_./+@%:,-]+$/u;
 
 interface AgentFlags {
@@ -16,7 +19,7 @@ interface AgentFlags {
 
 /**
  * Returns why the agent's command line cannot run. Returns null if the command looks runnable, is too complex to check,
- * or is unused because another executor runs. `cwd` is the folder in which the user wrote the command.
+ * or is not used by the configured executors. `cwd` is the folder in which the user entered the command.
  */
 export async function findCommandProblem(
   { executors = ['auto'], command }: AgentFlags,
@@ -24,35 +27,38 @@ export async function findCommandProblem(
 ): Promise<string | null> {
   if (!mayRunCommand(executors)) return null;
   const [firstCommand = ''] = (command ?? '').trim().split(/[;&|<>()\n]/, 1);
-  const [word = '', ...args] = firstCommand.split(/\s+/);
-  if (!literalWordPattern.test(word)) return null;
-  const problem = word.includes('/')
-    ? await findFileProblem(word, cwd, findExecutableProblem)
-    : await findPathLookupProblem(word);
-  if (problem !== null || !interpreterPattern.test(basename(word))) return problem;
+  const [commandName = '', ...args] = firstCommand.split(/\s+/);
+  if (!literalWordPattern.test(commandName)) return null;
+  const problem = commandName.includes('/')
+    ? await findFileProblem(commandName, cwd, findExecutableProblem)
+    : await findPathLookupProblem(commandName);
+  if (problem !== null || !interpreterPattern.test(basename(commandName))) return problem;
   const script = args.find((arg) => !arg.startsWith('-')) ?? '';
-  return literalWordPattern.test(script) ? findFileProblem(script, cwd, (path) => findScriptProblem(path, word)) : null;
+  return literalWordPattern.test(script)
+    ? findFileProblem(script, cwd, (path) => findScriptProblem(path, commandName))
+    : null;
 }
 
 /** Interpreters whose first argument is the agent's script. */
 const interpreterPattern = /^(?:(?:ba|da|k|z)?sh|python[\d.]*|node|deno|bun|tsx|ruby|perl|php)$/;
-const shellPattern = /sh$/;
+const shellNamePattern = /sh$/;
 
-async function findPathLookupProblem(word: string): Promise<string | null> {
-  if (await isKnownToShell(word)) return null;
-  return `program ${word} not found on the PATH: check the command, or give the program's absolute path`;
+async function findPathLookupProblem(commandName: string): Promise<string | null> {
+  if (await isKnownToShell(commandName)) return null;
+  return `program ${commandName} not found on the PATH: check the command, or give the program's absolute path`;
 }
 
 async function findFileProblem(
-  word: string,
+  rawPath: string,
   cwd: string,
-  check: (path: string) => Promise<string | null>,
+  checkAbsolutePath: (path: string) => Promise<string | null>,
 ): Promise<string | null> {
-  const path = word.replace(/^~(?=\/)/, homedir());
-  if (path.startsWith('/')) return check(path);
-  // A file that is committed to the repository exists in every clone.
-  if (!(await isFile(resolve(cwd, path))) || (await isInRepository(path, cwd))) return null;
-  return `${word} is relative to each task's clone, not to this folder: give the absolute path, ${resolve(cwd, path)}`;
+  const path = rawPath.replace(/^~(?=\/)/, homedir());
+  if (path.startsWith('/')) return checkAbsolutePath(path);
+  // The command runs in the task's clone. A relative path is fine if git tracks the file, because every clone then has
+  // it.
+  if (!(await isFile(resolve(cwd, path))) || (await isTrackedByGit(path, cwd))) return null;
+  return `${rawPath} is relative to each task's clone, not to this folder: give the absolute path, ${resolve(cwd, path)}`;
 }
 
 async function findExecutableProblem(path: string): Promise<string | null> {
@@ -62,7 +68,7 @@ async function findExecutableProblem(path: string): Promise<string | null> {
   } catch {
     return `${path} is not executable: run \`chmod +x ${path}\``;
   }
-  const [, interpreter, argument] = /^#! *(\S+)(?: +(\S+))?/.exec(await readHead(path)) ?? [];
+  const [, interpreter, argument] = /^#! *(\S+)(?: +(\S+))?/.exec(await readFirstBytes(path)) ?? [];
   if (interpreter === undefined) return null;
   if (await hasCrlf(path)) return crlfMessage(path);
   const requiredCommand = basename(interpreter) === 'env' && argument !== undefined ? argument : interpreter;
@@ -72,15 +78,15 @@ async function findExecutableProblem(path: string): Promise<string | null> {
 
 async function findScriptProblem(path: string, interpreter: string): Promise<string | null> {
   if (!(await isFile(path))) return `file ${path} not found: check the command`;
-  return shellPattern.test(interpreter) && (await hasCrlf(path)) ? crlfMessage(path) : null;
+  return shellNamePattern.test(interpreter) && (await hasCrlf(path)) ? crlfMessage(path) : null;
 }
 
 const crlfMessage = (path: string): string =>
   `${path} has Windows line ends (CRLF), so it cannot run: save it with Unix line ends (LF)`;
 
-const hasCrlf = async (path: string): Promise<boolean> => /^[^\n]*\r\n/.test(await readHead(path));
+const hasCrlf = async (path: string): Promise<boolean> => /^[^\n]*\r\n/.test(await readFirstBytes(path));
 
-async function readHead(path: string): Promise<string> {
+async function readFirstBytes(path: string): Promise<string> {
   const file = await open(path).catch(() => null);
   if (file === null) return '';
   try {
@@ -92,13 +98,13 @@ async function readHead(path: string): Promise<string> {
 }
 
 /** Whether the shell can resolve the word: as an executable on the PATH, a builtin, or a keyword such as `if`. */
-async function isKnownToShell(word: string): Promise<boolean> {
-  const { failed } = await run('/bin/sh', ['-c', 'command -v "$1"', 'sh', word]);
+async function isKnownToShell(commandName: string): Promise<boolean> {
+  const { failed } = await run('/bin/sh', ['-c', 'command -v "$1"', 'sh', commandName]);
   return !failed;
 }
 
-/** Whether git tracks this path, taken relative to the repository root, where the command runs. */
-async function isInRepository(path: string, cwd: string): Promise<boolean> {
+/** Whether git tracks the path. The path is relative to the repository root, because the agent's command runs there. */
+async function isTrackedByGit(path: string, cwd: string): Promise<boolean> {
   try {
     await git(['ls-files', '--error-unmatch', '--', `:(top,literal)${normalize(path)}`], { cwd });
     return true;

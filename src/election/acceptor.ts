@@ -12,9 +12,10 @@ import type { AcceptedValue, MessageOf } from '../protocol/messages.ts';
 import { type MonoMs, monoMs } from '../protocol/values/ids.ts';
 
 /**
- * An elector's Paxos acceptor state for one task. `promised` and `accepted` are persisted before any reply is sent. The
- * lease uses this peer's monotonic clock, and starts over after a restart. Rule numbers such as A4 refer to
- * docs/protocol.md.
+ * An elector's Paxos acceptor state for one task. `promised` and `accepted` are persisted before any reply is sent.
+ * `lease` is only in memory and uses this peer's monotonic clock.
+ *
+ * Labels such as A4 name rules in docs/protocol.md.
  */
 export interface AcceptorState {
   readonly promised: Ballot | null;
@@ -24,23 +25,24 @@ export interface AcceptorState {
 
 interface Lease {
   readonly ballot: Ballot;
-  readonly until: MonoMs;
+  readonly expiresAt: MonoMs;
 }
 
 export type AcceptorReply = MessageOf<'promise' | 'prepare-reject' | 'accepted' | 'accept-reject'>;
 
+/** The result of handling one message: the new state and the reply to send. */
 export interface AcceptorStep {
   readonly state: AcceptorState;
   readonly reply: AcceptorReply;
   /** Whether the change must be on disk before the reply is sent. */
-  readonly durable: boolean;
+  readonly mustPersist: boolean;
 }
 
 export const initialAcceptorState: AcceptorState = { promised: null, accepted: null, lease: null };
 
 /**
- * Restores an acceptor after a restart (A4). An accepted lease counts as live for the full `electorLeaseMs` (D_A),
- * because the elapsed time is unknown.
+ * Restores an acceptor after a restart (A4). The downtime is unknown, so the last accepted lease restarts with its full
+ * duration, `electorLeaseMs`.
  */
 export function restartAcceptor(
   stored: Pick<AcceptorState, 'promised' | 'accepted'>,
@@ -48,21 +50,22 @@ export function restartAcceptor(
   electorLeaseMs: number,
 ): AcceptorState {
   const { promised, accepted } = stored;
-  const lease = accepted && { ballot: accepted.version.ballot, until: monoMs(now + electorLeaseMs) };
+  const lease = accepted && { ballot: accepted.version.ballot, expiresAt: monoMs(now + electorLeaseMs) };
   return { promised, accepted, lease };
 }
 
-/** Returns the accepted lease, or null if it has expired. */
+/** Returns the lease that this elector has granted, or null if there is none or it has expired. */
 export function liveLease(state: AcceptorState, now: MonoMs): Lease | null {
-  return state.lease !== null && now < state.lease.until ? state.lease : null;
+  return state.lease !== null && now < state.lease.expiresAt ? state.lease : null;
 }
 
 /**
- * Handles `prepare` (A1). While a lease is live, other peers get no promise, so they cannot disrupt a healthy leader.
+ * Handles `prepare` (A1). While a lease is live, rejects every peer except the lease holder, so that no peer can
+ * disrupt a healthy leader.
  */
 export function onPrepare(state: AcceptorState, message: MessageOf<'prepare'>, now: MonoMs): AcceptorStep {
   const { task, generation, ballot } = message;
-  const holder = liveHolder(state, now);
+  const holder = liveLeaseHolder(state, now);
   if (holder !== null && !isSameOwner(holder, ballot)) {
     return replyUnchanged(state, {
       type: 'prepare-reject',
@@ -86,7 +89,7 @@ export function onPrepare(state: AcceptorState, message: MessageOf<'prepare'>, n
   return {
     state: { ...state, promised: ballot },
     reply: { type: 'promise', task, generation, ballot, accepted: state.accepted, lease: holder },
-    durable: state.promised === null || !isSameBallot(ballot, state.promised),
+    mustPersist: state.promised === null || !isSameBallot(ballot, state.promised),
   };
 }
 
@@ -109,10 +112,10 @@ export function onAccept(
     replyUnchanged(state, { type: 'accept-reject', task, generation, version, reason, promised: state.promised });
 
   if (state.promised !== null && compareBallots(ballot, state.promised) < 0) return reject('promised');
-  const holder = liveHolder(state, now);
+  const holder = liveLeaseHolder(state, now);
   if (holder !== null && !isSameOwner(holder, ballot)) return reject('held');
   if (state.accepted !== null && compareVersions(version, state.accepted.version) < 0) return reject('old');
-  const value = message.value ?? valueAt(state, valueVersion);
+  const value = message.value ?? storedValueFor(state, valueVersion);
   if (value === null) return reject('need-value');
   // A renewal needs no disk write, because a restart restores the lease in full anyway (A4).
   const isRenewal =
@@ -124,29 +127,37 @@ export function onAccept(
     state: {
       promised: ballot,
       accepted: { version, valueVersion, value },
-      lease: { ballot, until: monoMs(now + electorLeaseMs) },
+      lease: { ballot, expiresAt: monoMs(now + electorLeaseMs) },
     },
     reply: { type: 'accepted', task, generation, version },
-    durable: !isRenewal,
+    mustPersist: !isRenewal,
   };
 }
 
-/** Handles `release` (A3). Clears the lease if it has the same owner and its ballot is not higher. Keeps the value. */
+/**
+ * Handles `release` (A3). Clears the lease only if its holder released it, with the lease's ballot or a higher one.
+ * Keeps the accepted value.
+ */
 export function onRelease(state: AcceptorState, ballot: Ballot): AcceptorState {
   const { lease } = state;
   if (lease === null || !isSameOwner(lease.ballot, ballot) || compareBallots(lease.ballot, ballot) > 0) return state;
   return { ...state, lease: null };
 }
 
-const liveHolder = (state: AcceptorState, now: MonoMs): Owner | null => {
+const liveLeaseHolder = (state: AcceptorState, now: MonoMs): Owner | null => {
   const lease = liveLease(state, now);
   return lease && ownerOf(lease.ballot);
 };
 
-const valueAt = (
+/** Returns the accepted value if it has this version, or null. */
+const storedValueFor = (
   { accepted }: AcceptorState,
   valueVersion: AcceptedValue['valueVersion'],
 ): AcceptedValue['value'] | null =>
   accepted !== null && isSameVersion(accepted.valueVersion, valueVersion) ? accepted.value : null;
 
-const replyUnchanged = (state: AcceptorState, reply: AcceptorReply): AcceptorStep => ({ state, reply, durable: false });
+const replyUnchanged = (state: AcceptorState, reply: AcceptorReply): AcceptorStep => ({
+  state,
+  reply,
+  mustPersist: false,
+});

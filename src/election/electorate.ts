@@ -3,10 +3,10 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
 
 /**
- * Returns the number of electors for a mesh size. Five tolerate two failures and three tolerate one. Four would also
- * tolerate only one.
+ * Returns how many electors a task gets: 5, or at most 3 if fewer than five peers are live. Never 4, because four
+ * electors tolerate only one failure, just like three.
  */
-export const electorateSize = (livePeers: number): number => (livePeers >= 5 ? 5 : Math.min(livePeers, 3));
+export const electorateSize = (livePeerCount: number): number => (livePeerCount >= 5 ? 5 : Math.min(livePeerCount, 3));
 
 /**
  * Rendezvous hashing (HRW): sorts the peers by the hash of (nonce, peer), highest first. Every peer computes the same
@@ -19,7 +19,7 @@ export function rankByHash(peers: readonly PeerId[], nonce: string): readonly Pe
     .map(({ peer }) => peer);
 }
 
-/** Chooses a new task's electors, in the order in which they request the lease. */
+/** Chooses a new task's electors. The order of the result is the order in which they try to become leader. */
 export const chooseElectorate = (respondingPeers: readonly PeerId[], nonce: string): readonly PeerId[] =>
   rankByHash(respondingPeers, nonce).slice(0, electorateSize(respondingPeers.length));
 
@@ -28,10 +28,7 @@ export const needsReconfiguration = (electorate: readonly PeerId[], remainingPee
   electorate.length !== electorateSize(remainingPeers.length) ||
   electorate.some((peer) => !remainingPeers.includes(peer));
 
-/**
- * Returns the next electorate. Electors that remain in the mesh keep their seats, and the hash ranking fills the
- * others.
- */
+/** Returns the next electorate. Keeps the electors that remain in the mesh, and fills any vacancies by hash rank. */
 export function nextElectorate(
   electorate: readonly PeerId[],
   remainingPeers: readonly PeerId[],

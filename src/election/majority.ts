@@ -1,1 +1,1 @@
-export const majorityOf = (electors: number): number => Math.floor(electors / 2) + 1;
+export const majorityOf = (electorCount: number): number => Math.floor(electorCount / 2) + 1;

@@ -4,28 +4,37 @@ import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { rankByHash } from './electorate.ts';
 
-/** The weights of a bid score's components. They add up to 1. */
+/**
+ * The weights of a bid score's components, which add up to 1. `warm` rewards a peer that has already cloned the
+ * repository, and `success` rewards its past success rate.
+ */
 export const ScoreWeights = { specialty: 0.55, freeSlots: 0.25, warm: 0.1, success: 0.1 } as const;
 
 /** The local data from which a peer computes its bid. */
 export interface BidInput {
   readonly specialties: readonly string[];
+  /** The maximum number of attempts that this peer runs at once. */
   readonly capacity: number;
+  /** The number of attempts that this peer is running now. */
   readonly running: number;
-  /** Whether this peer has already cloned the repository. */
+  /** Whether this peer has already cloned the repository (a warm cache). */
   readonly warm: boolean;
+  /** The number of this peer's attempts that succeeded. */
   readonly attemptsDone: number;
+  /** The number of this peer's attempts that ended, successfully or not. */
   readonly attemptsEnded: number;
 }
 
 export interface Requirement {
   readonly specialties: readonly string[];
+  /** If true, a peer must have all the specialties to bid. If false, they only affect the score. */
   readonly explicit: boolean;
 }
 
 /**
- * Answers a call for bids with a bid or a decline. `obstacle` is whatever currently blocks the peer from all work, or
- * from this repository. Longer-lasting reasons, such as a missing specialty, take precedence over it.
+ * Returns this peer's bid for a task, or its reason to decline. `obstacle` is a current reason why the peer cannot work
+ * at all, or not in this repository. Permanent reasons, such as a missing specialty, are reported in preference to
+ * `obstacle`.
  */
 export function computeBid(requirement: Requirement, bidder: BidInput, obstacle: Decline | null = null): BidAnswer {
   const { running, capacity } = bidder;
@@ -34,51 +43,54 @@ export function computeBid(requirement: Requirement, bidder: BidInput, obstacle:
   if (requirement.explicit && missing.length > 0) return decline({ code: 'requires', missing });
   if (obstacle !== null) return obstacle;
   if (running >= capacity) return decline({ code: 'busy', running, capacity });
-  const parts: ScoreParts = {
+  const scoreParts: ScoreParts = {
     specialty: specialtyMatch(requirement.specialties, bidder.specialties),
     freeSlots: (capacity - running) / capacity,
     warm: bidder.warm ? 1 : 0,
     // Laplace smoothing: a peer without any attempts gets a success rate of 0.5.
     success: (bidder.attemptsDone + 1) / (bidder.attemptsEnded + 2),
   };
-  return { type: 'bid', score: scoreOf(parts), parts };
+  return { type: 'bid', score: scoreOf(scoreParts), parts: scoreParts };
 }
 
 export const decline = (why: Cause, until: Decline['until'] = null): Decline => ({ type: 'decline', why, until });
 
 /** Returns the weighted score, rounded so that every machine computes the same value. */
-export function scoreOf(parts: ScoreParts): number {
+export function scoreOf(scoreParts: ScoreParts): number {
   const sum =
-    ScoreWeights.specialty * parts.specialty +
-    ScoreWeights.freeSlots * parts.freeSlots +
-    ScoreWeights.warm * parts.warm +
-    ScoreWeights.success * parts.success;
+    ScoreWeights.specialty * scoreParts.specialty +
+    ScoreWeights.freeSlots * scoreParts.freeSlots +
+    ScoreWeights.warm * scoreParts.warm +
+    ScoreWeights.success * scoreParts.success;
   return Math.round(sum * 10_000) / 10_000;
 }
 
 /**
- * Scores the specialty match from 0 to 1. A generalist fully matches a task without required specialties, and partly
- * matches a task whose specialties it lacks.
+ * Scores the specialty match from 0 to 1. A peer that offers `general` scores 1 if the task requires nothing, and 0.3
+ * if it has none of the required specialties.
  */
 function specialtyMatch(required: readonly string[], offered: readonly string[]): number {
   if (required.length === 0) return offered.includes('general') ? 1 : 0.5;
-  const matched = required.filter((specialty) => offered.includes(specialty)).length / required.length;
-  return matched > 0 ? matched : offered.includes('general') ? 0.3 : 0;
+  const matchedFraction = required.filter((specialty) => offered.includes(specialty)).length / required.length;
+  return matchedFraction > 0 ? matchedFraction : offered.includes('general') ? 0.3 : 0;
 }
 
 /**
- * Sorts the bids, best first. Peers that have already failed at this task come last, regardless of score. On a tie, the
- * leader loses, because it would have to hand over its lease. Remaining ties are broken by the hash of task and peer,
- * so no peer always loses them.
+ * Sorts the bids, best first:
+ *
+ * 1. Peers that have already failed at this task come last, regardless of score.
+ * 2. A higher score wins.
+ * 3. On a tie, the task's leader loses, because it would have to hand over leadership to do the work.
+ * 4. A hash of `tieBreakSeed` and the peer id breaks the remaining ties, so they do not always favor the same peer.
  */
 export function rankBids(
   answers: ReadonlyMap<PeerId, BidAnswer>,
-  tieBreak: string,
+  tieBreakSeed: string,
   failedPeers: ReadonlySet<PeerId>,
   leader: PeerId | null = null,
 ): readonly { peer: PeerId; bid: Bid }[] {
   const bidders = [...answers.keys()];
-  return rankByHash(bidders, tieBreak)
+  return rankByHash(bidders, tieBreakSeed)
     .flatMap((peer) => {
       const answer = answers.get(peer);
       return answer?.type === 'bid' ? [{ peer, bid: answer }] : [];
@@ -96,7 +108,7 @@ export interface Decliner {
   readonly decline: Decline;
 }
 
-/** Groups the declines by cause. Groups that lack the fewest specialties come first. */
+/** Groups the declining peers by cause. The groups whose peers lack the fewest specialties come first. */
 export function groupDeclines(decliners: readonly Decliner[]): DeclineGroup[] {
   const groups = [...Map.groupBy(decliners, ({ decline }) => causeKeyOf(decline.why)).entries()]
     .sort(
@@ -105,17 +117,17 @@ export function groupDeclines(decliners: readonly Decliner[]): DeclineGroup[] {
         groupB.length - groupA.length ||
         compareStrings(a, b),
     )
-    .map(([, members]) => members);
+    .map(([, decliners]) => decliners);
   if (groups.length <= Limits.declineGroups) return groups.map(toDeclineGroup);
   const listedGroups = groups.slice(0, Limits.declineGroups - 1);
   const overflow = groups.slice(listedGroups.length).flat();
   return [...listedGroups.map(toDeclineGroup), { ...toDeclineGroup(overflow), why: { code: 'other' } }];
 }
 
-function toDeclineGroup(members: readonly Decliner[]): DeclineGroup {
-  const { why, until } = members.map(({ decline }) => decline).reduce((a, b) => (endsSooner(b, a) ? b : a));
-  const names = members.length > Limits.declineNames ? [] : members.map(({ name }) => name).sort(compareStrings);
-  return { why, until, count: members.length, names };
+function toDeclineGroup(decliners: readonly Decliner[]): DeclineGroup {
+  const { why, until } = decliners.map(({ decline }) => decline).reduce((a, b) => (endsSooner(b, a) ? b : a));
+  const names = decliners.length > Limits.declineNames ? [] : decliners.map(({ name }) => name).sort(compareStrings);
+  return { why, until, count: decliners.length, names };
 }
 
 const endsSooner = (candidate: Decline, other: Decline): boolean =>
@@ -127,8 +139,8 @@ function missingSpecialtyCount([first]: readonly Decliner[]): number {
 }
 
 /**
- * Returns a grouping key that is equal for causes that look the same to a user. Ignores details such as slot counts or
- * the API's wording.
+ * Returns a key for grouping causes. Ignores details such as slot counts or an API's error text, so that causes that
+ * look the same to a user share a key.
  */
 function causeKeyOf(cause: Cause): string {
   switch (cause.code) {

@@ -21,24 +21,29 @@ import {
 import { majorityOf } from './majority.ts';
 
 /**
- * A lease expires at `until` on the monotonic clock, or earlier if the wall clock has moved by a full lease length
- * since `sentWall` (P4).
+ * The expiry of a lease. The lease also ends early if the wall clock has moved by a full lease length since
+ * `sentAtWallMs`, for example while the PC was asleep (rule P4 in docs/protocol.md).
  */
 interface Deadline {
-  readonly until: MonoMs;
-  readonly sentWall: WallMs;
+  readonly expiresAtMonoMs: MonoMs;
+  readonly sentAtWallMs: WallMs;
 }
 
-/** The latest write, and the electors that have acknowledged exactly that version. */
+/** The latest write, with the electors that have acknowledged or rejected exactly this version. */
 interface SentWrite {
+  /** Changes with every write and every lease renewal. */
   readonly version: Version;
+  /** The version at which `value` was written. A lease renewal does not change it. */
   readonly valueVersion: Version;
   readonly value: TaskState;
   readonly acks: Set<PeerId>;
   readonly rejections: Set<PeerId>;
 }
 
-/** The register to lead: one generation of a task, and its initial value. */
+/**
+ * Identifies the register (a task's replicated state) that a proposer writes to. Each generation, or set of electors,
+ * has its own register.
+ */
 export interface RegisterSpec {
   readonly task: TaskId;
   readonly generation: GenerationId;
@@ -46,33 +51,39 @@ export interface RegisterSpec {
   readonly initial: TaskState;
 }
 
-export interface Committed {
+/** A write that a majority of the electors has acknowledged. */
+export interface CommittedWrite {
   readonly version: Version;
   readonly valueVersion: Version;
   readonly value: TaskState;
 }
 
-export interface Outgoing {
+export interface OutgoingMessage {
   readonly to: PeerId;
   readonly message: Message;
 }
 
 /**
- * The result of handling a message. An acknowledged renewal also yields `committed`, with the value of the last write.
+ * The result of handling a message. An acknowledged lease renewal also yields a `committed` event, with the unchanged
+ * value.
  */
 export type ProposerEvent =
   | { readonly type: 'nothing' }
-  | { readonly type: 'send'; readonly messages: readonly Outgoing[] }
-  | { readonly type: 'committed'; readonly committed: Committed; readonly won: boolean }
-  /** M2: a majority has acknowledged the seal. This proposer is idle again. */
+  | { readonly type: 'send'; readonly messages: readonly OutgoingMessage[] }
+  | { readonly type: 'committed'; readonly committed: CommittedWrite; readonly isNewLeader: boolean }
+  /**
+   * A majority has acknowledged the seal: the final write, which closes the register and names the next generation
+   * (M2). The proposer is idle again.
+   */
   | { readonly type: 'sealed'; readonly value: TaskState }
-  /** A competing ballot or lease blocked this one. This proposer is idle again. */
+  /** The ballot lost to a competing ballot or lease. The proposer is idle again. */
   | { readonly type: 'rejected' };
 
 const noEvent: ProposerEvent = { type: 'nothing' };
 
 /**
- * Computes the first value of an empty register from its initial state. Returns null if the value is not available yet.
+ * Computes the first value to write to a register that has no accepted value. Returns null if that value is not
+ * available yet.
  */
 export type FirstValueFactory = (initial: TaskState) => TaskState | null;
 
@@ -90,17 +101,17 @@ export class Proposer {
   readonly #register: RegisterSpec;
   readonly #self: Owner;
   readonly #leaseMs: number;
-  #highestNumber = 0;
+  #highestBallotNumber = 0;
   #phase: 'idle' | 'preparing' | 'accepting' | 'leading' | 'sealing' = 'idle';
   #ballot: Ballot | null = null;
   /** Keyed by elector, so duplicate messages count once (P2). */
   #promises = new Map<PeerId, AcceptedValue | null>();
   #rejections = new Set<PeerId>();
   #lastWrite: SentWrite | null = null;
-  #committed: Committed | null = null;
+  #committed: CommittedWrite | null = null;
   #inFlightDeadline: Deadline | null = null;
   #leaseDeadline: Deadline | null = null;
-  #renewals = 0;
+  #renewalCount = 0;
 
   constructor(register: RegisterSpec, self: Owner, leaseMs: number) {
     this.#register = register;
@@ -116,7 +127,7 @@ export class Proposer {
     return this.#ballot;
   }
 
-  get idle(): boolean {
+  get isIdle(): boolean {
     return this.#phase === 'idle';
   }
 
@@ -125,16 +136,19 @@ export class Proposer {
     return this.#phase === 'preparing' || this.#phase === 'accepting' || this.#phase === 'sealing';
   }
 
-  get committed(): Committed | null {
+  get committed(): CommittedWrite | null {
     return this.#committed;
   }
 
-  /** The last value sent, or the initial value. The next write builds on it, whether or not it is committed (P5). */
-  get latest(): TaskState {
+  /**
+   * The last value sent, or the initial value. The next write builds on this value, even if it is not committed yet
+   * (P5).
+   */
+  get latestValue(): TaskState {
     return this.#lastWrite?.value ?? this.#register.initial;
   }
 
-  /** Whether the last write still lacks a majority. */
+  /** Whether the last write is still waiting for acknowledgements from a majority. */
   get isWriting(): boolean {
     return (
       this.#lastWrite !== null &&
@@ -143,8 +157,8 @@ export class Proposer {
   }
 
   /**
-   * Whether this peer holds the lease. Every handler checks the stored deadline, so correctness never depends on a
-   * timer (P4).
+   * Whether this peer holds the lease. Compares the deadline with `now` on every call, so correctness never depends on
+   * a timer (P4).
    */
   isLeader(now: Now): boolean {
     return (
@@ -154,16 +168,16 @@ export class Proposer {
 
   /** Records another peer's ballot number, so the next ballot is higher (P1). */
   observeBallotNumber(number: number): void {
-    this.#highestNumber = Math.max(this.#highestNumber, number);
+    this.#highestBallotNumber = Math.max(this.#highestBallotNumber, number);
   }
 
   /**
-   * Starts a new ballot (P1): idle | leading → preparing. Called when it is this elector's turn, or after a lost
-   * ballot.
+   * Starts a new ballot (P1): idle | leading → preparing. Called when this elector's turn to run for leader comes, or
+   * after a lost ballot.
    */
-  prepare(now: Now): readonly Outgoing[] {
-    this.#highestNumber += 1;
-    const ballot: Ballot = { number: this.#highestNumber, ...this.#self };
+  prepare(now: Now): readonly OutgoingMessage[] {
+    this.#highestBallotNumber += 1;
+    const ballot: Ballot = { number: this.#highestBallotNumber, ...this.#self };
     this.#phase = 'preparing';
     this.#ballot = ballot;
     this.#promises = new Map();
@@ -174,26 +188,33 @@ export class Proposer {
     return this.#toAllElectors({ type: 'prepare', ...this.#registerIds(), ballot });
   }
 
-  /** Records a promise for exactly the current ballot (P2). */
-  onPromise(from: PeerId, message: MessageOf<'promise'>, now: Now, firstValue?: FirstValueFactory): ProposerEvent {
+  /** Records an elector's promise. Ignores promises for any ballot other than the current one (P2). */
+  onPromise(
+    from: PeerId,
+    message: MessageOf<'promise'>,
+    now: Now,
+    createFirstValue?: FirstValueFactory,
+  ): ProposerEvent {
     const { ballot } = this;
     if (this.#phase !== 'preparing' || ballot === null || !isSameBallot(message.ballot, ballot)) return noEvent;
     if (!this.#register.electors.includes(from) || (message.lease !== null && !isSameOwner(message.lease, this.#self)))
       return noEvent;
     this.#promises.set(from, message.accepted);
-    return this.tryStartAccept(now, firstValue);
+    return this.tryStartAccept(now, createFirstValue);
   }
 
   /** Starts the accept phase (P3): preparing → accepting, once a majority has promised and there is a value to send. */
-  tryStartAccept(now: Now, firstValue: FirstValueFactory = (initial) => initial): ProposerEvent {
+  tryStartAccept(now: Now, createFirstValue: FirstValueFactory = (initial) => initial): ProposerEvent {
     const { ballot } = this;
     if (this.#phase !== 'preparing' || ballot === null) return noEvent;
-    if (this.#promises.size < majorityOf(this.#register.electors.length) || !this.#isInTime(now)) return noEvent;
+    if (this.#promises.size < majorityOf(this.#register.electors.length) || !this.#isBeforeInFlightDeadline(now))
+      return noEvent;
 
     const version: Version = { ballot, seq: 0 };
-    const value = this.#highestReported() ?? firstValue(this.#register.initial);
+    const value = this.#highestAcceptedValue() ?? createFirstValue(this.#register.initial);
     if (value === null) return noEvent;
-    // M1: a sealed value elects no leader. The proposer only commits the seal again.
+    // If the value is a seal (`moved` is set), the register is closed. Commit the seal again instead of becoming leader
+    // (M1).
     this.#phase = value.moved === null ? 'accepting' : 'sealing';
     this.#lastWrite = {
       version,
@@ -202,10 +223,10 @@ export class Proposer {
       acks: new Set(),
       rejections: new Set(),
     };
-    return { type: 'send', messages: this.#acceptMessages('with-value') };
+    return { type: 'send', messages: this.#buildAcceptMessages('with-value') };
   }
 
-  /** preparing → idle, once so many electors have rejected the ballot that a majority is impossible. */
+  /** Records a rejected `prepare`: preparing → idle, once a majority has become impossible. */
   onPrepareReject(from: PeerId, message: MessageOf<'prepare-reject'>): ProposerEvent {
     if (message.promised !== null) this.observeBallotNumber(message.promised.number);
     if (this.#phase !== 'preparing' || this.#ballot === null || !isSameBallot(message.ballot, this.#ballot))
@@ -214,8 +235,10 @@ export class Proposer {
   }
 
   /**
-   * P4: accepting → leading, once a majority has acknowledged exactly this version before its deadline.
-   * M2: sealing → idle, once a majority has acknowledged. No deadline applies, because a seal grants no lease.
+   * Records an acknowledgement. Once a majority has acknowledged exactly this version:
+   *
+   * - accepting → leading, if the deadline has not passed (P4).
+   * - sealing → idle. No deadline applies, because a seal grants no lease (M2).
    */
   onAccepted(from: PeerId, message: MessageOf<'accepted'>, now: Now): ProposerEvent {
     const lastWrite = this.#lastWrite;
@@ -228,34 +251,34 @@ export class Proposer {
       this.stepDown();
       return { type: 'sealed', value: lastWrite.value };
     }
-    if (!this.#isInTime(now)) return noEvent;
+    if (!this.#isBeforeInFlightDeadline(now)) return noEvent;
 
     const won = this.#phase === 'accepting';
     this.#phase = 'leading';
     this.#leaseDeadline = this.#inFlightDeadline;
     this.#committed = { version: lastWrite.version, valueVersion: lastWrite.valueVersion, value: lastWrite.value };
-    return { type: 'committed', committed: this.#committed, won };
+    return { type: 'committed', committed: this.#committed, isNewLeader: won };
   }
 
   /**
-   * Resends the value, with the same version and deadline, to an elector that lacks it. Tolerates a minority that is
-   * still bound to an earlier leader. The ballot is lost once a majority is impossible.
+   * Handles a rejected `accept`. If the elector only lacks the value, resends it with the same version and deadline.
+   * Any other rejection counts against the ballot, which is lost only once a majority is impossible.
    */
   onAcceptReject(from: PeerId, message: MessageOf<'accept-reject'>): ProposerEvent {
     if (message.promised !== null) this.observeBallotNumber(message.promised.number);
     const lastWrite = this.#lastWrite;
     if (lastWrite === null || !isSameVersion(message.version, lastWrite.version)) return noEvent;
     if (message.reason === 'need-value') {
-      return { type: 'send', messages: this.#acceptMessages('with-value').filter(({ to }) => to === from) };
+      return { type: 'send', messages: this.#buildAcceptMessages('with-value').filter(({ to }) => to === from) };
     }
     return this.#recordRejection(from, lastWrite.rejections);
   }
 
   /**
-   * Writes a new value derived from the last value sent, with the next `seq` and a new deadline (P5).
-   * @throws if this peer is not the leader. The caller must check that first.
+   * Writes `change(last value sent)`, with the next sequence number and a new deadline (P5).
+   * @throws if this peer is not the leader. The caller must check `isLeader` first.
    */
-  write(change: (previous: TaskState) => TaskState, now: Now): readonly Outgoing[] {
+  write(change: (previous: TaskState) => TaskState, now: Now): readonly OutgoingMessage[] {
     const { version, value } = this.#expectLeading(now);
     const next: Version = { ballot: version.ballot, seq: version.seq + 1 };
     this.#inFlightDeadline = this.#newDeadline(now);
@@ -266,15 +289,15 @@ export class Proposer {
       acks: new Set(),
       rejections: new Set(),
     };
-    return this.#acceptMessages('with-value');
+    return this.#buildAcceptMessages('with-value');
   }
 
   /**
-   * Writes the seal (M1): leading → sealing. Gives up the lease before the seal is sent, because the next generation
-   * may have a leader from then on.
+   * Writes the seal, which closes the register (M1): leading → sealing. Gives up the lease first, because the next
+   * generation may elect a leader as soon as the seal is sent.
    * @throws if this peer is not the leader.
    */
-  seal(change: (previous: TaskState) => TaskState, now: Now): readonly Outgoing[] {
+  seal(change: (previous: TaskState) => TaskState, now: Now): readonly OutgoingMessage[] {
     const messages = this.write(change, now);
     this.#phase = 'sealing';
     this.#leaseDeadline = null;
@@ -282,10 +305,10 @@ export class Proposer {
   }
 
   /**
-   * Renews the lease (P5). The value is unchanged, so only the versions are sent. A majority suffices, so the other
-   * electors take turns. If the last write has no majority yet, all electors get the renewal.
+   * Renews the lease (P5). Sends only the version numbers, because the value is unchanged. To save messages, only a
+   * rotating majority of the electors gets the renewal. If the last write has no majority yet, all electors get it.
    */
-  renew(now: Now): readonly Outgoing[] {
+  renew(now: Now): readonly OutgoingMessage[] {
     const { version, valueVersion, value, acks } = this.#expectLeading(now);
     const hasQuorum = acks.size >= majorityOf(this.#register.electors.length);
     this.#inFlightDeadline = this.#newDeadline(now);
@@ -296,21 +319,21 @@ export class Proposer {
       acks: new Set(),
       rejections: new Set(),
     };
-    this.#renewals += 1;
-    const messages = this.#acceptMessages('versions-only');
-    return hasQuorum ? messages.filter(({ to }) => this.#hasTurn(to)) : messages;
+    this.#renewalCount += 1;
+    const messages = this.#buildAcceptMessages('versions-only');
+    return hasQuorum ? messages.filter(({ to }) => this.#isRenewalRecipient(to)) : messages;
   }
 
   /**
-   * Whether this renewal goes to `elector`. Half of the other electors get each renewal, which makes a majority with
-   * this peer. With an odd number of other electors, all of them get it.
+   * Whether this renewal goes to `elector`. Renewals alternate between two halves of the other electors: one half plus
+   * this peer is a majority. If the other electors cannot be split evenly, all of them get the renewal.
    */
-  #hasTurn(elector: PeerId): boolean {
+  #isRenewalRecipient(elector: PeerId): boolean {
     const otherElectors = this.#register.electors.filter((peer) => peer !== this.#self.peer);
     return (
       otherElectors.length % 2 === 1 ||
       elector === this.#self.peer ||
-      (otherElectors.indexOf(elector) + this.#renewals) % 2 === 0
+      (otherElectors.indexOf(elector) + this.#renewalCount) % 2 === 0
     );
   }
 
@@ -318,15 +341,15 @@ export class Proposer {
    * Returns the current phase's messages, to resend to an elector that could not answer before. Versions and deadline
    * are unchanged.
    */
-  pendingMessages(): readonly Outgoing[] {
+  pendingMessages(): readonly OutgoingMessage[] {
     if (this.#phase === 'preparing' && this.#ballot !== null) {
       return this.#toAllElectors({ type: 'prepare', ...this.#registerIds(), ballot: this.#ballot });
     }
-    return this.#acceptMessages('with-value');
+    return this.#buildAcceptMessages('with-value');
   }
 
   /** Releases the lease (P6): → idle. Stops leading before the release is sent, and never reuses the ballot. */
-  release(): readonly Outgoing[] {
+  release(): readonly OutgoingMessage[] {
     const { ballot } = this;
     this.stepDown();
     return ballot === null ? [] : this.#toAllElectors({ type: 'release', ...this.#registerIds(), ballot });
@@ -350,10 +373,10 @@ export class Proposer {
   }
 
   /**
-   * Returns the value with the highest version among the promises, even if its lease has expired (P3). If a majority
-   * reports none, nothing was ever committed.
+   * Returns the highest-versioned value that the promises report, even if its writer's lease has expired (P3). Returns
+   * null if they report no value, which proves that nothing was ever committed.
    */
-  #highestReported(): TaskState | null {
+  #highestAcceptedValue(): TaskState | null {
     let highest: AcceptedValue | null = null;
     for (const accepted of this.#promises.values()) {
       if (accepted !== null && (highest === null || compareVersions(accepted.version, highest.version) > 0)) {
@@ -369,7 +392,7 @@ export class Proposer {
     return this.#lastWrite;
   }
 
-  #acceptMessages(form: 'with-value' | 'versions-only'): readonly Outgoing[] {
+  #buildAcceptMessages(form: 'with-value' | 'versions-only'): readonly OutgoingMessage[] {
     if (this.#lastWrite === null) return [];
     const { version, valueVersion, value } = this.#lastWrite;
     return this.#toAllElectors({
@@ -381,7 +404,7 @@ export class Proposer {
     });
   }
 
-  #toAllElectors(message: Message): readonly Outgoing[] {
+  #toAllElectors(message: Message): readonly OutgoingMessage[] {
     return this.#register.electors.map((to) => ({ to, message }));
   }
 
@@ -391,14 +414,14 @@ export class Proposer {
   }
 
   #newDeadline(now: Now): Deadline {
-    return { until: monoMs(now.monoMs + this.#leaseMs), sentWall: now.wallMs };
+    return { expiresAtMonoMs: monoMs(now.monoMs + this.#leaseMs), sentAtWallMs: now.wallMs };
   }
 
-  #isInTime(now: Now): boolean {
+  #isBeforeInFlightDeadline(now: Now): boolean {
     return this.#inFlightDeadline !== null && this.#isBeforeDeadline(this.#inFlightDeadline, now);
   }
 
-  #isBeforeDeadline({ until, sentWall }: Deadline, now: Now): boolean {
-    return now.monoMs < until && Math.abs(now.wallMs - sentWall) < this.#leaseMs;
+  #isBeforeDeadline({ expiresAtMonoMs, sentAtWallMs }: Deadline, now: Now): boolean {
+    return now.monoMs < expiresAtMonoMs && Math.abs(now.wallMs - sentAtWallMs) < this.#leaseMs;
   }
 }

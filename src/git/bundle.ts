@@ -9,7 +9,8 @@ import { joinNul, splitNul } from './git-queries.ts';
 import { initBare } from './mirror.ts';
 
 /**
- * A checkpoint is a git bundle with up to two commits: one with the work, and one with the executor's session files.
+ * The ref of the work commit in a checkpoint. A checkpoint is a git bundle with up to two refs: the agent's work, and
+ * its session files (the saved conversation).
  */
 export const workRef = 'refs/mesh/work';
 export const sessionRef = 'refs/mesh/session';
@@ -20,7 +21,7 @@ export interface SavedCheckpoint {
   readonly base: CommitId;
   readonly commit: CommitId;
   /** Whether the checkpoint contains a session that the executor can resume. */
-  readonly withSession: boolean;
+  readonly hasSession: boolean;
 }
 
 export interface PackRequest {
@@ -31,9 +32,9 @@ export interface PackRequest {
   readonly remoteCommits?: readonly CommitId[];
   /** The work commit. Equal to `base` if no file has changed yet. */
   readonly commit: CommitId;
-  /** The result of `commitSession`, which must run before `commit` is made. Null if there is no session. */
-  readonly session: CommitId | null;
-  /** The file to write. */
+  /** The commit from `commitSession`, or null if there is no session. Create it before the work commit. */
+  readonly sessionCommit: CommitId | null;
+  /** The path of the bundle to write. */
   readonly file: string;
   readonly maxBytes: number;
   readonly signal: AbortSignal;
@@ -42,7 +43,8 @@ export interface PackRequest {
 export interface PackedCheckpoint {
   readonly hasSession: boolean;
   /**
-   * If the session was omitted because of the size limit: the size that the full bundle would have had. Otherwise null.
+   * The size that the bundle would have had with the session. Null unless the size limit caused the session to be
+   * omitted.
    */
   readonly sizeWithSessionBytes: number | null;
   /** A fingerprint that changes whenever the work's files or the session change. */
@@ -56,28 +58,29 @@ export interface PackedCheckpoint {
  * @throws WorkspaceError `too-large`.
  */
 export async function packCheckpoint(request: PackRequest): Promise<PackedCheckpoint | null> {
-  const { gitDir, base, commit, session, maxBytes, signal } = request;
-  const ids = { [workRef]: commit === base ? null : commit, [sessionRef]: session };
-  const refs = Object.entries(ids).flatMap(([ref, id]) => (id === null ? [] : [{ ref, id }]));
+  const { gitDir, base, commit, sessionCommit, maxBytes, signal } = request;
+  const commitByRef = { [workRef]: commit === base ? null : commit, [sessionRef]: sessionCommit };
+  const refs = Object.entries(commitByRef).flatMap(([ref, id]) => (id === null ? [] : [{ ref, id }]));
   if (refs.length === 0) return null;
   const input = refs.map(({ ref, id }) => `update ${ref} ${id}\n`).join('');
   await git(['update-ref', '--stdin'], { gitDir, signal, input });
   const refNames = refs.map(({ ref }) => ref);
-  const [fullBytes, contents] = await awaitAll([
+  const [fullBytes, fingerprints] = await awaitAll([
     writeBundle(request, refNames),
-    fingerprintsOf(gitDir, commit, session, signal),
+    readFingerprints(gitDir, commit, sessionCommit, signal),
   ]);
-  const useFullBundle = fullBytes <= maxBytes || session === null || commit === base;
-  // If the bundle is too large, omit the session. The next agent still gets the work, but must reread it.
+  const useFullBundle = fullBytes <= maxBytes || sessionCommit === null || commit === base;
+  // If the bundle is too large, write it again without the session. The next agent still gets the files, but not the
+  // conversation.
   const bytes = useFullBundle ? fullBytes : await writeBundle(request, [workRef]);
   if (bytes > maxBytes) {
     const [actualMiB, maxMiB] = [bytes, maxBytes].map((count) => Math.ceil(count / 1024 ** 2));
     throw new WorkspaceError('too-large', `the work has ${actualMiB} MiB, and at most ${maxMiB} MiB can be saved`);
   }
   return {
-    hasSession: useFullBundle && session !== null,
+    hasSession: useFullBundle && sessionCommit !== null,
     sizeWithSessionBytes: useFullBundle ? null : fullBytes,
-    ...contents,
+    ...fingerprints,
   };
 }
 
@@ -92,7 +95,7 @@ async function writeBundle(
   return (await stat(file)).size;
 }
 
-async function fingerprintsOf(gitDir: string, commit: CommitId, session: string | null, signal: AbortSignal) {
+async function readFingerprints(gitDir: string, commit: CommitId, session: string | null, signal: AbortSignal) {
   const { stdout: tree } = await git(['rev-parse', `${commit}^{tree}`], { gitDir, signal });
   return { tree, content: `${tree} ${session}` };
 }
@@ -103,7 +106,7 @@ export interface SessionRequest {
   readonly base: CommitId;
   /** The folder with the executor's session files. */
   readonly sessionDir: string;
-  /** A folder private to the peer, for a temporary index. */
+  /** A temporary folder that only the peer can access. Holds a git index. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
@@ -113,8 +116,8 @@ export interface SessionRequest {
  * files. Omits symlinks and nested repositories, because a process could later write through them to a path outside the
  * folder.
  *
- * Call this before committing the work, so the saved session is never newer than the saved work. An agent with an older
- * session only repeats a step. An agent with a newer session relies on work that does not exist.
+ * Call this before committing the work, so the saved session is never newer than the saved work. With an older session,
+ * a resumed agent only repeats a step. With a newer session, it would rely on changes that were never saved.
  */
 export async function commitSession(request: SessionRequest): Promise<CommitId | null> {
   const names = await readdir(request.sessionDir).catch(() => []);
@@ -134,7 +137,7 @@ async function commitFiles({ gitDir, sessionDir, scratch, signal }: SessionReque
   await git(['add', '--all', '--force', '--', '.'], options);
   const { stdout } = await git(['ls-files', '--stage', '-z'], options);
   const entries = splitNul(stdout);
-  const specialEntries = entries.filter((entry) => !regularFileMode.test(entry));
+  const specialEntries = entries.filter((entry) => !regularFileModePattern.test(entry));
   if (specialEntries.length === entries.length) return null;
   const input = joinNul(specialEntries.map((entry) => entry.slice(entry.indexOf('\t') + 1)));
   if (input !== '') await git(['update-index', '--force-remove', '-z', '--stdin'], { ...options, input });
@@ -142,7 +145,7 @@ async function commitFiles({ gitDir, sessionDir, scratch, signal }: SessionReque
   return commitIdSchema.parse((await git(['commit-tree', tree], { ...options, input: 'session\n' })).stdout);
 }
 
-const regularFileMode = /^100(644|755) /;
+const regularFileModePattern = /^100(644|755) /;
 
 /**
  * Runs `action` with git's content conversion disabled, so files are stored and checked out byte for byte regardless of
@@ -191,17 +194,17 @@ export async function unpackCheckpoint(request: UnpackRequest): Promise<Pick<Pac
   const { gitDir, base, commit, sessionDir, signal } = request;
   await initBare(gitDir, base);
   await fetchBundle(request);
-  const work = commit === base ? base : await resolveRef(gitDir, workRef);
-  if (work !== commit)
+  const workCommit = commit === base ? base : await resolveRef(gitDir, workRef);
+  if (workCommit !== commit)
     throw new WorkspaceError('bad-checkpoint', 'the checkpoint does not contain the commit that it names');
   const session = sessionDir === null ? null : await resolveRef(gitDir, sessionRef);
   if (session !== null && sessionDir !== null) await restoreSession(request, sessionDir);
-  return fingerprintsOf(gitDir, commit, session, signal);
+  return readFingerprints(gitDir, commit, session, signal);
 }
 
 /**
- * Fetches the bundle into the repository. Reports a failed git command as a corrupt checkpoint, because a GitError
- * would make the caller discard the mirror.
+ * Fetches the bundle into the repository. Converts a git failure to a `bad-checkpoint` error, because a GitError would
+ * make the caller discard the repository's mirror.
  */
 async function fetchBundle({ file, gitDir, mirrorDir, base, signal }: UnpackRequest): Promise<void> {
   await writeFile(join(gitDir, 'objects', 'info', 'alternates'), `${join(mirrorDir, 'objects')}\n`);
@@ -224,7 +227,7 @@ async function restoreSession({ gitDir, scratch, signal }: UnpackRequest, sessio
   };
   await mkdir(sessionDir, { recursive: true });
   const { stdout } = await git(['ls-tree', '-r', '-z', sessionRef], options);
-  const hasOnlyRegularFiles = splitNul(stdout).every((entry) => regularFileMode.test(entry));
+  const hasOnlyRegularFiles = splitNul(stdout).every((entry) => regularFileModePattern.test(entry));
   if (!hasOnlyRegularFiles)
     throw new WorkspaceError('bad-checkpoint', 'the checkpoint’s session contains something other than plain files');
   await git(['read-tree', sessionRef], options);

@@ -1,14 +1,14 @@
 import { oneLine } from '../base/lines.ts';
-import type { Submodules } from './commit/submodules.ts';
+import type { ClonedSubmodules } from './commit/submodules.ts';
 
 const lfsNote = 'Files in Git LFS are only pointers here. Leave them as they are: a change to one cannot be published.';
 
 const submoduleNote = 'you can check out another commit that its server has, but changes in it are not published';
 
-/** Returns one-sentence notes for the agent about limitations of its clone that it cannot see. */
-export function cloneNotes({ present, missing }: Submodules, usesLfs: boolean): readonly string[] {
+/** Returns hints for the agent's prompt about limitations of the clone: submodules and Git LFS files. */
+export function cloneNotes({ mirrorDirsByPath, missing }: ClonedSubmodules, usesLfs: boolean): readonly string[] {
   const notes = [
-    ...[...present.keys()].map((path) => `\`${path}\` is a submodule: ${submoduleNote}.`),
+    ...[...mirrorDirsByPath.keys()].map((path) => `\`${path}\` is a submodule: ${submoduleNote}.`),
     ...missing.map(({ path, reason }) => `The submodule \`${path}\` is not here: ${reason}.`),
     ...(usesLfs ? [lfsNote] : []),
   ];

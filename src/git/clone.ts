@@ -11,7 +11,10 @@ import { WorkspaceError } from './errors.ts';
 import { type GitRemote, git, quietFetchArgs, redact } from './git.ts';
 import type { Base } from './mirror.ts';
 
-/** Returns git options for a clone. Use them only in a clone that no agent has touched. */
+/**
+ * Returns the options for running git in a clone. Never use them once an agent has touched the clone: it could have
+ * added hooks or config that run code.
+ */
 export const cloneGitOptions = (clone: string, signal: AbortSignal) => ({
   cwd: clone,
   gitDir: join(clone, '.git'),
@@ -25,16 +28,19 @@ export const cloneFolderName = (repository: Repository): string =>
     .replace(/^[.-]+/, '')
     .slice(0, 100) || 'repository';
 
-/** Checks out saved work in a new clone. No agent has touched the clone yet, so git may run in it. */
-export async function checkOutSaved(
+/**
+ * Checks out an earlier attempt's saved work in a new clone. Running git in the clone is safe, because no agent has
+ * touched it yet.
+ */
+export async function checkOutSavedWork(
   clone: string,
-  savedDir: string,
+  savedGitDir: string,
   task: Task,
   commit: CommitId,
   signal: AbortSignal,
 ) {
   const gitOptions = cloneGitOptions(clone, signal);
-  await git([...quietFetchArgs, '--', savedDir, workRef], gitOptions);
+  await git([...quietFetchArgs, '--', savedGitDir, workRef], gitOptions);
   await git(['checkout', '--quiet', '--no-track', '-B', resultBranchOf(task), commit], gitOptions);
   await markUnmodified(clone, gitOptions);
 }
@@ -47,9 +53,8 @@ export interface AgentCloneOptions {
 }
 
 /**
- * Clones a mirror without checking out files. `--shared` refers to the mirror's objects by path and copies none. A
- * normal local clone is as fast but uses hard links, so an agent that overwrote an object would corrupt every later
- * clone.
+ * Clones a mirror without checking out files. `--shared` reads the mirror's objects in place. A normal local clone
+ * would hard-link them, so an agent that overwrote an object would corrupt every later clone.
  */
 export async function cloneMirror(
   clone: string,
@@ -58,7 +63,7 @@ export async function cloneMirror(
   extraConfig: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const settings = {
-    // The agent must not push. Only the peer pushes, with a grant from the leader.
+    // An invalid push URL stops the agent from pushing. Only the peer pushes, with the leader's permission.
     'remote.origin.pushurl': 'pushing-is-done-by-the-peer',
     ...lfsDisabledConfig,
     ...extraConfig,
@@ -92,7 +97,7 @@ export async function checkOutBase(
   await awaitAll([
     // Restore the real URL: `git clone` set it to the mirror's path.
     git(['config', 'remote.origin.url', redact(remote.url)], gitOptions),
-    // Check out with one worker per core. git does this only for more than 100 files.
+    // `checkout.workers=0` checks out in parallel on all cores, if there are more than 100 files.
     git(
       ['-c', 'checkout.workers=0', 'checkout', '--quiet', '--no-track', '-B', resultBranchOf(task), base.commit],
       gitOptions,
@@ -101,7 +106,7 @@ export async function checkOutBase(
 }
 
 /**
- * Returns the task's folder in the clone.
+ * Returns the absolute path of the subfolder `path` in which the task runs, or the clone's root if `path` is null.
  * @throws WorkspaceError if the folder does not exist, or is a symlink that leads out of the clone.
  */
 export async function resolveTaskFolder(clone: string, path: string | null): Promise<string> {

@@ -6,43 +6,52 @@ import { systemDrive } from '../base/systems/wsl.ts';
 import { WorkspaceError } from './errors.ts';
 
 /** Returns the free space on the folder's disk, in bytes. */
-export type FreeBytes = (folder: string) => Promise<number>;
+export type FreeSpaceReader = (folder: string) => Promise<number>;
 
-const statfsFreeBytes: FreeBytes = async (folder) => {
+const readStatfsFreeBytes: FreeSpaceReader = async (folder) => {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
 };
 
 /**
- * Returns the free space for a folder, in bytes. On WSL the disk is a growing file on `hostDrive`, which may fill up
- * first.
+ * Returns the free space for a folder, in bytes. On WSL, the Linux disk is an image file on the Windows drive
+ * `hostDrive`, so the smaller of the two values applies.
  */
 export async function freeBytesOf(folder: string, hostDrive = systemDrive()): Promise<number> {
-  const free = await statfsFreeBytes(folder);
-  return hostDrive === null ? free : Math.min(free, await statfsFreeBytes(hostDrive).catch(() => free));
+  const freeBytes = await readStatfsFreeBytes(folder);
+  return hostDrive === null
+    ? freeBytes
+    : Math.min(freeBytes, await readStatfsFreeBytes(hostDrive).catch(() => freeBytes));
 }
 
 const gib = 1024 ** 3;
 /** Minimum free space to start an attempt. Agents need room for builds and dependencies. */
 const minFreeBytesToStart = gib;
-/** The agent is stopped below this much free space, because the peer must exit if its store cannot write. */
+/**
+ * A running agent is stopped if free space falls below this limit. On a full disk, the peer's database could not write
+ * and the peer would exit.
+ */
 const minFreeBytesToRun = gib / 2;
 /** Bounds of the interval between two checks of the free space. */
-const pollIntervalMs = { most: 2_000, least: 100 } as const;
+const pollIntervalMs = { max: 2_000, min: 100 } as const;
 /** Assumed worst-case write speed: 4 GiB/s. */
 const maxWriteBytesPerMs = (4 * gib) / 1_000;
 /** A checkout rarely takes more than twice the space of the packed history. */
 const checkoutSizeFactor = 2;
 
 /** @throws WorkspaceError `no-space` if the disk has no room for a clone of the repository. */
-export async function checkSpace(folder: string, historyBytes: number, freeBytes: FreeBytes): Promise<void> {
-  const free = await freeBytes(folder);
-  const needed = Math.max(minFreeBytesToStart, checkoutSizeFactor * historyBytes);
-  if (free >= needed) return;
-  const [freeGib, neededGib] = [free, needed].map((bytes) => (bytes / gib).toFixed(1));
+export async function requireFreeSpace(
+  folder: string,
+  packfileBytes: number,
+  readFreeBytes: FreeSpaceReader,
+): Promise<void> {
+  const freeBytes = await readFreeBytes(folder);
+  const requiredBytes = Math.max(minFreeBytesToStart, checkoutSizeFactor * packfileBytes);
+  if (freeBytes >= requiredBytes) return;
+  const [freeGib, requiredGib] = [freeBytes, requiredBytes].map((bytes) => (bytes / gib).toFixed(1));
   throw new WorkspaceError(
     'no-space',
-    `only ${freeGib} GiB are free for agents on this PC's disk, of ${neededGib} GiB needed: free some space`,
+    `only ${freeGib} GiB are free for agents on this PC's disk, of ${requiredGib} GiB needed: free some space`,
   );
 }
 
@@ -50,13 +59,13 @@ export async function checkSpace(folder: string, historyBytes: number, freeBytes
 const probeBytes = 1024 ** 2;
 
 /**
- * Checks whether a git failure was caused by the disk. git reports disk errors only as text, so this writes a probe
- * file to get an error code.
+ * Throws if the disk is full or not writable. Call this after a git failure to find out whether the disk caused it. git
+ * reports disk errors only as text, so this function writes a probe file to get an error code.
  *
  * @throws WorkspaceError `no-space`, or the system error.
  */
-export async function checkDisk(folder: string, freeBytes: FreeBytes): Promise<void> {
-  await checkSpace(folder, 0, freeBytes);
+export async function requireWritableDisk(folder: string, readFreeBytes: FreeSpaceReader): Promise<void> {
+  await requireFreeSpace(folder, 0, readFreeBytes);
   const probe = join(folder, `probe-${randomUUID()}`);
   try {
     await writeFile(probe, Buffer.alloc(probeBytes));
@@ -67,27 +76,27 @@ export async function checkDisk(folder: string, freeBytes: FreeBytes): Promise<v
 
 /** Polls the free disk space and aborts `signal` when the disk is nearly full. Polls more often as space shrinks. */
 export class DiskSpaceMonitor {
-  /** The reason for the abort. Null while there is enough space. */
-  reason: string | null = null;
+  /** Null while there is enough space. */
+  abortReason: string | null = null;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
   readonly #abortController = new AbortController();
 
-  constructor(folder: string, freeBytes: FreeBytes) {
+  constructor(folder: string, readFreeBytes: FreeSpaceReader) {
     const poll = async (): Promise<void> => {
-      const free = await freeBytes(folder).catch(() => Infinity);
+      const freeBytes = await readFreeBytes(folder).catch(() => Infinity);
       if (this.#isClosed) return;
-      if (free >= minFreeBytesToRun) return schedulePoll((free - minFreeBytesToRun) / maxWriteBytesPerMs);
-      this.reason = `less than ${minFreeBytesToRun / gib} GiB were left free for agents on this PC's disk while it worked`;
+      if (freeBytes >= minFreeBytesToRun) return schedulePoll((freeBytes - minFreeBytesToRun) / maxWriteBytesPerMs);
+      this.abortReason = `less than ${minFreeBytesToRun / gib} GiB were left free for agents on this PC's disk while it worked`;
       this.#abortController.abort();
     };
     const schedulePoll = (ms: number): void => {
       this.#timer = setTimeout(
         () => spawn('checking the free space', () => poll()),
-        Math.min(pollIntervalMs.most, Math.max(pollIntervalMs.least, ms)),
+        Math.min(pollIntervalMs.max, Math.max(pollIntervalMs.min, ms)),
       );
     };
-    schedulePoll(pollIntervalMs.least);
+    schedulePoll(pollIntervalMs.min);
   }
 
   /** Aborted when the disk is nearly full. */
@@ -102,13 +111,13 @@ export class DiskSpaceMonitor {
 }
 
 /**
- * Whether an attempt with a folder of this size is to blame for a full disk. At least 1 GiB was free at its start, so a
- * smaller folder means that something else used the space.
+ * Whether an attempt whose folder has this size is to blame for a full disk. An attempt starts only with 1 GiB free, so
+ * a smaller folder cannot have filled the disk alone.
  */
 export const hasFilledDisk = (bytes: number): boolean => bytes > minFreeBytesToStart;
 
 /** Returns the size of a bare repository's packfiles in bytes. The other files are negligible. */
-export async function historyBytes(gitDir: string): Promise<number> {
+export async function readPackfileBytes(gitDir: string): Promise<number> {
   const packs = join(gitDir, 'objects', 'pack');
   const names = await readdir(packs).catch(() => []);
   const sizes = await Promise.all(names.map(async (name) => (await stat(join(packs, name))).size));

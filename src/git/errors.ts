@@ -7,7 +7,7 @@ export type WorkspaceErrorCode =
   | 'no-such-folder'
   /** The task's branch belongs to someone else, or its name conflicts with another branch. */
   | 'branch-taken'
-  /** The agent's repository cannot be read. */
+  /** The agent left its git clone in an unreadable state. */
   | 'bad-result'
   /** The base branch was rewritten during the attempt, and the work conflicts with the new history. */
   | 'base-rewritten'
@@ -20,7 +20,7 @@ export type WorkspaceErrorCode =
   /** The saved work of an earlier attempt is damaged. */
   | 'bad-checkpoint'
   | 'no-space'
-  /** The local mirror is corrupt, and cannot be replaced while another attempt uses it. */
+  /** This PC's cached copy of the repository is corrupt, and cannot be replaced while another attempt uses it. */
   | 'mirror-in-use';
 
 /** Thrown when a workspace cannot be created or its work cannot be published. */

@@ -5,16 +5,16 @@ import { run } from '../base/run.ts';
 /** Returns the paths inside an attempt's root folder, `work/<task>-<attempt>`. */
 export const attemptPaths = (root: string) => ({
   clone: join(root, 'clone'),
-  /** The executor's own files. */
-  folder: join(root, 'agent'),
-  /** The executor's session, which the next attempt can continue. */
+  /** The private folder of the executor, the program that runs the agent. */
+  executorDir: join(root, 'agent'),
+  /** The executor's saved conversation, which the next attempt can resume. */
   sessionDir: join(root, 'session'),
-  /** The repository with the commit that `snapshot` made. */
+  /** The bare repository from which the finished commit is pushed. */
   publishDir: join(root, 'publish.git'),
   /** Path prefix of the packfiles that hold files as they were before the tests changed them. */
-  before: join(root, 'before'),
-  /** The repository into which a checkpoint is unpacked. */
-  savedDir: join(root, 'saved.git'),
+  originalsPackPrefix: join(root, 'before'),
+  /** The bare repository into which an earlier attempt's saved work is unpacked. */
+  savedWorkDir: join(root, 'saved.git'),
 });
 
 /** Timeout for `find` and `du`. Long enough for millions of files. */
@@ -60,27 +60,27 @@ export async function removeFolder(path: string): Promise<void> {
 }
 
 /**
- * Moves `paths` from the clone to `folder`, runs `action`, and moves them back. Skips files that no longer exist. Also
- * skips paths that a symlink redirects out of the clone, which could move the user's own files.
+ * Moves `paths` from the clone to `holdingDir`, runs `action`, and moves them back. Skips files that no longer exist.
+ * Also skips paths that lead out of the clone through a symlink, because they could be the user's own files.
  */
 export async function withFilesMovedAside<T>(
   clone: string,
   paths: readonly string[],
-  folder: string,
+  holdingDir: string,
   action: () => Promise<T>,
 ): Promise<T> {
-  const moved: (readonly [from: string, to: string])[] = [];
+  const moves: (readonly [from: string, to: string])[] = [];
   try {
     for (const [i, path] of paths.entries()) {
       const from = join(clone, path);
-      const to = join(folder, String(i));
-      if ((await lstat(from).catch(() => null)) === null || !(await isInside(clone, dirname(from)))) continue;
+      const to = join(holdingDir, String(i));
+      if ((await lstat(from).catch(() => null)) === null || !(await isInsideClone(clone, dirname(from)))) continue;
       await rename(from, to);
-      moved.push([from, to]);
+      moves.push([from, to]);
     }
     return await action();
   } finally {
-    for (const [from, to] of moved) if (await isInside(clone, dirname(from))) await moveBack(to, from);
+    for (const [from, to] of moves) if (await isInsideClone(clone, dirname(from))) await moveBack(to, from);
   }
 }
 
@@ -88,16 +88,17 @@ export async function withFilesMovedAside<T>(
  * Whether the folder, or its nearest existing ancestor, resolves to a path inside the clone. A repository can contain
  * symlinks to anywhere.
  */
-export async function isInside(clone: string, folder: string): Promise<boolean> {
+export async function isInsideClone(clone: string, folder: string): Promise<boolean> {
   const realPath = await realpath(folder).catch(() => null);
-  if (realPath === null) return (await lstat(folder).catch(() => null)) === null && isInside(clone, dirname(folder));
+  if (realPath === null)
+    return (await lstat(folder).catch(() => null)) === null && isInsideClone(clone, dirname(folder));
   const root = await realpath(clone).catch(() => null);
   return root !== null && (realPath === root || realPath.startsWith(`${root}/`));
 }
 
 /**
- * Removes a folder and ignores errors. A container that ran as root may have left files that only root can remove.
- * These files must not block the peer, and `peer doctor` reports them.
+ * Removes a folder and ignores errors. A container that ran as root may have left files that the peer cannot remove.
+ * `peer doctor` reports such files.
  */
 export const tryRemoveFolder = (path: string): Promise<void> => removeFolder(path).catch(() => {});
 

@@ -10,11 +10,12 @@ import {
   tracedSshCommand,
 } from './remote-failure.ts';
 
-/** Where to clone from and push to. `authorization` is the value of an http Authorization header. */
+/** A repository to fetch from and push to. */
 export interface GitRemote {
   readonly url: string;
+  /** The value of the HTTP Authorization header. Null if no token is used. */
   readonly authorization: string | null;
-  /** The default branch, if the forge reported it. Saves a `git ls-remote` call. */
+  /** The default branch, if already known from GitHub's API. Avoids a `git ls-remote` call. */
   readonly defaultBranch?: string;
 }
 
@@ -23,15 +24,17 @@ export interface GitOptions {
   /** Set this for every command that works on a repository. Otherwise git searches upwards from `cwd`. */
   readonly gitDir?: string | undefined;
   /**
-   * Set this for every command that contacts a remote. The credential goes only to the remote's own host. It is passed
-   * in the environment, never on the command line or in a file.
+   * Set this for every command that contacts a remote. The remote's credential is sent only to its own host. git
+   * receives the credential in the environment, never on the command line or in a file.
    */
   readonly remote?: GitRemote | undefined;
-  /** Loads the user's own git config. Needed to read the user's repositories. Implied by `remote`. */
-  readonly asPerson?: boolean | undefined;
+  /**
+   * Whether git loads the user's own config, as needed in the user's repositories. Defaults to true if `remote` is set.
+   */
+  readonly loadsUserConfig?: boolean | undefined;
   readonly input?: string | undefined;
   readonly inputFile?: string | undefined;
-  /** Receives stdout as a stream of chunks. See `RunOptions`. */
+  /** Receives stdout as a stream of chunks. */
   readonly onOutput?: ((bytes: Buffer) => void) | undefined;
   /** Additional variables for git, e.g. GIT_INDEX_FILE. */
   readonly env?: Readonly<Record<string, string>> | undefined;
@@ -65,7 +68,10 @@ export class GitError extends Error {
 
 let processTag: string | null = null;
 
-/** Sets the process tag for all later git processes, so that the next peer process can find orphans. */
+/**
+ * Tags all later git processes with an environment variable. After a restart, the peer finds orphaned processes by this
+ * tag.
+ */
 export function setGitProcessTag(value: string): void {
   processTag = value;
 }
@@ -147,9 +153,10 @@ async function classifyFailure({ remote }: GitOptions, trace: GitTrace | null): 
 }
 
 /**
- * Adds an `--upload-pack` or `--receive-pack` wrapper for a local remote that another user owns. The wrapper trusts the
- * folder if `safe.directory` lets git work there. It is needed because these commands look for the `.git` folder in
- * that list, while git tells users to list its parent.
+ * Adds an `--upload-pack` or `--receive-pack` wrapper if the remote is a local folder that another user owns.
+ *
+ * git tells users to add the work tree to `safe.directory`, but these two commands require its `.git` folder in that
+ * list. The wrapper skips their ownership check if git already trusts the work tree.
  */
 async function withSafeDirectoryWrapper(args: readonly string[], { remote }: GitOptions): Promise<readonly string[]> {
   if (remote === undefined || !isAbsolute(remote.url)) return args;
@@ -217,20 +224,23 @@ const baseSettings: readonly (readonly [key: string, value: string])[] = [
 ];
 
 /**
- * Settings for a repository that the user named. Since version 3, git does not discover bare repositories by default.
+ * Extra settings for commands in the user's own repositories. Since version 3, git does not discover bare repositories
+ * by default.
  */
 const userRepoSettings: readonly (readonly [string, string])[] = [['safe.bareRepository', 'all']];
 
-function buildEnv({ gitDir, remote, asPerson = remote !== undefined, env }: GitOptions): Record<string, string> {
+function buildEnv({ gitDir, remote, loadsUserConfig = remote !== undefined, env }: GitOptions): Record<string, string> {
   const settings = [
     ...baseSettings,
-    ...(asPerson && remote === undefined ? userRepoSettings : []),
+    ...(loadsUserConfig && remote === undefined ? userRepoSettings : []),
     ...authSettings(remote),
   ];
   return {
-    ...pickEnv(asPerson ? [...inheritedVariables, ...userConfigVariables, ...keyringVariables] : inheritedVariables),
+    ...pickEnv(
+      loadsUserConfig ? [...inheritedVariables, ...userConfigVariables, ...keyringVariables] : inheritedVariables,
+    ),
     // The user's repository may be a partial clone, which fetches missing objects from its origin.
-    ...(asPerson ? { GIT_NO_LAZY_FETCH: '0' } : isolatedConfigEnv),
+    ...(loadsUserConfig ? { GIT_NO_LAZY_FETCH: '0' } : isolatedConfigEnv),
     ...(processTag === null ? {} : { [ProcessTagVariable]: processTag }),
     // Force English: git's messages are shown to users.
     LC_ALL: 'C',
@@ -256,20 +266,26 @@ function buildEnv({ gitDir, remote, asPerson = remote !== undefined, env }: GitO
 const pickEnv = (names: readonly string[]): Record<string, string> =>
   Object.fromEntries(names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])));
 
-/** Sets the SSH command. The command is a shell function, so git cannot detect that it accepts OpenSSH options. */
+/**
+ * Returns the variables that configure SSH for git. `GIT_SSH_VARIANT` is needed because git cannot detect that our
+ * wrapper command accepts OpenSSH options.
+ */
 const sshVariables = (): Record<string, string> => ({
   GIT_SSH_COMMAND: tracedSshCommand(process.env.GIT_SSH_COMMAND),
   GIT_SSH_VARIANT: 'ssh',
 });
 
-/** Limits the header to the remote's origin and turns redirects off, so that the token never reaches another host. */
+/**
+ * Returns the git settings that send the Authorization header. They limit the header to the remote's origin and disable
+ * redirects, so that the token never reaches another host.
+ */
 function authSettings(remote: GitRemote | undefined): readonly (readonly [string, string])[] {
   if (remote === undefined || remote.authorization === null) return [];
   const { url } = remote;
   const { origin } = new URL(url);
   return [
-    // The longest `insteadOf` match wins. Override any user rule that rewrites HTTPS to SSH, which would bypass the
-    // token.
+    // Map the URL to itself: the longest `insteadOf` match wins. This overrides a user's rule that rewrites HTTPS to
+    // SSH, which would bypass the token.
     [`url.${url}.insteadOf`, url],
     [`url.${url}.pushInsteadOf`, url],
     // Disable the user's credential helpers and extra headers: servers reject a request with two credentials.

@@ -3,7 +3,13 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat, utimes } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
-import { checkDisk, checkSpace, type FreeBytes, freeBytesOf, historyBytes } from './disk-space.ts';
+import {
+  type FreeSpaceReader,
+  freeBytesOf,
+  readPackfileBytes,
+  requireFreeSpace,
+  requireWritableDisk,
+} from './disk-space.ts';
 import { WorkspaceError } from './errors.ts';
 import { GitError, type GitRemote, git, quietFetchArgs } from './git.ts';
 import { gitSucceeds, hasCommit } from './git-queries.ts';
@@ -29,7 +35,7 @@ export interface Mirror extends MirrorHandle {
   readonly branches: ReadonlyMap<string, CommitId>;
 }
 
-/** How long an unused mirror is kept. The period is long because the next task would have to fetch everything again. */
+/** How long an unused mirror is kept. The period is long because recreating a mirror requires a full fetch. */
 const unusedMirrorTtlMs = 90 * 24 * 3_600_000;
 
 /**
@@ -39,16 +45,16 @@ const unusedMirrorTtlMs = 90 * 24 * 3_600_000;
  */
 export class Mirrors {
   readonly #folder: string;
-  readonly #freeBytes: FreeBytes;
+  readonly #readFreeBytes: FreeSpaceReader;
   readonly #queues = new Map<string, Promise<unknown>>();
   /** Number of active references to each mirror. */
   readonly #refCounts = new Map<string, number>();
-  /** Mirrors already cleaned of files left by killed git processes. */
-  readonly #cleaned = new Set<string>();
+  /** The mirrors whose stale lock and temporary files have already been removed. */
+  readonly #cleanedDirs = new Set<string>();
 
-  constructor(home: string, freeBytes = freeBytesOf) {
-    this.#folder = join(home, 'mirrors');
-    this.#freeBytes = freeBytes;
+  constructor(stateDir: string, readFreeBytes = freeBytesOf) {
+    this.#folder = join(stateDir, 'mirrors');
+    this.#readFreeBytes = readFreeBytes;
   }
 
   /** Returns the path of the mirror with this folder name. */
@@ -61,29 +67,30 @@ export class Mirrors {
   }
 
   /**
-   * Fetches the remote and acquires its mirror. A null `base` means the default branch.
+   * Fetches the remote and returns a handle to its mirror, with the tip of `baseBranch`. A null `baseBranch` means the
+   * default branch.
    *
    * @throws GitError and WorkspaceError.
    */
-  refresh(remote: GitRemote, base: string | null, signal: AbortSignal): Promise<Mirror> {
+  refresh(remote: GitRemote, baseBranch: string | null, signal: AbortSignal): Promise<Mirror> {
     const dir = this.#dirOf(remote.url);
     return this.#runExclusive(dir, async () => {
       signal.throwIfAborted();
-      const branchName = base ?? remote.defaultBranch ?? null;
+      const branchName = baseBranch ?? remote.defaultBranch ?? null;
       const remoteDefault = branchName === null ? await readDefaultBase(remote, signal) : null;
       await this.#updateOrCreate(dir, remote, remoteDefault, signal);
-      if (base !== null && pullHeadPattern.test(base)) await fetchPull(dir, remote, base, signal);
+      if (baseBranch !== null && pullHeadPattern.test(baseBranch)) await fetchPull(dir, remote, baseBranch, signal);
       const branches = await listBranches(dir);
       const branch = branchName ?? remoteDefault?.branch ?? '';
       const commit = branches.get(branch);
       if (commit === undefined)
-        throw base === null && branches.size > 0 ? noDefaultBranchError() : missingBranchError(branch, branches);
-      return { dir, base: { branch, commit }, branches, release: this.#retain(dir) };
+        throw baseBranch === null && branches.size > 0 ? noDefaultBranchError() : missingBranchError(branch, branches);
+      return { dir, base: { branch, commit }, branches, release: this.#addReference(dir) };
     });
   }
 
   /**
-   * Like `refresh`, but resolves no base branch, because the caller already knows its commit.
+   * Fetches the remote and returns a handle to its mirror. Unlike `refresh`, looks up no base branch.
    *
    * @throws GitError and WorkspaceError.
    */
@@ -92,11 +99,11 @@ export class Mirrors {
     return this.#runExclusive(dir, async () => {
       signal.throwIfAborted();
       await this.#updateOrCreate(dir, remote, null, signal);
-      return { dir, release: this.#retain(dir) };
+      return { dir, release: this.#addReference(dir) };
     });
   }
 
-  /** Removes a mirror that cannot be cloned, unless it is in use. */
+  /** Removes the mirror of `url`, unless it is in use. Call this if cloning from the mirror failed. */
   discard(url: string): Promise<void> {
     const dir = this.#dirOf(url);
     return this.#runExclusive(dir, async () => {
@@ -105,7 +112,7 @@ export class Mirrors {
   }
 
   /**
-   * Removes mirrors that have been unused for 90 days. Retained workspaces, which share their objects, expire much
+   * Removes mirrors that have been unused for 90 days. Old clones that share a mirror's objects are deleted much
    * earlier.
    */
   async prune(): Promise<void> {
@@ -118,12 +125,14 @@ export class Mirrors {
     }
   }
 
-  /** Throws if the disk is full or not writable. Call this after a git failure: see `checkDisk`. */
-  checkDisk(): Promise<void> {
-    return checkDisk(this.#folder, this.#freeBytes);
+  /**
+   * Throws if the disk is full or not writable. Call this after a git failure to find out whether the disk caused it.
+   */
+  requireWritableDisk(): Promise<void> {
+    return requireWritableDisk(this.#folder, this.#readFreeBytes);
   }
 
-  #retain(dir: string): () => void {
+  #addReference(dir: string): () => void {
     const adjustRefCount = (delta: number): void =>
       void this.#refCounts.set(dir, (this.#refCounts.get(dir) ?? 0) + delta);
     adjustRefCount(1);
@@ -148,20 +157,20 @@ export class Mirrors {
   }
 
   /**
-   * Updates or creates the mirror. `knownBase` is any commit of the remote, if the caller has one. The length of its id
-   * selects the hash algorithm.
+   * Updates or creates the mirror. If `knownBase` is given, the length of its commit id tells whether the remote uses
+   * SHA-1 or SHA-256.
    */
   async #updateOrCreate(dir: string, remote: GitRemote, knownBase: Base | null, signal: AbortSignal): Promise<void> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-    await checkSpace(this.#folder, 0, this.#freeBytes);
+    await requireFreeSpace(this.#folder, 0, this.#readFreeBytes);
     try {
       if (!existsSync(dir) || !(await this.#update(dir, remote, signal)))
         await this.#create(dir, remote, knownBase, signal);
     } catch (error) {
-      await this.checkDisk();
+      await this.requireWritableDisk();
       throw error;
     }
-    await checkSpace(this.#folder, await historyBytes(dir), this.#freeBytes);
+    await requireFreeSpace(this.#folder, await readPackfileBytes(dir), this.#readFreeBytes);
   }
 
   /**
@@ -177,7 +186,7 @@ export class Mirrors {
         await fetchAll(dir, remote, signal);
         return true;
       } catch (error) {
-        this.#cleaned.delete(dir);
+        this.#cleanedDirs.delete(dir);
         if (error instanceof GitError && error.code === 'failed') return false;
         throw error;
       }
@@ -200,32 +209,34 @@ export class Mirrors {
       await initBare(tempDir, sampleCommit);
       await fetchAll(tempDir, remote, signal);
     };
-    const isFailure = (error: unknown): error is GitError => error instanceof GitError && error.code === 'failed';
-    // If a forge reported the default branch, assume SHA-1. This saves a `git ls-remote` call.
+    const isGenericGitFailure = (error: unknown): error is GitError =>
+      error instanceof GitError && error.code === 'failed';
+    // A known default branch means that the remote is on GitHub, so try SHA-1 first. This avoids a `git ls-remote`
+    // call.
     const assumesSha1 = knownBase === null && remote.defaultBranch !== undefined;
     await initAndFetch(assumesSha1 ? null : (knownBase?.commit ?? (await findAnyRemoteCommit(remote, signal))))
       .catch(async (error: unknown) => {
-        if (!assumesSha1 || !isFailure(error)) throw error;
+        if (!assumesSha1 || !isGenericGitFailure(error)) throw error;
         await initAndFetch(await findAnyRemoteCommit(remote, signal));
       })
       .catch((error: unknown) => {
-        throw isFailure(error) ? toInitialFetchError(error, remote) : error;
+        throw isGenericGitFailure(error) ? toInitialFetchError(error, remote) : error;
       });
     await rm(dir, { recursive: true, force: true });
     await rename(tempDir, dir);
-    this.#cleaned.add(dir);
+    this.#cleanedDirs.add(dir);
   }
 
   /**
-   * Removes the locks and temporary files of killed git processes. All such files are stale, because no other process
-   * uses this state folder.
+   * Removes the lock and temporary files that killed git processes left in the mirror. None of them can be in use,
+   * because only this process writes to the mirror.
    */
   async #removeStaleFiles(dir: string): Promise<void> {
-    if (this.#cleaned.has(dir)) return;
+    if (this.#cleanedDirs.has(dir)) return;
     for (const path of await readdir(dir, { recursive: true })) {
       if (/\.lock$|(^|\/)tmp_(pack|idx|obj|rev)_[^/]*$/.test(path)) await rm(join(dir, path), { force: true });
     }
-    this.#cleaned.add(dir);
+    this.#cleanedDirs.add(dir);
   }
 
   #dirOf(url: string): string {
@@ -272,8 +283,8 @@ async function fetchPull(dir: string, remote: GitRemote, name: string, signal: A
 }
 
 /**
- * Tries to fetch a commit that is no longer on its branch. Saved work can only be unpacked on top of its base, and most
- * servers keep unreachable commits for a while.
+ * Tries to fetch a commit that is no longer on any branch, as after a force-push. Most servers keep such commits for a
+ * while. Saved work that is based on the commit cannot be unpacked without it.
  */
 export async function fetchCommit(dir: string, remote: GitRemote, commit: CommitId, signal: AbortSignal) {
   if (await hasCommit(commit, { gitDir: dir, signal })) return;
@@ -287,15 +298,15 @@ const maxLoosePerFolder = 27;
 const maxPacks = 50;
 
 /**
- * Repacks the mirror once it has too many files, which would slow git down and could exhaust inodes. Keeps unreachable
- * objects, because retained workspaces may need them. No other process may read the mirror meanwhile.
+ * Repacks the mirror if it has too many files, which slow git down and can exhaust inodes. Keeps unreachable objects,
+ * because older clones may still need them. No other process may read the mirror during the repack.
  */
 async function repackIfNeeded(gitDir: string, signal: AbortSignal): Promise<void> {
-  const objects = join(gitDir, 'objects');
-  const loose = await readdirOrEmpty(join(objects, '17'));
-  const packs = await readdirOrEmpty(join(objects, 'pack'));
+  const objectsDir = join(gitDir, 'objects');
+  const looseObjectSample = await readdirOrEmpty(join(objectsDir, '17'));
+  const packs = await readdirOrEmpty(join(objectsDir, 'pack'));
   const isWithinLimits =
-    loose.length <= maxLoosePerFolder && packs.filter((name) => name.endsWith('.pack')).length <= maxPacks;
+    looseObjectSample.length <= maxLoosePerFolder && packs.filter((name) => name.endsWith('.pack')).length <= maxPacks;
   if (isWithinLimits) return;
   // Make sure that a pack exists first. Otherwise the second command would skip unreachable objects.
   await git(['repack', '-d', '--quiet'], { gitDir, signal });
@@ -324,7 +335,7 @@ const emptyRepositoryError = (): WorkspaceError =>
 /**
  * Fetches all branches and tags.
  *
- * @throws GitError. The code is `failed` only if the remote is otherwise reachable.
+ * @throws GitError. The code is `failed` only if the fetch failed although the remote answers `git ls-remote`.
  */
 async function fetchAll(dir: string, remote: GitRemote, signal: AbortSignal): Promise<void> {
   // If the remote is shallow, the mirror becomes shallow too.

@@ -24,7 +24,7 @@ export type RemoteFailure =
   /** The server responded normally, so the failure has another cause. */
   | 'failed';
 
-/** Machine-readable output of one git command and its helpers: the HTTP headers and ssh's exit code. */
+/** A temporary log file of one git command. Contains the HTTP headers and SSH's exit code. */
 export interface GitTrace {
   /** Environment variables that make git write the trace, without credentials or bodies. */
   readonly variables: Readonly<Record<string, string>>;
@@ -35,8 +35,8 @@ export interface GitTrace {
 let traceFolder = tmpdir();
 
 /**
- * Sets the folder for trace files. The peer clears its temporary folder at startup, so traces of a killed peer do not
- * accumulate.
+ * Sets the folder for trace files. Pass a folder that is cleared at startup, so that the traces of a killed process do
+ * not accumulate.
  */
 export function setTraceFolder(folder: string): void {
   traceFolder = folder;
@@ -57,10 +57,10 @@ export function openTrace(): GitTrace {
  * Returns a GIT_SSH_COMMAND that appends SSH's exit code to the trace. Exit code 255 means that SSH itself failed. In
  * that case the command also appends the resolved SSH config, which includes the host and port.
  */
-export const tracedSshCommand = (ssh: string | undefined): string =>
+export const tracedSshCommand = (userSshCommand: string | undefined): string =>
   [
     'f() { s=$(git config --get core.sshCommand) || s=ssh',
-    ...(ssh === undefined ? [] : [`s=${shellQuote(ssh)}`]),
+    ...(userSshCommand === undefined ? [] : [`s=${shellQuote(userSshCommand)}`]),
     'eval "$s -oBatchMode=yes \\"\\$@\\""; c=$?',
     'echo "ssh $c" >>"$GIT_TRACE_CURL"',
     '[ $c != 255 ] || eval "$s -G \\"\\$@\\"" >>"$GIT_TRACE_CURL" 2>/dev/null',
@@ -87,7 +87,8 @@ export async function classifyRemoteFailure(url: string, trace: string): Promise
   const host = hostname.replace(/^\[|\]$/g, '');
   switch (protocol) {
     case 'https:':
-      // If a TLS handshake without certificate validation succeeds, the certificate is the problem.
+      // No HTTP response arrived. If a TLS handshake succeeds with certificate validation disabled, the certificate is
+      // the cause.
       return (await canConnectTls(host, Number(port || 443))) ? 'certificate' : 'network';
     case 'git:':
       return (await canConnectTcp(host, Number(port || 9418))) ? 'not-found' : 'network';
@@ -105,7 +106,10 @@ function classifyHttpStatus(status: number): RemoteFailure {
   return status === 413 ? 'rejected' : 'network';
 }
 
-/** Probes the host, because SSH uses the same exit code for an unreachable server and for rejected credentials. */
+/**
+ * Classifies SSH exit code 255, which can mean an unreachable server or rejected credentials. Connects to the host to
+ * tell the two apart.
+ */
 async function classifySshFailure(trace: string): Promise<RemoteFailure> {
   const readSetting = (key: string): string | undefined => new RegExp(`^${key} (\\S+)`, 'm').exec(trace)?.[1];
   const host = readSetting('hostname');

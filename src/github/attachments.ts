@@ -8,7 +8,7 @@ import type { RepositoryName } from './logins/login.ts';
 export interface AttachedImage {
   readonly bytes: Uint8Array;
   /** The file extension, such as `png`. */
-  readonly type: string;
+  readonly extension: string;
 }
 
 const downloadTimeoutMs = 60_000;
@@ -36,12 +36,13 @@ export async function downloadImage(
   const bytes = await download(fetch, fileUrl, maxImageBytes);
   const header = Buffer.from(bytes?.subarray(0, 12) ?? []).toString('latin1');
   const [type] = Object.entries(imageSignatures).find(([, pattern]) => pattern.test(header)) ?? [];
-  return bytes === null || type === undefined ? null : { bytes, type };
+  return bytes === null || type === undefined ? null : { bytes, extension: type };
 }
 
 /**
- * Downloads an attached file, such as a log. Returns null on failure. Sends the token only for a private repository: in
- * a public one, a stranger could link to a file that only this login may read.
+ * Downloads an attached file, such as a log. Returns null on failure.
+ * The token is sent only for a private repository. In a public repository, an outsider could link to a private file and
+ * have this PC download it.
  */
 export async function downloadAttachment(
   { serverUrl, login, fetch }: GitHubSettings,
@@ -90,14 +91,14 @@ async function findSignedUrl(
 ): Promise<string | null> {
   const params = { owner, repo, mediaType: { format: 'full' }, per_page: 100 };
   const { issues, pulls } = octokit.rest;
-  const sources = [
+  const bodyFetchers = [
     async () => [(await issues.get({ owner, repo, issue_number, mediaType: params.mediaType })).data],
     () => octokit.paginate(issues.listComments, { ...params, issue_number }),
     () => octokit.paginate(pulls.listReviewComments, { ...params, pull_number: issue_number }),
     () => octokit.paginate(pulls.listReviews, { ...params, pull_number: issue_number }),
   ];
-  for (const fetchTexts of sources) {
-    const html = (await fetchTexts())
+  for (const fetchBodies of bodyFetchers) {
+    const html = (await fetchBodies())
       .map((item) => renderedBodySchema.safeParse(item).data?.body_html ?? '')
       .join('\n');
     const [, fileUrl] = new RegExp(`src="([^"]*${id}[^"]*)"`, 'i').exec(html) ?? [];

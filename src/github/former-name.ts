@@ -4,40 +4,40 @@ import { type WatchKey, watchKeyOf } from '../protocol/watch.ts';
 import type { WatcherMesh } from './watch/mesh.ts';
 
 /**
- * Wraps the mesh for the watcher of a renamed repository, so that tasks keyed by the former name count as its own.
+ * Wraps `mesh` for a renamed repository, so that every lookup also finds the tasks whose keys contain the former name.
  * Otherwise finished work would start again, and its pull requests would no longer be followed.
  */
-export function withFormerName(mesh: WatcherMesh, former: WatchKey): WatcherMesh {
-  const [formerOwner = '', formerName = ''] = former.split('/');
+export function withFormerName(mesh: WatcherMesh, formerSlug: WatchKey): WatcherMesh {
+  const [formerOwner = '', formerName = ''] = formerSlug.split('/');
   const formerRepository = { owner: formerOwner, name: formerName };
-  const formerKey = (key: TaskKey): TaskKey => issueKey(formerRepository, parseIssueKey(key)?.number ?? 0);
-  const formerPrefix = (prefix: string): string =>
+  const toFormerKey = (key: TaskKey): TaskKey => issueKey(formerRepository, parseIssueKey(key)?.number ?? 0);
+  const toFormerPrefix = (prefix: string): string =>
     pullKeyPrefix(formerRepository, Number(/!(\d+):$/.exec(prefix)?.[1]));
   return {
-    rounds: (key) => [...mesh.rounds(formerKey(key)), ...mesh.rounds(key)],
+    rounds: (key) => [...mesh.rounds(toFormerKey(key)), ...mesh.rounds(key)],
     openIssues: (repository) => [...new Set([...mesh.openIssues(formerRepository), ...mesh.openIssues(repository)])],
     stop: async (key, trigger) => {
-      await mesh.stop(formerKey(key), trigger);
+      await mesh.stop(toFormerKey(key), trigger);
       await mesh.stop(key, trigger);
     },
-    ownPulls: (repository) => {
-      const pulls = [...mesh.ownPulls(formerRepository), ...mesh.ownPulls(repository)];
+    listMeshPulls: (repository) => {
+      const pulls = [...mesh.listMeshPulls(formerRepository), ...mesh.listMeshPulls(repository)];
       return [...new Map(pulls.map((pull) => [pull.number, pull])).values()];
     },
-    followUps: (prefix) => {
-      const oldPrefix = formerPrefix(prefix);
-      const oldTasks = mesh.followUps(oldPrefix).map((task) => ({
+    listFollowUps: (prefix) => {
+      const oldPrefix = toFormerPrefix(prefix);
+      const oldTasks = mesh.listFollowUps(oldPrefix).map((task) => ({
         ...task,
         key: task.key.replace(oldPrefix, prefix) as TaskKey,
       }));
-      return [...oldTasks, ...mesh.followUps(prefix)];
+      return [...oldTasks, ...mesh.listFollowUps(prefix)];
     },
     cancelFollowUps: async (prefix, reason) => {
-      await mesh.cancelFollowUps(formerPrefix(prefix), reason);
+      await mesh.cancelFollowUps(toFormerPrefix(prefix), reason);
       await mesh.cancelFollowUps(prefix, reason);
     },
     broadcastPulls: async (pulls) => {
-      const oldPullNumbers = new Set(mesh.ownPulls(formerRepository).map(({ number }) => number));
+      const oldPullNumbers = new Set(mesh.listMeshPulls(formerRepository).map(({ number }) => number));
       const oldPulls = pulls.filter(({ number }) => oldPullNumbers.has(number));
       if (oldPulls.length > 0)
         await mesh.broadcastPulls(oldPulls.map((pull) => ({ ...pull, repository: watchKeyOf(formerRepository) })));
@@ -53,10 +53,13 @@ export function withFormerName(mesh: WatcherMesh, former: WatchKey): WatcherMesh
     isFull: () => mesh.isFull(),
     start: (repository, trigger) => mesh.start(repository, trigger),
     sendNote: async (keyPrefix, trigger) => {
-      await mesh.sendNote(keyPrefix.includes('!') ? formerPrefix(keyPrefix) : formerKey(keyPrefix as TaskKey), trigger);
+      await mesh.sendNote(
+        keyPrefix.includes('!') ? toFormerPrefix(keyPrefix) : toFormerKey(keyPrefix as TaskKey),
+        trigger,
+      );
       await mesh.sendNote(keyPrefix, trigger);
     },
-    warnOfPull: (repository, number, problem) => mesh.warnOfPull(repository, number, problem),
-    warnOfMerging: (repository, problem) => mesh.warnOfMerging(repository, problem),
+    warnFollowUpProblem: (repository, number, problem) => mesh.warnFollowUpProblem(repository, number, problem),
+    warnAutoMergeProblem: (repository, problem) => mesh.warnAutoMergeProblem(repository, problem),
   };
 }

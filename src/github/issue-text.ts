@@ -9,11 +9,11 @@ import { type RewriteRules, rewriteMarkdown } from './text/rewrite.ts';
  * read.
  */
 const visibleTextRules: RewriteRules = {
-  text: stripInvisible,
-  code: stripInvisible,
-  link: (text, address) => (text === address ? `<${address}>` : `[${text}](${address})`),
-  heading: (text, level) => `${'#'.repeat(level)} ${text}`,
-  image: toImagePlaceholder,
+  renderText: stripInvisible,
+  renderCode: stripInvisible,
+  renderLink: (text, address) => (text === address ? `<${address}>` : `[${text}](${address})`),
+  renderHeading: (text, level) => `${'#'.repeat(level)} ${text}`,
+  renderImage: toImagePlaceholder,
   graphicPlaceholder: '[image]',
 };
 
@@ -25,7 +25,7 @@ export const visibleText = (markdown: string | null | undefined): string =>
  * `#333333` a color.
  */
 export const visibleProse = (markdown: string | null | undefined): string =>
-  rewriteMarkdown(markdown ?? '', { ...visibleTextRules, code: () => '' });
+  rewriteMarkdown(markdown ?? '', { ...visibleTextRules, renderCode: () => '' });
 
 /** Sanitizes a title. Titles are not Markdown: GitHub shows `List<String>` literally. */
 export const visibleTitle = (title: string, maxLength: number): string => oneLine(stripInvisible(title), maxLength);
@@ -34,22 +34,25 @@ export interface IssueTextSource {
   readonly body: string;
   /** Oldest first. */
   readonly comments: readonly string[];
-  /** The texts of linked issues. These are truncated first. */
-  readonly linked?: readonly string[];
-  /** The number of older comments that were not read. */
-  readonly earlier: number;
-  /** Notes on other omissions, one line each. */
+  /** Truncated before the body and the comments if space is short. */
+  readonly linkedIssueTexts?: readonly string[];
+  /** The number of older comments that are missing from `comments`. */
+  readonly unreadCommentCount: number;
+  /** Explanations of other omissions, one line each, such as comments by untrusted users. */
   readonly notes: readonly string[];
 }
 
-/** The body's guaranteed share of the space. The rest is for the latest comments, which often clarify the request. */
+/**
+ * The share of the size limit that the body is guaranteed. The rest is for the latest comments, which often clarify the
+ * request.
+ */
 const minBodyShare = 0.75;
-/** Bytes reserved for the notes on omissions. */
+/** Bytes reserved for the lines that say what was left out. */
 const omissionNoteBytes = 500;
 
 /** Formats an issue: the body, then as many of the newest comments as fit, oldest first. */
 export function formatIssueText(
-  { body: fullBody, comments, linked = [], earlier, notes }: IssueTextSource,
+  { body: fullBody, comments, linkedIssueTexts = [], unreadCommentCount, notes }: IssueTextSource,
   maxBytes: number = Limits.prompt,
 ): { readonly text: string; readonly truncated: boolean } {
   const availableBytes = maxBytes - omissionNoteBytes;
@@ -60,7 +63,7 @@ export function formatIssueText(
   );
   const bodyText = body.length < fullBody.length ? `${body}\n\n[The rest of the body was left out.]` : body;
   const includedComments = newestThatFit(comments, availableBytes - sizeWithSeparator(body));
-  const omittedCount = earlier + comments.length - includedComments.length;
+  const omittedCount = unreadCommentCount + comments.length - includedComments.length;
   const omissionNotes = [
     ...(omittedCount === 0
       ? []
@@ -68,7 +71,7 @@ export function formatIssueText(
     ...notes.map((note) => `[${note}]`),
   ];
   const mainText = [bodyText, ...omissionNotes, ...includedComments].filter((part) => part !== '').join('\n\n');
-  const linkedText = truncateUtf8(linked.join('\n\n'), Math.max(0, maxBytes - sizeWithSeparator(mainText)));
+  const linkedText = truncateUtf8(linkedIssueTexts.join('\n\n'), Math.max(0, maxBytes - sizeWithSeparator(mainText)));
   const text = linkedText === '' ? mainText : `${mainText}\n\n${linkedText}`;
   return { text, truncated: omittedCount > 0 || body.length < fullBody.length };
 }

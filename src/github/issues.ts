@@ -8,12 +8,12 @@ import { ForgeError } from './api/errors.ts';
 import type { GitHub } from './api/github.ts';
 import type { Comment, Issue } from './api/issue-client.ts';
 import { type Environment, gitHubSettings } from './api/settings.ts';
-import type { Writers } from './api/writers.ts';
+import type { WriteAccessChecker } from './api/writers.ts';
 import type { RepositoryName } from './logins/login.ts';
 import { isMeshComment } from './report/marker.ts';
 import { stripInvisible } from './text/invisible.ts';
 
-/** An issue as it was at submission. All its text is untrusted. */
+/** An issue as it was when its task was submitted. All its text is untrusted. */
 export interface IssueSnapshot {
   /** The current name, even if the repository was renamed. */
   readonly repository: RepositoryName;
@@ -22,6 +22,7 @@ export interface IssueSnapshot {
   readonly title: string;
   /** The visible body and comments, at most `Limits.prompt` bytes, with notes on any omissions. */
   readonly text: string;
+  /** Whether `text` omits older comments or part of the body to fit the size limit. */
   readonly truncated: boolean;
   /** The number of comments omitted because their authors lack write access. */
   readonly strangers: number;
@@ -29,12 +30,14 @@ export interface IssueSnapshot {
   readonly url: string;
   readonly author: string;
   readonly state: 'open' | 'closed';
-  /** The branch for the result. Set only if the repository's rules forbid the default name. */
+  /** The name of the branch to push the work to. Set only if the repository's rules forbid the default name. */
   readonly branch?: string;
 }
 
 export interface IssueReadOptions {
-  /** The event that started the work. Later comments are ignored. Null reads the issue as it is now. */
+  /**
+   * The label or comment that started the work. Later comments are ignored. If null, the issue is read as it is now.
+   */
   readonly trigger?: Trigger | null;
   /** Also include comments by users without write access. */
   readonly allComments?: boolean;
@@ -55,7 +58,7 @@ export async function fetchIssue(
   const [
     { GitHub },
     { IssueClient, repositoryOf },
-    { Writers },
+    { WriteAccessChecker },
     { formatIssueText, visibleProse, visibleText, visibleTitle },
     { fetchLinkedIssueTexts },
     { findAlternativeBranch },
@@ -81,15 +84,20 @@ export async function fetchIssue(
   const branchPromise = findAlternativeBranch(octokit, repository, issue.number);
   branchPromise.catch(() => {});
   const issues = new IssueClient(octokit, repository);
-  const comments = issue.comments === 0 ? [] : await issues.newestComments(issue.number, issue.comments);
-  const writers = new Writers(octokit, repository);
-  // Check after reading the text. Otherwise an edit could slip in between the check and the read.
+  const comments = issue.comments === 0 ? [] : await issues.listNewestComments(issue.number, issue.comments);
+  const writers = new WriteAccessChecker(octokit, repository);
+  // Check for edits after reading the text. Otherwise an edit could slip in between the check and the read.
   if (trigger !== null) await assertNoUntrustedEdits({ octokit, repository, number: issue.number, trigger, writers });
-  const { read, notes, strangers } = await selectComments(comments, { issue, trigger, allComments, writers });
-  const newest = newestWithinLimit(read);
+  const { selectedComments, notes, strangers } = await selectComments(comments, {
+    issue,
+    trigger,
+    allComments,
+    writers,
+  });
+  const newestComments = newestWithinLimit(selectedComments);
   const body = visibleText(issue.body);
-  const texts = newest.map((comment) => `${headingOf(comment)}\n${visibleText(comment.body)}`);
-  const prose = [issue, ...newest].map((item) => visibleProse(item.body));
+  const commentTexts = newestComments.map((comment) => `${headingOf(comment)}\n${visibleText(comment.body)}`);
+  const prose = [issue, ...newestComments].map((item) => visibleProse(item.body));
   const branch = await branchPromise;
   return {
     repository,
@@ -99,14 +107,15 @@ export async function fetchIssue(
     title: visibleTitle(issue.title, Limits.title) || `Issue ${issue.number}`,
     ...formatIssueText({
       body,
-      comments: texts,
-      linked: await fetchLinkedIssueTexts(issue, [issue.title, ...prose].join('\n'), {
+      comments: commentTexts,
+      linkedIssueTexts: await fetchLinkedIssueTexts(issue, [issue.title, ...prose].join('\n'), {
         octokit,
         repository,
         writers,
         serverUrl: github.settings.serverUrl,
       }),
-      earlier: Math.max(0, issue.comments - comments.length) + read.length - newest.length,
+      unreadCommentCount:
+        Math.max(0, issue.comments - comments.length) + selectedComments.length - newestComments.length,
       notes,
     }),
     strangers,
@@ -132,17 +141,17 @@ async function rethrowNotFound(
   if (!(error instanceof ForgeError && error.code === 'not-found')) throw error;
   const { owner, name } = requestedRepository;
   // Throws if the repository itself is not found.
-  await github.repository(requestedRepository);
+  await github.fetchRepository(requestedRepository);
   const problem = `${owner}/${name} has no issue ${number}`;
   throw new ForgeError('not-found', problem, 'check the number', error.status, { cause: error });
 }
 
-interface EditCheckRequest {
+interface EditCheckOptions {
   readonly octokit: Octokit;
   readonly repository: RepositoryName;
   readonly number: number;
   readonly trigger: Trigger;
-  readonly writers: Writers;
+  readonly writers: WriteAccessChecker;
 }
 
 /**
@@ -155,10 +164,10 @@ async function assertNoUntrustedEdits({
   number,
   trigger,
   writers,
-}: EditCheckRequest): Promise<void> {
+}: EditCheckOptions): Promise<void> {
   const { fetchEditsSince } = await import('./edits.ts');
   for (const { by } of await fetchEditsSince(octokit, repository, number, trigger.at)) {
-    if (await writers.has(by)) continue;
+    if (await writers.hasWriteAccess(by)) continue;
     const problem = `${by ?? 'somebody'}, who has no write access, changed ${repository.owner}/${repository.name}#${number} after work on it was requested`;
     const retriggerAdvice = trigger.event === 'label' ? 'label it again' : 'write `/peer` again';
     throw new ForgeError('invalid', problem, `read it, then ${retriggerAdvice}`, null);
@@ -169,35 +178,40 @@ interface CommentFilter {
   readonly issue: Issue;
   readonly trigger: Trigger | null;
   readonly allComments: boolean;
-  readonly writers: Writers;
+  readonly writers: WriteAccessChecker;
 }
 
 /** Selects the comments that the agent may read, and returns notes on the omitted ones. */
 async function selectComments(
   comments: readonly Comment[],
   { issue, trigger, allComments, writers }: CommentFilter,
-): Promise<{ readonly read: readonly Comment[]; readonly notes: readonly string[]; readonly strangers: number }> {
+): Promise<{
+  readonly selectedComments: readonly Comment[];
+  readonly notes: readonly string[];
+  readonly strangers: number;
+}> {
   // The mesh's own comments are not part of the issue.
   const userComments = comments.filter(({ body }) => !isMeshComment(body));
-  const beforeTrigger = userComments.filter((comment) => trigger === null || isBeforeTrigger(comment, trigger));
-  const selected: Comment[] = [];
-  for (const comment of beforeTrigger) {
+  const commentsBeforeTrigger = userComments.filter((comment) => trigger === null || isBeforeTrigger(comment, trigger));
+  const selectedComments: Comment[] = [];
+  for (const comment of commentsBeforeTrigger) {
     const author = comment.user?.login ?? null;
     const isAuthor = author !== null && author === issue.user?.login;
-    if (allComments || isAuthor || (await writers.has(author, comment.author_association))) selected.push(comment);
+    if (allComments || isAuthor || (await writers.hasWriteAccess(author, comment.author_association)))
+      selectedComments.push(comment);
   }
-  const strangers = beforeTrigger.length - selected.length;
-  const lateCount = userComments.length - beforeTrigger.length;
+  const untrustedCount = commentsBeforeTrigger.length - selectedComments.length;
+  const lateCount = userComments.length - commentsBeforeTrigger.length;
   const notes = [
-    ...(strangers === 0 ? [] : [`${formatCommentCount(strangers)} by people without write access left out.`]),
+    ...(untrustedCount === 0 ? [] : [`${formatCommentCount(untrustedCount)} by people without write access left out.`]),
     ...(lateCount === 0
       ? []
       : [`${formatCommentCount(lateCount)} left out, written or edited after this work was requested.`]),
   ];
-  return { read: selected, notes, strangers };
+  return { selectedComments: selectedComments, notes, strangers: untrustedCount };
 }
 
-const formatCommentCount = (comments: number): string => (comments === 1 ? '1 comment' : `${comments} comments`);
+const formatCommentCount = (count: number): string => (count === 1 ? '1 comment' : `${count} comments`);
 
 /**
  * Whether a comment was last changed before the trigger. GitHub's timestamps have one-second precision, so an edit in
@@ -205,9 +219,9 @@ const formatCommentCount = (comments: number): string => (comments === 1 ? '1 co
  * can edit it.
  */
 function isBeforeTrigger({ id, created_at, updated_at }: Comment, { at, comment }: Trigger): boolean {
-  const created = Date.parse(created_at);
-  const updated = Date.parse(updated_at);
-  return id === comment || (created <= at && (updated === created || updated < at));
+  const createdMs = Date.parse(created_at);
+  const updatedMs = Date.parse(updated_at);
+  return id === comment || (createdMs <= at && (updatedMs === createdMs || updatedMs < at));
 }
 
 /** Returns the newest comments up to a total size, to bound the time spent parsing untrusted text. */

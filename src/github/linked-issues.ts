@@ -4,7 +4,7 @@ import { clip } from '../base/lines.ts';
 import { type Issue, IssueClient, repositoryOf } from './api/issue-client.ts';
 import { nullIfInaccessible, parseResponse } from './api/responses.ts';
 import { canQuoteAcross, isSameRepository, slugOf } from './api/visibility.ts';
-import { Writers } from './api/writers.ts';
+import { WriteAccessChecker } from './api/writers.ts';
 import { visibleText, visibleTitle } from './issue-text.ts';
 import type { RepositoryName } from './logins/login.ts';
 
@@ -18,14 +18,14 @@ const subIssueSchema = z.object({ number: z.int(), title: z.string(), state: z.s
 interface LinkedIssuesContext {
   readonly octokit: Octokit;
   readonly repository: RepositoryName;
-  readonly writers: Writers;
+  readonly writers: WriteAccessChecker;
   /** GitHub's web URL, such as `https://github.com`. */
   readonly serverUrl: string;
 }
 
 interface IssueLocation {
   /** The repository that contains the issue. */
-  readonly home: RepositoryName;
+  readonly issueRepository: RepositoryName;
   readonly number: number;
 }
 
@@ -40,13 +40,16 @@ export async function fetchLinkedIssueTexts(
   context: LinkedIssuesContext,
 ): Promise<readonly string[]> {
   const parent = parseIssueApiUrl(issue.parent_issue_url ?? '');
-  const alreadyIncluded = [{ home: context.repository, number: issue.number }, ...(parent === null ? [] : [parent])];
-  const mentioned = findMentions(text, context).filter(
-    (entry) => !alreadyIncluded.some((other) => isSameIssue(entry, other)),
+  const includedIssues = [
+    { issueRepository: context.repository, number: issue.number },
+    ...(parent === null ? [] : [parent]),
+  ];
+  const mentionedIssues = findMentions(text, context).filter(
+    (entry) => !includedIssues.some((other) => isSameIssue(entry, other)),
   );
   const linkedSections = await Promise.all([
     ...(parent === null ? [] : [fetchParentText(parent, context)]),
-    ...mentioned.slice(0, maxMentions).map((location) => fetchIssueText('Linked issue', location, context)),
+    ...mentionedIssues.slice(0, maxMentions).map((location) => fetchIssueText('Linked issue', location, context)),
   ]);
   const subIssueSection =
     (issue.sub_issues_summary?.total ?? 0) === 0 ? null : await fetchSubIssueList(issue.number, context);
@@ -54,10 +57,11 @@ export async function fetchLinkedIssueTexts(
 }
 
 /**
- * Omits even the parent's name if it is private and this issue is public. GitHub hides that link from outsiders too.
+ * Returns the text of the parent issue. Returns null if the parent is private and the child is public, so that not even
+ * the parent's name leaks.
  */
 async function fetchParentText(parent: IssueLocation, context: LinkedIssuesContext): Promise<string | null> {
-  const canQuote = await canQuoteAcross(context.octokit, parent.home, context.repository);
+  const canQuote = await canQuoteAcross(context.octokit, parent.issueRepository, context.repository);
   return canQuote ? fetchIssueText('Parent issue', parent, context) : null;
 }
 
@@ -67,18 +71,19 @@ async function fetchIssueText(
   context: LinkedIssuesContext,
 ): Promise<string | null> {
   const { octokit, repository, writers } = context;
-  const { home, number } = location;
-  const isInSameRepository = isSameRepository(home, repository);
-  const name = `${isInSameRepository ? '' : slugOf(home)}#${number}`;
+  const { issueRepository, number } = location;
+  const isInSameRepository = isSameRepository(issueRepository, repository);
+  const name = `${isInSameRepository ? '' : slugOf(issueRepository)}#${number}`;
   const omissionNote = (reason: string): string => `--- ${label} ${name}: left out, because ${reason} ---`;
-  const issue = await nullIfInaccessible(new IssueClient(octokit, home).get(number));
+  const issue = await nullIfInaccessible(new IssueClient(octokit, issueRepository).get(number));
   if (issue === null) return isInSameRepository ? null : omissionNote('this login cannot read it');
   // Check the issue's current repository: it may have been transferred.
-  if (!(await canQuoteAcross(octokit, repositoryOf(issue) ?? home, repository)))
+  if (!(await canQuoteAcross(octokit, repositoryOf(issue) ?? issueRepository, repository)))
     return omissionNote('it is in a private repository, and this one is public');
   const author = issue.user?.login ?? null;
   const isTrusted =
-    (await writers.has(author)) || (!isInSameRepository && (await new Writers(octokit, home).has(author)));
+    (await writers.hasWriteAccess(author)) ||
+    (!isInSameRepository && (await new WriteAccessChecker(octokit, issueRepository).hasWriteAccess(author)));
   if (!isTrusted) return omissionNote('its author has no write access');
   const kind = issue.pull_request == null ? label : 'Linked pull request';
   const heading = `--- ${kind} ${name} (${issue.state}): ${visibleTitle(issue.title, 200)} ---`;
@@ -92,15 +97,16 @@ async function fetchSubIssueList(number: number, { octokit, repository }: Linked
   const response = await nullIfInaccessible(
     octokit.request(route, { owner, repo, issue_number: number, per_page: 100 }),
   );
-  const children = parseResponse(z.array(subIssueSchema), response?.data ?? []).map((subIssue) => ({
+  const subIssues = parseResponse(z.array(subIssueSchema), response?.data ?? []).map((subIssue) => ({
     ...subIssue,
-    home: parseIssueApiUrl(subIssue.url)?.home ?? repository,
+    home: parseIssueApiUrl(subIssue.url)?.issueRepository ?? repository,
   }));
-  const repositories = [...new Map(children.map(({ home }) => [slugOf(home), home])).values()];
-  const hidden = new Set<string>();
-  for (const home of repositories) if (!(await canQuoteAcross(octokit, home, repository))) hidden.add(slugOf(home));
-  const lines = children
-    .filter(({ home }) => !hidden.has(slugOf(home)))
+  const repositories = [...new Map(subIssues.map(({ home }) => [slugOf(home), home])).values()];
+  const privateSlugs = new Set<string>();
+  for (const home of repositories)
+    if (!(await canQuoteAcross(octokit, home, repository))) privateSlugs.add(slugOf(home));
+  const lines = subIssues
+    .filter(({ home }) => !privateSlugs.has(slugOf(home)))
     .map(
       (subIssue) =>
         `- ${isSameRepository(subIssue.home, repository) ? '' : slugOf(subIssue.home)}#${subIssue.number} (${subIssue.state}): ${visibleTitle(subIssue.title, 200)}`,
@@ -111,11 +117,13 @@ async function fetchSubIssueList(number: number, { octokit, repository }: Linked
 /** Parses an issue's API URL. */
 function parseIssueApiUrl(url: string): IssueLocation | null {
   const [, owner, name, number] = /\/repos\/([^/]+)\/([^/]+)\/issues\/(\d+)$/.exec(url) ?? [];
-  return owner === undefined || name === undefined ? null : { home: { owner, name }, number: Number(number) };
+  return owner === undefined || name === undefined
+    ? null
+    : { issueRepository: { owner, name }, number: Number(number) };
 }
 
 const isSameIssue = (a: IssueLocation, b: IssueLocation): boolean =>
-  a.number === b.number && isSameRepository(a.home, b.home);
+  a.number === b.number && isSameRepository(a.issueRepository, b.issueRepository);
 
 /** Finds issue references: `#5`, `acme/api#5`, or the URL of an issue on this server. */
 function findMentions(text: string, { repository, serverUrl }: LinkedIssuesContext): readonly IssueLocation[] {
@@ -123,10 +131,10 @@ function findMentions(text: string, { repository, serverUrl }: LinkedIssuesConte
   const referencePattern = /(?<![\w/&.-])(?:([\w.-]+)\/([\w.-]+))?#(\d{1,9})\b/g;
   const mentions = [
     ...[...text.matchAll(urlPattern)].flatMap(([, server, owner = '', name = '', number]) =>
-      server === serverUrl ? [{ home: { owner, name }, number: Number(number) }] : [],
+      server === serverUrl ? [{ issueRepository: { owner, name }, number: Number(number) }] : [],
     ),
     ...[...text.matchAll(referencePattern)].map(([, owner, name, number]) => ({
-      home: owner === undefined || name === undefined ? repository : { owner, name },
+      issueRepository: owner === undefined || name === undefined ? repository : { owner, name },
       number: Number(number),
     })),
   ];

@@ -6,16 +6,21 @@ export type RulePattern = z.infer<typeof patternSchema>;
 
 /** The requirements that a repository's rulesets place on the commits of a pull request. */
 export interface CommitRules {
-  readonly messages: readonly RulePattern[];
-  /** Patterns for the author and committer email addresses. Includes only rules that this login cannot bypass. */
-  readonly addresses: readonly RulePattern[];
+  readonly messagePatterns: readonly RulePattern[];
+  /** Patterns for the author and committer email addresses. Includes only rules that the token cannot bypass. */
+  readonly emailPatterns: readonly RulePattern[];
   /** Human-readable descriptions of the restrictions on files. */
-  readonly files: readonly string[];
-  /** The stage at which commits must be signed. Null if signatures are not required. */
-  readonly signatures: 'to-push' | 'to-merge' | null;
+  readonly fileRestrictions: readonly string[];
+  /** Whether commits must be signed to be pushed, or only to be merged. Null if signatures are not required. */
+  readonly signatureRequirement: 'to-push' | 'to-merge' | null;
 }
 
-export const noCommitRules: CommitRules = { messages: [], addresses: [], files: [], signatures: null };
+export const noCommitRules: CommitRules = {
+  messagePatterns: [],
+  emailPatterns: [],
+  fileRestrictions: [],
+  signatureRequirement: null,
+};
 
 const operatorVerbs: Readonly<Record<string, string>> = {
   starts_with: 'start with',
@@ -26,19 +31,19 @@ const operatorVerbs: Readonly<Record<string, string>> = {
 export const describePattern = ({ operator, pattern, negate }: RulePattern): string =>
   `must${negate ? ' not' : ''} ${operatorVerbs[operator] ?? 'match the regular expression'} \`${pattern}\``;
 
-export const satisfiesPattern = ({ operator, pattern, negate = false }: RulePattern, name: string): boolean =>
-  matchesOperator(operator, pattern, name) !== negate;
+export const satisfiesPattern = ({ operator, pattern, negate = false }: RulePattern, text: string): boolean =>
+  matchesOperator(operator, pattern, text) !== negate;
 
-function matchesOperator(operator: string, pattern: string, name: string): boolean {
+function matchesOperator(operator: string, pattern: string, text: string): boolean {
   switch (operator) {
     case 'starts_with':
-      return name.startsWith(pattern);
+      return text.startsWith(pattern);
     case 'ends_with':
-      return name.endsWith(pattern);
+      return text.endsWith(pattern);
     case 'contains':
-      return name.includes(pattern);
+      return text.includes(pattern);
     case 'regex':
-      return tryCompileRegex(pattern)?.test(name) ?? false;
+      return tryCompileRegex(pattern)?.test(text) ?? false;
     default:
       return true;
   }

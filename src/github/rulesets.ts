@@ -1,6 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { type BranchRule, fetchBranchRules, ruleParameters } from './api/branch-rules.ts';
+import { type BranchRule, fetchBranchRules, parseRuleParameters } from './api/branch-rules.ts';
 import { ForgeError } from './api/errors.ts';
 import { nullIfInaccessible, parseResponse } from './api/responses.ts';
 import type { RepositoryName } from './logins/login.ts';
@@ -33,8 +33,8 @@ export async function findAlternativeBranch(
     // Different rules may apply to the candidate name.
     if (canCreateBranch(await fetchBranchRules(octokit, repository, name), name)) return name;
   }
-  // Only a rule against creating branches remains. Try anyway: this login may be able to bypass it, and the response
-  // does not say.
+  // If the default name satisfies all patterns, only a rule against creating branches forbids it. Use the name anyway:
+  // the token may be able to bypass that rule, and the API response does not say whether it can.
   if (patterns.every((pattern) => satisfiesPattern(pattern, defaultName))) return null;
   const message = `a rule of ${repository.owner}/${repository.name} forbids the branch ${defaultName}`;
   throw new ForgeError('invalid', message, 'allow branches that begin with `peer/`', null);
@@ -42,7 +42,7 @@ export async function findAlternativeBranch(
 
 /** Returns the patterns that a branch name must match. */
 const branchNamePatterns = (rules: readonly BranchRule[]): readonly RulePattern[] =>
-  ruleParameters(rules, 'branch_name_pattern', patternSchema);
+  parseRuleParameters(rules, 'branch_name_pattern', patternSchema);
 
 /** Whether the rules allow creating a branch with this name. */
 const canCreateBranch = (rules: readonly BranchRule[], name: string): boolean =>
@@ -71,8 +71,8 @@ export async function fetchCommitRules(
     fetchBranchRules(octokit, repository, base),
   ]);
   const allRules = [...pushRules, ...mergeRules];
-  // Signature and email rules block the work before it starts. Apply them only if GitHub confirms that this login
-  // cannot bypass them.
+  // A signature or email rule can fail a task before any work starts. Apply such a rule only if GitHub confirms that
+  // the token cannot bypass it.
   const enforcedRules: BranchRule[] = [];
   for (const rule of pushRules.filter(({ type }) => /^required_signatures$|_email_pattern$/.test(type))) {
     if (rule.ruleset_id === undefined) continue;
@@ -81,15 +81,19 @@ export async function fetchCommitRules(
     if (parseResponse(bypassSchema, ruleset?.data ?? {}).current_user_can_bypass === 'never') enforcedRules.push(rule);
   }
   const needsSignature = ({ type }: BranchRule): boolean => type === 'required_signatures';
-  const messages = ruleParameters(allRules, 'commit_message_pattern', patternSchema);
+  const messages = parseRuleParameters(allRules, 'commit_message_pattern', patternSchema);
   return {
-    messages: [...new Map(messages.map((pattern) => [JSON.stringify(pattern), pattern])).values()],
-    addresses: ['commit_author_email_pattern', 'committer_email_pattern'].flatMap((type) =>
-      ruleParameters(enforcedRules, type, patternSchema),
+    messagePatterns: [...new Map(messages.map((pattern) => [JSON.stringify(pattern), pattern])).values()],
+    emailPatterns: ['commit_author_email_pattern', 'committer_email_pattern'].flatMap((type) =>
+      parseRuleParameters(enforcedRules, type, patternSchema),
     ),
-    files: pushRules.flatMap(
+    fileRestrictions: pushRules.flatMap(
       ({ type, parameters }) => fileRuleDescriptions[type]?.(Object.values(parameters ?? {})[0]) ?? [],
     ),
-    signatures: enforcedRules.some(needsSignature) ? 'to-push' : mergeRules.some(needsSignature) ? 'to-merge' : null,
+    signatureRequirement: enforcedRules.some(needsSignature)
+      ? 'to-push'
+      : mergeRules.some(needsSignature)
+        ? 'to-merge'
+        : null,
   };
 }

@@ -23,7 +23,7 @@ import {
   parseJoinRequest,
 } from './network/handshake/messages.ts';
 import type { FileHandler, Network, NetworkHandler, Topic } from './network/network.ts';
-import { NetworkFilter, type RejectedMessage } from './network-filter.ts';
+import { NetworkFilter, type RefusedPeer } from './network-filter.ts';
 import { Outbox } from './outbox.ts';
 import { findPeerProblems, type Problem } from './problems.ts';
 import { type MemberLimit, MemberRateLimiter } from './rate-limiter.ts';
@@ -39,19 +39,26 @@ export type Log = (
 
 export interface DriverDeps {
   readonly core: Core;
-  /** Without `firstKey`, no PC can join through this peer. */
+  /**
+   * The mesh's name and original key, which are sent to PCs that join. Without `firstKey`, no PC can join through this
+   * peer.
+   */
   readonly mesh: { readonly name: string; readonly firstKey?: Uint8Array };
   readonly saveMesh: ((mesh: MeshState) => void) | undefined;
   readonly network: Network;
   readonly store: Store;
   readonly agents: LiveAgents;
+  /** Verifies a peer's signature. */
   readonly verify: Verify;
+  /** Replicates checkpoints to other peers, and stores the copies that they send. */
   readonly copies: CheckpointTransfers;
+  /** Handles code reviews that one peer requests from another. */
   readonly reviews: Reviews;
-  /** Handles transfers of files whose names start with `program/`. */
+  /** Handles transfers of issue-mesh releases between peers. Their file names start with `program/`. */
   readonly programs: FileHandler | undefined;
   /** Overrides the default rate limit per member. */
   readonly rateLimit?: MemberLimit | undefined;
+  /** Problems found during startup. `problems()` reports them along with network problems. */
   readonly startProblems?: readonly Problem[];
   readonly log: Log;
   /** Called when the process must exit: a disk write failed, or a bug was detected. */
@@ -68,22 +75,22 @@ export const readClocks = (): Now => ({ monoMs: monoMs(performance.now()), wallM
  * Runs the core in a live process. Turns events from the network, agents, timers and users into core inputs, and
  * executes the resulting effects. Makes no decisions itself.
  */
-export class Driver implements Omit<PeerService, 'copies'> {
+export class Driver implements Omit<PeerService, 'checkpoints'> {
   readonly startedAt = new Date();
   readonly #deps: DriverDeps;
   readonly #rateLimiter: MemberRateLimiter;
   readonly #mailbox: Mailbox;
   readonly #outbox = new Outbox();
-  readonly #logs: LogQueries;
-  readonly #copyWatch: DuplicateDetector;
+  readonly #logQueries: LogQueries;
+  readonly #duplicateDetector: DuplicateDetector;
   readonly #filter: NetworkFilter;
-  readonly #replies = new Map<CommandId, PromiseWithResolvers<Reply>>();
+  readonly #pendingReplies = new Map<CommandId, PromiseWithResolvers<Reply>>();
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #listeners = new Set<(event: PeerEvent) => void>();
   #lastCommandId = 0;
-  #stopping: Promise<void> | null = null;
-  /** Whether the most recently received member list came from a member that rejects this peer. */
-  #isRefused = false;
+  #stopPromise: Promise<void> | null = null;
+  /** Whether the last received member list came without the mesh key, which means that its sender rejects this peer. */
+  #isRejectedByMesh = false;
 
   constructor(deps: DriverDeps) {
     this.#deps = deps;
@@ -93,7 +100,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
       core: deps.core,
       store: deps.store,
       now: readClocks,
-      perform: (actions) => this.#perform(actions),
+      perform: (actions) => this.#performEffects(actions),
       onFatal: (error) => {
         this.#rejectCommands();
         deps.onFatal(error);
@@ -102,23 +109,24 @@ export class Driver implements Omit<PeerService, 'copies'> {
     this.#filter = new NetworkFilter({
       verify: deps.verify,
       wallMs: () => readClocks().wallMs,
-      standing: (peer) => deps.core.standing(peer),
+      getMembershipStatus: (peer) => deps.core.standing(peer),
       onIncompatible: (peer, { name, polls }) =>
         this.#mailbox.put({ type: 'incompatible-peer', peer, name, polls }, peer),
-      onForged: (peer) => this.#rateLimiter.onForged(peer),
-      knownTask: (id) => this.view().task(id)?.task ?? null,
+      onInvalidData: (peer) => this.#rateLimiter.onInvalidMessage(peer),
+      findKnownTask: (id) => this.view().task(id)?.task ?? null,
+      /** Reads a chunk of an attempt's log from the peer that ran the attempt. */
       log: deps.log,
     });
-    this.#copyWatch = new DuplicateDetector(this.startedAt.getTime(), this.#filter);
-    this.#logs = new LogQueries(deps.agents, (to, message) => this.#sendNow(to, message));
+    this.#duplicateDetector = new DuplicateDetector(this.startedAt.getTime(), this.#filter);
+    this.#logQueries = new LogQueries(deps.agents, (to, message) => this.#sendNow(to, message));
   }
 
   async start(): Promise<void> {
     const { core, network } = this.#deps;
-    await network.start(this.#networkHandler(), {
-      standing: (peer) => core.standing(peer),
-      onJoinRequest: (visitor) => this.#onJoinRequest(visitor),
-      request: (host) => encodeJoinRequest({ name: this.name, ...this.view().membersFor(host) }),
+    await network.start(this.#createNetworkHandler(), {
+      getMembershipStatus: (peer) => core.standing(peer),
+      onJoinRequest: (joinRequest) => this.#onJoinRequest(joinRequest),
+      buildJoinRequest: (recipient) => encodeJoinRequest({ name: this.name, ...this.view().membersFor(recipient) }),
       onJoinAnswer: (from, answer) => this.#onJoinAnswer(from, answer),
     });
     await this.#mailbox.perform(core.start(readClocks()));
@@ -144,36 +152,38 @@ export class Driver implements Omit<PeerService, 'copies'> {
     return this.#deps.core.view(readClocks());
   }
 
-  refused(): readonly RejectedMessage[] {
-    return this.#filter.refused();
+  /** Returns the peers whose connections this peer has refused, each with the reason. */
+  listRejections(): readonly RefusedPeer[] {
+    return this.#filter.refusedPeers();
   }
 
   problems(): readonly Problem[] {
-    const obstacles = this.#copyWatch.appendObstacle(this.#deps.network.obstacles());
+    const obstacles = this.#duplicateDetector.appendObstacle(this.#deps.network.obstacles());
     const networkProblems = findPeerProblems(this, {
-      isRefused: this.#isRefused,
+      isRefused: this.#isRejectedByMesh,
       obstacles,
-      slowed: this.#rateLimiter.recentlyThrottled(),
+      throttledPeers: this.#rateLimiter.recentlyThrottled(),
     });
     return [...(this.#deps.startProblems ?? []), ...networkProblems];
   }
 
-  command(rawCommand: Command): Promise<Reply> {
+  /** Queues a user's command for the core, and resolves with the core's reply. */
+  sendCommand(rawCommand: Command): Promise<Reply> {
     // Redact secrets: a user may paste one into a task, which every PC can see.
     const command = secrets.redactDeep(rawCommand, (text) => secrets.redactUserInput(text));
     this.#lastCommandId += 1;
     const id = `${this.#lastCommandId}` as CommandId;
     const reply = Promise.withResolvers<Reply>();
-    this.#replies.set(id, reply);
+    this.#pendingReplies.set(id, reply);
     this.#mailbox.put({ type: 'command', id, command });
     if (this.#mailbox.isClosed) this.#rejectCommands();
     return reply.promise;
   }
 
   #rejectCommands(): void {
-    for (const { reject } of this.#replies.values())
+    for (const { reject } of this.#pendingReplies.values())
       reject(new ControlError('stopping', 'the peer on this PC is stopping'));
-    this.#replies.clear();
+    this.#pendingReplies.clear();
   }
 
   subscribe(listener: (event: PeerEvent) => void): () => void {
@@ -181,21 +191,23 @@ export class Driver implements Omit<PeerService, 'copies'> {
     return () => this.#listeners.delete(listener);
   }
 
-  async log(query: LogRequest): Promise<LogChunk | LogUnavailable> {
+  async readLog(query: LogRequest): Promise<LogChunk | LogUnavailable> {
     const coreView = this.view();
-    const view = coreView.task(query.task);
-    if (view === null) {
+    const taskView = coreView.task(query.task);
+    if (taskView === null) {
       const isPruned = coreView.tombstone(query.task) !== null;
       return { unavailable: isPruned ? 'it ended too long ago' : 'no such task is known here' };
     }
-    const attempt = view.state.attempts.find(({ number }) => number === (query.attempt ?? view.state.attemptsStarted));
+    const attempt = taskView.state.attempts.find(
+      ({ number }) => number === (query.attempt ?? taskView.state.attemptsStarted),
+    );
     if (attempt === undefined)
       return { unavailable: query.attempt === null ? 'no attempt has started' : 'no such attempt' };
     const resolvedQuery = { ...query, attempt: attempt.number };
-    const piece = await (attempt.worker === this.self
-      ? this.#logs.readLocal(resolvedQuery)
-      : this.#logs.readRemote(attempt.worker, resolvedQuery));
-    return 'unavailable' in piece ? piece : { ...piece, end: piece.end && attempt.endedAt !== null };
+    const chunk = await (attempt.worker === this.self
+      ? this.#logQueries.readLocal(resolvedQuery)
+      : this.#logQueries.readRemote(attempt.worker, resolvedQuery));
+    return 'unavailable' in chunk ? chunk : { ...chunk, end: chunk.end && attempt.endedAt !== null };
   }
 
   invite(secret: Uint8Array, durationMs: number): void {
@@ -207,13 +219,13 @@ export class Driver implements Omit<PeerService, 'copies'> {
   }
 
   stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
+    this.#stopPromise ??= this.#stop();
+    return this.#stopPromise;
   }
 
   async #stop(): Promise<void> {
     // After a fatal error the drain fails and nothing is handed over. Other peers then notice the closed connection.
-    await this.command({ type: 'drain' }).catch(() => {});
+    await this.sendCommand({ type: 'drain' }).catch(() => {});
     await this.#mailbox.close();
     this.#rejectCommands();
     for (const timer of this.#timers) clearTimeout(timer);
@@ -222,30 +234,30 @@ export class Driver implements Omit<PeerService, 'copies'> {
     await this.#deps.store.close();
   }
 
-  #filesFor(name: string): FileHandler {
+  #fileHandlerFor(name: string): FileHandler {
     const { copies, programs, reviews } = this.#deps;
     if (isReviewTransfer(name)) return reviews;
     if (programs !== undefined && name.startsWith('program/')) return programs;
-    return { onPut: (...copy) => copies.onPut(...copy), onGet: (_from, fileName) => copies.onGet(fileName) };
+    return { onPut: (...args) => copies.onPut(...args), onGet: (_from, fileName) => copies.onGet(fileName) };
   }
 
-  #networkHandler(): NetworkHandler {
+  #createNetworkHandler(): NetworkHandler {
     return {
-      hello: (to) => encodeHello(this.#copyWatch.annotateHello(this.#deps.core.hello(readClocks()), to)),
-      acceptHello: (from, bytes) => this.#copyWatch.accept(from, bytes),
+      hello: (to) => encodeHello(this.#duplicateDetector.annotateHello(this.#deps.core.hello(readClocks()), to)),
+      acceptHello: (from, bytes) => this.#duplicateDetector.accept(from, bytes),
       onUp: (peer, { addresses }) => {
         const hello = this.#filter.helloOf(peer);
         if (hello === null) return;
-        this.#copyWatch.onAcceptedBy(peer);
+        this.#duplicateDetector.onAcceptedBy(peer);
         this.#deps.network.addPeer(peer, [...new Set([...hello.advert.addresses, ...addresses])]);
         this.#mailbox.put({ type: 'peer-up', peer, hello }, peer);
       },
-      // Do not discard the peer's hello here: the next link may already have exchanged hellos.
+      // Keep the peer's cached hello: it may already belong to a new connection to that peer.
       onDown: (peer, hasEnded) => this.#mailbox.put({ type: 'peer-down', peer, hasEnded }, peer),
-      onPut: (from, name, chunks) => this.#filesFor(name).onPut(from, name, chunks),
-      onGet: (from, name) => this.#filesFor(name).onGet(from, name),
+      onPut: (from, name, chunks) => this.#fileHandlerFor(name).onPut(from, name, chunks),
+      onGet: (from, name) => this.#fileHandlerFor(name).onGet(from, name),
       onFrame: (from, frame) => this.#onFrame(from, frame),
-      mayGossip: (from) => this.#rateLimiter.waitMs(from) === 0,
+      mayGossip: (from) => this.#rateLimiter.getReadDelayMs(from) === 0,
       onGossip: (from, _topic, data) => {
         this.#rateLimiter.onGossip(from, data.length);
         this.#mailbox.put(() => this.#parseGossip(from, data), from);
@@ -253,10 +265,10 @@ export class Driver implements Omit<PeerService, 'copies'> {
     };
   }
 
-  async #onJoinRequest({ peer, opens, request }: IncomingJoinRequest): Promise<Uint8Array | null> {
+  async #onJoinRequest({ peer, keyScope, request }: IncomingJoinRequest): Promise<Uint8Array | null> {
     const joinRequest = parseJoinRequest(request);
     if (joinRequest === null) return null;
-    if (opens === 'invitation') await this.command({ type: 'admit', peer, name: joinRequest.name });
+    if (keyScope === 'invitation') await this.sendCommand({ type: 'admit', peer, name: joinRequest.name });
     else this.#queueMemberList(peer, joinRequest);
     const memberList = this.view().membersFor(peer);
     const { name, firstKey } = this.#deps.mesh;
@@ -269,7 +281,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
   #onJoinAnswer(from: PeerId, answer: Uint8Array): void {
     const joinAnswer = parseJoinAnswer(answer);
     if (joinAnswer === null) return;
-    this.#isRefused = joinAnswer.key === null;
+    this.#isRejectedByMesh = joinAnswer.key === null;
     this.#queueMemberList(from, joinAnswer);
   }
 
@@ -279,8 +291,8 @@ export class Driver implements Omit<PeerService, 'copies'> {
   }
 
   /**
-   * Queues a frame's messages. Validation is deferred until each message is processed, because it takes as long as the
-   * processing.
+   * Queues the messages of a frame. Validation is as expensive as processing, so each message is validated only when it
+   * is dequeued.
    */
   #onFrame(from: PeerId, frame: Uint8Array): Promise<void> | undefined {
     const rawMessages = this.#filter.splitFrame(from, frame);
@@ -290,7 +302,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
     return needsBackpressure ? this.#waitForBacklog(from) : undefined;
   }
 
-  /** Resolves once all queued messages from this member are processed and its rate limit allows more. */
+  /** Resolves once all queued messages from the sender are processed and its rate limit allows more. */
   async #waitForBacklog(from: PeerId): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#mailbox.put(() => {
@@ -298,7 +310,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
         return null;
       }, from);
     });
-    const waitMs = this.#rateLimiter.waitMs(from);
+    const waitMs = this.#rateLimiter.getReadDelayMs(from);
     if (waitMs > 0) await delay(waitMs, undefined, { ref: false });
   }
 
@@ -310,17 +322,17 @@ export class Driver implements Omit<PeerService, 'copies'> {
   /** Converts a message to a core input. Returns null if the core does not handle the message. */
   #toInput(from: PeerId, message: Message): Input | null {
     if (message.type === 'log-query') {
-      spawn('sending a log', () => this.#logs.handleQuery(from, message));
+      spawn('sending a log', () => this.#logQueries.handleQuery(from, message));
       return null;
     }
     if (message.type === 'log-piece') {
-      this.#logs.onPiece(message);
+      this.#logQueries.onPiece(message);
       return null;
     }
-    if (message.type === 'members') this.#isRefused = message.key === null;
+    if (message.type === 'members') this.#isRejectedByMesh = message.key === null;
     if (message.type === 'advert') this.#deps.network.addPeer(message.advert.peer, message.advert.addresses);
-    const received = this.#filter.verifyMessage(from, message);
-    return received && { type: 'message', from, message: received };
+    const verifiedMessage = this.#filter.verifyMessage(from, message);
+    return verifiedMessage && { type: 'message', from, message: verifiedMessage };
   }
 
   #parseGossip(from: PeerId, data: Uint8Array): Input | null {
@@ -329,7 +341,7 @@ export class Driver implements Omit<PeerService, 'copies'> {
     return gossip && { type: 'gossip', from, gossip };
   }
 
-  #perform(effects: readonly Exclude<Effect, { type: 'persist' }>[]): void {
+  #performEffects(effects: readonly Exclude<Effect, { type: 'persist' }>[]): void {
     for (const effect of effects) this.#performEffect(effect);
     this.#outbox.flush((to, frame) => this.#deps.network.send(to, frame));
   }
@@ -360,24 +372,27 @@ export class Driver implements Omit<PeerService, 'copies'> {
         network.changeKey(effect.mesh.key.key);
         return this.#deps.saveMesh?.(effect.mesh);
       case 'dismiss':
-        // Flush first, so that this step's messages go out before the disconnect.
+        // Flush first, so that the queued messages go out before the disconnect.
         this.#outbox.flush((to, frame) => network.send(to, frame));
         return network.disconnect(effect.peer);
       case 'reply':
-        this.#replies.get(effect.id)?.resolve(effect.reply);
-        this.#replies.delete(effect.id);
+        this.#pendingReplies.get(effect.id)?.resolve(effect.reply);
+        this.#pendingReplies.delete(effect.id);
         return;
       case 'emit':
         return this.#emit(effect.event);
     }
   }
 
-  /** A message to this peer itself is queued as an input, after all earlier writes. */
+  /**
+   * Sends a message immediately, or adds it to `outbox` if one is given. A message that this peer sends to itself is
+   * queued as an input instead.
+   */
   #sendNow(to: PeerId, message: Message, outbox?: Outbox): void {
     if (to === this.self) return this.#mailbox.put(() => this.#toInput(to, message));
-    const target = outbox ?? new Outbox();
-    target.add(to, message);
-    if (outbox === undefined) target.flush((peer, frame) => this.#deps.network.send(peer, frame));
+    const targetOutbox = outbox ?? new Outbox();
+    targetOutbox.add(to, message);
+    if (outbox === undefined) targetOutbox.flush((peer, frame) => this.#deps.network.send(peer, frame));
   }
 
   #replicate({ run, blob, to }: Extract<Effect, { type: 'replicate' }>): void {

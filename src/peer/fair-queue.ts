@@ -1,6 +1,6 @@
 /**
- * Maximum number of rounds in a batch that has only greedy sources. A short batch lets newly arrived items from other
- * sources in sooner.
+ * Maximum number of round-robin passes in a batch when only greedy sources have items. A short batch lets new items
+ * from other sources in sooner.
  */
 const maxGreedyRounds = 8;
 
@@ -35,16 +35,15 @@ export class FairQueue<Source, Item> {
 
   /**
    * Removes and returns a batch of about `maxItems` items. The batch ends early once only greedy sources have items
-   * left. So a greedy source gets at most as many turns as all other sources together, or `maxGreedyRounds` if it is
-   * alone.
+   * left. If all sources are greedy from the start, each contributes at most `maxGreedyRounds` items.
    */
   take(maxItems: number): readonly (readonly [source: Source, item: Item])[] {
     const batch: (readonly [Source, Item])[] = [];
-    let hadNormalSource = false;
+    let hasServedNormalSource = false;
     for (let round = 0; batch.length < maxItems && !this.isEmpty; round += 1) {
-      const isOnlyGreedy = [...this.#lanes.keys()].every(this.#isGreedy);
-      if (isOnlyGreedy && (hadNormalSource || round >= maxGreedyRounds)) break;
-      hadNormalSource ||= !isOnlyGreedy;
+      const areAllSourcesGreedy = [...this.#lanes.keys()].every(this.#isGreedy);
+      if (areAllSourcesGreedy && (hasServedNormalSource || round >= maxGreedyRounds)) break;
+      hasServedNormalSource ||= !areAllSourcesGreedy;
       for (const [source, lane] of this.#lanes) {
         const item = lane.shift();
         if (item !== undefined) batch.push([source, item]);

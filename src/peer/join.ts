@@ -14,11 +14,11 @@ import { sendJoinRequest } from './network/handshake/join-handshake.ts';
 import { encodeJoinRequest, parseJoinAnswer } from './network/handshake/messages.ts';
 
 /**
- * Joins a mesh with a join code. For an invitation, contacts the inviting peer to get the mesh key. `address` is an
- * extra address for that peer, in case its own are unreachable, and is saved with them.
+ * Joins a mesh with a join code. If the code is an invitation, contacts the inviting peer to get the mesh key.
+ * `address` is tried and saved in addition to the addresses in the code, which may be unreachable.
  * @throws HomeError `bad-join-code`, `no-answer`, `other-mesh`.
  */
-export async function join(home: Home, code: string, name: string, address?: string): ReturnType<typeof joinMesh> {
+export async function join(home: Home, code: string, peerName: string, address?: string): ReturnType<typeof joinMesh> {
   const { kind, payload } = decodeJoinCode(code);
   const extraAddresses = address === undefined ? [] : [parseDialableAddress(address)];
   const withExtraAddresses = <T extends Pick<Invitation, 'addresses'>>(target: T): T => ({
@@ -26,7 +26,7 @@ export async function join(home: Home, code: string, name: string, address?: str
     addresses: [...new Set([...extraAddresses, ...target.addresses])].slice(0, maxAddresses),
   });
   if (kind === 'im1') return joinMesh(home, withExtraAddresses(parseKeyPayload(payload)));
-  return joinMesh(home, await redeemInvitation(home, withExtraAddresses(parseInvitation(payload)), name));
+  return joinMesh(home, await redeemInvitation(home, withExtraAddresses(parseInvitation(payload)), peerName));
 }
 
 function parseDialableAddress(text: string): string {
@@ -37,14 +37,14 @@ function parseDialableAddress(text: string): string {
   );
 }
 
-async function redeemInvitation(home: Home, invitation: Invitation, name: string): Promise<MeshCredentials> {
+async function redeemInvitation(home: Home, invitation: Invitation, peerName: string): Promise<MeshCredentials> {
   const { secret, inviter, addresses } = invitation;
   const { privateKey } = await loadIdentity(home);
   const joinOptions = {
     key: secret,
     privateKey,
-    request: () => encodeJoinRequest({ name, members: [], key: null }),
-    expected: inviter,
+    buildRequest: () => encodeJoinRequest({ name: peerName, members: [], key: null }),
+    expectedPeer: inviter,
   };
   try {
     const { answer } = await Promise.any(addresses.map((address) => sendJoinRequest(address, joinOptions)));
@@ -62,7 +62,8 @@ async function diagnoseJoinFailure(addresses: readonly string[], cause: unknown)
     const message = `the join code has expired, or was already used: ${advice}`;
     return new HomeError('bad-join-code', 'the join code', message, { cause });
   }
-  // WSL uses addresses in 172.16.0.0/12. Go by the address, because the joining PC may run any OS.
+  // WSL uses addresses in 172.16.0.0/12. Only the inviter's address can suggest that it runs in WSL: this PC may run
+  // any OS.
   const mayBeWsl = addresses.some((address) => /^\/ip4\/172\.(?:1[6-9]|2\d|3[01])\./.test(address));
   const hint = mayBeWsl ? `. If it runs in WSL: ${wslNatWarning}` : '';
   const addressList = addresses.join(', ');

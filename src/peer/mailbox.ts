@@ -7,6 +7,7 @@ import type { MemberRateLimiter } from './rate-limiter.ts';
 import { SleepDetector } from './sleep-detector.ts';
 import type { Store } from './store/store.ts';
 
+/** Any effect other than a disk write. */
 type Action = Exclude<Effect, { type: 'persist' }>;
 /** An input, or a function that produces it when it is dequeued. The function returns null to skip the input. */
 type QueuedInput = Input | (() => Input | null);
@@ -19,23 +20,25 @@ export interface MailboxDeps {
   /** Executes the effects of a batch of steps in order. Called after the batch's records are on disk. */
   readonly perform: (actions: readonly Action[]) => void;
   /**
-   * Called when a disk write or a step fails. The peer must then stop sending and acting, because it can no longer keep
-   * its promises.
+   * Called when a disk write or a core step fails. The peer must then stop sending and acting, because its stored state
+   * may no longer match what it has told other peers.
    */
   readonly onFatal: (error: unknown) => void;
 }
 
-const isMessage = ({ type }: Effect): boolean => type === 'send' || type === 'broadcast';
+const isOutgoingMessage = ({ type }: Effect): boolean => type === 'send' || type === 'broadcast';
 
 /** Maximum number of inputs per batch: large enough to amortize an fsync, small enough for low latency. */
 const maxBatchSize = 256;
+/** Lazy records normally wait for the next fsync. Once this many are pending, they trigger their own fsync. */
 const maxLazyRecords = 256;
 
 /**
- * Feeds inputs to the core one at a time, with group commit. It runs the steps for a batch of inputs, writes their
- * records with one fsync, and then executes the other effects in order. A record is therefore on disk before any effect
- * that follows it. A record may be written before an effect of an earlier step. That is harmless: a crash in between
- * looks like a crash right after the write.
+ * Feeds inputs to the core one at a time, with group commit. For each batch of inputs, the mailbox runs the core's
+ * steps, writes their records with one fsync, and then executes the other effects in order.
+ *
+ * A record is therefore on disk before any effect that follows it. A record may also reach the disk before an earlier
+ * effect runs. That is harmless: a crash in between looks like a crash right after the write.
  *
  * An fsync can take seconds, for example on an SD card or while an agent installs packages. Steps continue meanwhile,
  * and heartbeats bypass the wait, so that a slow PC does not look dead.
@@ -43,33 +46,33 @@ const maxLazyRecords = 256;
 export class Mailbox {
   readonly #deps: MailboxDeps;
   readonly #sleepDetector = new SleepDetector();
-  /** Queued inputs by sender. Null is the local peer. */
+  /** Queued inputs by sender. The sender is null for inputs that originate in this process. */
   readonly #queue: FairQueue<PeerId | null, QueuedInput>;
-  /** Records for the next fsync. Lazy records do not trigger an fsync until there are `maxLazyRecords`. */
-  #records: DurableRecord[] = [];
+  /** Records that wait for the next fsync. */
+  #pendingRecords: DurableRecord[] = [];
   #mustWrite = false;
-  /** Effects that wait until `#records` is written. */
-  #actions: Action[] = [];
+  /** Effects that wait until `#pendingRecords` is on disk. */
+  #pendingActions: Action[] = [];
   #isScheduled = false;
-  #writing: Promise<void> | null = null;
-  #closed = false;
+  #activeFlush: Promise<void> | null = null;
+  #isClosed = false;
 
   constructor(deps: MailboxDeps) {
     this.#deps = deps;
     this.#queue = new FairQueue((from) => from !== null && deps.rateLimiter.isLowPriority(from));
   }
 
-  put(queued: QueuedInput, from: PeerId | null = null): void {
-    if (this.#closed) return;
-    this.#queue.add(from, queued);
+  put(queuedInput: QueuedInput, from: PeerId | null = null): void {
+    if (this.#isClosed) return;
+    this.#queue.add(from, queuedInput);
     this.#schedule();
   }
 
   get isClosed(): boolean {
-    return this.#closed;
+    return this.#isClosed;
   }
 
-  /** Returns the number of queued inputs from this member. */
+  /** Returns the number of queued inputs from the given peer. */
   count(from: PeerId): number {
     return this.#queue.count(from);
   }
@@ -80,24 +83,24 @@ export class Mailbox {
    */
   async perform(effects: readonly Effect[]): Promise<void> {
     this.#processEffects(effects);
-    await this.#writing;
+    await this.#activeFlush;
   }
 
-  /** Stops accepting inputs and flushes the lazy records. */
+  /** Stops accepting inputs and writes the pending records. */
   async close(): Promise<void> {
     this.#stopAccepting();
-    if (this.#records.length > 0) await this.#deps.store.write(this.#records.splice(0));
+    if (this.#pendingRecords.length > 0) await this.#deps.store.write(this.#pendingRecords.splice(0));
   }
 
   #stopAccepting(): void {
-    this.#closed = true;
+    this.#isClosed = true;
     this.#queue.clear();
   }
 
   #fail(error: unknown): void {
     this.#stopAccepting();
     // Discard pending records: they follow a failed step or write and must not reach the disk.
-    this.#records = [];
+    this.#pendingRecords = [];
     this.#deps.onFatal(error);
   }
 
@@ -108,7 +111,9 @@ export class Mailbox {
     setImmediate(() => {
       this.#isScheduled = false;
       try {
-        this.#processEffects(this.#queue.take(maxBatchSize).flatMap(([from, queued]) => this.#handle(from, queued)));
+        this.#processEffects(
+          this.#queue.take(maxBatchSize).flatMap(([from, queuedInput]) => this.#handleInput(from, queuedInput)),
+        );
         if (!this.#queue.isEmpty) this.#schedule();
       } catch (error) {
         this.#fail(error);
@@ -116,19 +121,19 @@ export class Mailbox {
     });
   }
 
-  #handle(from: PeerId | null, queued: QueuedInput): readonly Effect[] {
-    const input = typeof queued === 'function' ? queued() : queued;
+  #handleInput(from: PeerId | null, queuedInput: QueuedInput): readonly Effect[] {
+    const input = typeof queuedInput === 'function' ? queuedInput() : queuedInput;
     if (input === null) return [];
     const effects = this.#step(input);
-    if (from !== null) this.#deps.rateLimiter.onResponses(from, effects.filter(isMessage).length);
+    if (from !== null) this.#deps.rateLimiter.onResponses(from, effects.filter(isOutgoingMessage).length);
     return effects;
   }
 
-  /** Runs one step. After a sleep, first delivers a `woke` input. */
+  /** Runs one step of the core. If the PC has slept since the last step, first delivers a `woke` input. */
   #step(input: Input): readonly Effect[] {
     const now = this.#deps.now();
-    const lostMs = this.#sleepDetector.check(now);
-    const wakeEffects = lostMs === 0 ? [] : this.#deps.core.step({ type: 'woke', lostMs }, now);
+    const sleptMs = this.#sleepDetector.check(now);
+    const wakeEffects = sleptMs === 0 ? [] : this.#deps.core.step({ type: 'woke', lostMs: sleptMs }, now);
     return [...wakeEffects, ...this.#deps.core.step(input, now)];
   }
 
@@ -139,38 +144,39 @@ export class Mailbox {
         actions.push(effect);
         continue;
       }
-      this.#records.push(effect.record);
+      this.#pendingRecords.push(effect.record);
       this.#mustWrite ||= !effect.lazy;
     }
-    this.#mustWrite ||= this.#records.length >= maxLazyRecords;
-    if (this.#writing === null && !this.#mustWrite) return this.#execute(actions);
+    this.#mustWrite ||= this.#pendingRecords.length >= maxLazyRecords;
+    if (this.#activeFlush === null && !this.#mustWrite) return this.#execute(actions);
     this.#execute(actions.filter(isHeartbeatAction));
-    this.#actions.push(...actions.filter((action) => !isHeartbeatAction(action)));
-    if (this.#writing !== null) return;
-    this.#writing = this.#flush();
-    this.#writing.catch((error) => this.#fail(error));
+    this.#pendingActions.push(...actions.filter((action) => !isHeartbeatAction(action)));
+    if (this.#activeFlush !== null) return;
+    this.#activeFlush = this.#flush();
+    this.#activeFlush.catch((error) => this.#fail(error));
   }
 
   /** Writes records and executes the effects that waited for them, until nothing is pending. */
   async #flush(): Promise<void> {
-    while (this.#mustWrite || this.#actions.length > 0) {
-      const actions = this.#actions.splice(0);
+    while (this.#mustWrite || this.#pendingActions.length > 0) {
+      const actions = this.#pendingActions.splice(0);
       if (this.#mustWrite) {
         this.#mustWrite = false;
-        await this.#deps.store.write(this.#records.splice(0));
+        await this.#deps.store.write(this.#pendingRecords.splice(0));
       }
       this.#execute(actions);
     }
-    this.#writing = null;
+    this.#activeFlush = null;
   }
 
   #execute(actions: readonly Action[]): void {
-    if (!this.#closed && actions.length > 0) this.#deps.perform(actions);
+    if (!this.#isClosed && actions.length > 0) this.#deps.perform(actions);
   }
 }
 
 /**
- * Whether the action is a heartbeat, its ack or its timer. These depend on no record and need not wait for the disk.
+ * Whether the action is a heartbeat, a heartbeat ack, or the timer that triggers heartbeats. These actions depend on no
+ * record, so they need not wait for the disk.
  */
 function isHeartbeatAction(action: Action): boolean {
   if (action.type === 'set-timer') return action.timer.type === 'work';

@@ -17,27 +17,33 @@ import type { ReceivedGossip, ReceivedMessage } from './core/step/io.ts';
 export interface NetworkFilterDeps {
   readonly verify: Verify;
   readonly wallMs: () => WallMs;
-  readonly standing: (peer: PeerId) => MembershipStatus;
-  /** Looks up a task, so that a known record is not verified again. A task's id is the hash of its record. */
-  readonly knownTask: (id: TaskId) => Task | null;
+  readonly getMembershipStatus: (peer: PeerId) => MembershipStatus;
   /**
-   * Called for a member that shares no protocol version with this peer and takes over the polling of watched
-   * repositories.
+   * Looks up a task that is already verified, so that its signature is not checked again. This is safe because a task's
+   * id is the hash of its signed record.
+   */
+  readonly findKnownTask: (id: TaskId) => Task | null;
+  /**
+   * Called when a peer shares no protocol version with this peer, and this peer must leave the polling of watched
+   * repositories to it.
    */
   readonly onIncompatible: (peer: PeerId, other: IncompatiblePeer) => void;
   /** Called when a member sends invalid data. */
-  readonly onForged: (peer: PeerId) => void;
+  readonly onInvalidData: (peer: PeerId) => void;
   readonly log: (level: 'debug' | 'warn', event: string, fields: Readonly<Record<string, unknown>>) => void;
 }
 
-export interface RejectedMessage {
+export interface RefusedPeer {
   readonly peer: PeerId;
   readonly reason: string;
 }
 
 /** Maximum number of refused peers to show in `status`. The oldest are evicted first. */
-const maxRefused = 32;
-/** Maximum number of cached hellos, including those of links that failed to open. Also limits `#loggedOffenses`. */
+const maxRefusedPeers = 32;
+/**
+ * Maximum number of cached hello messages, including those of connections that failed to open. Also limits
+ * `#loggedErrorKeys`.
+ */
 const maxHellos = 1_024;
 
 /**
@@ -47,15 +53,18 @@ const maxHellos = 1_024;
 export class NetworkFilter {
   readonly #deps: NetworkFilterDeps;
   readonly #hellos = new Map<PeerId, Hello>();
-  readonly #refused = new Map<PeerId, string>();
-  /** The (event, peer) pairs of invalid data that were already logged. */
-  readonly #loggedOffenses = new Map<string, true>();
+  readonly #refusalReasons = new Map<PeerId, string>();
+  /** One `<event> <peer>` key for each kind of invalid data that was already logged for a peer. */
+  readonly #loggedErrorKeys = new Map<string, true>();
 
   constructor(deps: NetworkFilterDeps) {
     this.#deps = deps;
   }
 
-  /** Checks a peer's hello. Returns null to accept the peer, or the reason to refuse it. */
+  /**
+   * Validates the hello message that a peer sends when it connects. Returns null to accept the peer, or the reason to
+   * refuse it.
+   */
   accept(from: PeerId, bytes: Uint8Array): string | null {
     const decoded = decodeHello(bytes, this.#deps.wallMs());
     const reason = !decoded.ok
@@ -65,22 +74,26 @@ export class NetworkFilter {
         : this.#checkMembership(from, decoded.value);
     if (decoded.ok && reason === null) {
       setBounded(this.#hellos, from, decoded.value, maxHellos);
-      this.#refused.delete(from);
+      this.#refusalReasons.delete(from);
       return null;
     }
     if ('other' in decoded && shouldYieldTo(decoded.other)) this.#deps.onIncompatible(from, decoded.other);
     // A refused peer reconnects periodically, so warn only once per reason.
-    const isRepeat = this.#refused.get(from) === reason;
-    setBounded(this.#refused, from, reason ?? '', maxRefused);
+    const isRepeat = this.#refusalReasons.get(from) === reason;
+    setBounded(this.#refusalReasons, from, reason ?? '', maxRefusedPeers);
     this.#deps.log(isRepeat ? 'debug' : 'warn', 'peer-refused', { peer: from, reason });
     return reason;
   }
 
+  /**
+   * Returns null if the sender is a member, or a CLI client with a voucher signed by a member. Otherwise returns the
+   * reason to refuse it.
+   */
   #checkMembership(from: PeerId, { voucher, role, advert }: Hello): string | null {
-    const { standing, verify } = this.#deps;
-    if (standing(from) === 'member') return null;
-    const isClient = voucher !== undefined && role === 'client' && standing(voucher.by) === 'member';
-    if (isClient && isValidVoucher(from, voucher, verify)) return null;
+    const { getMembershipStatus, verify } = this.#deps;
+    if (getMembershipStatus(from) === 'member') return null;
+    const isClientOfMember = voucher !== undefined && role === 'client' && getMembershipStatus(voucher.by) === 'member';
+    if (isClientOfMember && isValidVoucher(from, voucher, verify)) return null;
     return `${advert.name} is not a member: run \`peer invite\` on this PC and \`peer join\` there`;
   }
 
@@ -88,8 +101,8 @@ export class NetworkFilter {
     return this.#hellos.get(peer) ?? null;
   }
 
-  refused(): readonly RejectedMessage[] {
-    return [...this.#refused].map(([peer, reason]) => ({ peer, reason }));
+  refusedPeers(): readonly RefusedPeer[] {
+    return [...this.#refusalReasons].map(([peer, reason]) => ({ peer, reason }));
   }
 
   /** Splits a frame into raw messages for `parseMessage`. */
@@ -108,7 +121,7 @@ export class NetworkFilter {
   }
 
   parseGossip(from: PeerId, bytes: Uint8Array): ReceivedGossip | null {
-    if (this.#refused.has(from) || this.#deps.standing(from) === 'removed') return null;
+    if (this.#refusalReasons.has(from) || this.#deps.getMembershipStatus(from) === 'removed') return null;
     const decoded = decodeGossip(bytes, this.#deps.wallMs());
     if (decoded.ok) return this.#verifyGossip(from, decoded.value);
     this.#reportInvalid('debug', 'bad-gossip', from, decoded.reason);
@@ -127,9 +140,9 @@ export class NetworkFilter {
   }
 
   /** Drops member entries with an invalid signature. */
-  #verifyMembers(signed: readonly SignedMember[]): readonly Member[] {
+  #verifyMembers(signedMembers: readonly SignedMember[]): readonly Member[] {
     const { verify, wallMs } = this.#deps;
-    return signed.flatMap((member) => verifyMember(member, verify, wallMs()) ?? []);
+    return signedMembers.flatMap((member) => verifyMember(member, verify, wallMs()) ?? []);
   }
 
   #verifyGossip(from: PeerId, gossip: Gossip): ReceivedGossip | null {
@@ -139,7 +152,7 @@ export class NetworkFilter {
   }
 
   #verifyTask(from: PeerId, record: SignedRecord): Task | null {
-    const cached = this.#deps.knownTask(taskIdOf(record.bytes));
+    const cached = this.#deps.findKnownTask(taskIdOf(record.bytes));
     if (cached !== null) return cached;
     const task = verifyTask(record, this.#deps.verify, this.#deps.wallMs());
     if (!('invalid' in task)) return task;
@@ -149,13 +162,16 @@ export class NetworkFilter {
 
   /** Logs invalid data from a member. Repeats go to the debug level, because a faulty peer may send thousands. */
   #reportInvalid(level: 'debug' | 'warn', event: string, peer: PeerId, reason: string): void {
-    const kind = `${event} ${peer}`;
-    this.#deps.log(this.#loggedOffenses.has(kind) ? 'debug' : level, event, { peer, reason });
-    setBounded(this.#loggedOffenses, kind, true, maxHellos);
-    this.#deps.onForged(peer);
+    const errorKey = `${event} ${peer}`;
+    this.#deps.log(this.#loggedErrorKeys.has(errorKey) ? 'debug' : level, event, { peer, reason });
+    setBounded(this.#loggedErrorKeys, errorKey, true, maxHellos);
+    this.#deps.onInvalidData(peer);
   }
 }
 
-/** Whether this peer leaves the watched repositories to the incompatible peer. Exactly one of the two yields. */
+/**
+ * Whether this peer must leave the polling of watched repositories to the incompatible peer. The peer with the older
+ * protocol yields. If the other peer cannot yield (`givesWay` is false), this peer does.
+ */
 const shouldYieldTo = ({ role, highest, givesWay }: IncompatiblePeer): boolean =>
   role === 'peer' && (highest > supportedProtocols.highest || !givesWay);

@@ -6,7 +6,7 @@ import { Limits } from '../protocol/values/limits.ts';
 /** Bytes reserved for the CBOR array header of a frame. */
 const frameHeaderBytes = 5;
 
-/** Buffers the outgoing messages of one batch of steps, in order and per recipient, so that they can share a frame. */
+/** Buffers outgoing messages in order and per recipient, so that several messages can share one network frame. */
 export class Outbox {
   readonly #byPeer = new Map<PeerId, Message[]>();
 
@@ -18,10 +18,10 @@ export class Outbox {
 
   /** Sends all buffered messages. A message with several recipients is encoded only once. */
   flush(send: (to: PeerId, frame: Uint8Array) => void): void {
-    const encoded = new Map<Message, Uint8Array>();
+    const encodingCache = new Map<Message, Uint8Array>();
     const encodeCached = (message: Message): Uint8Array => {
-      const bytes = encoded.get(message) ?? encodeMessage(message);
-      encoded.set(message, bytes);
+      const bytes = encodingCache.get(message) ?? encodeMessage(message);
+      encodingCache.set(message, bytes);
       return bytes;
     };
     for (const [to, messages] of this.#byPeer) {
@@ -34,16 +34,16 @@ export class Outbox {
 /** Groups the messages, in order, into as few frames as the limits allow. An oversized message gets its own frame. */
 function splitIntoFrames(messages: readonly Uint8Array[]): readonly (readonly Uint8Array[])[] {
   const frames: Uint8Array[][] = [[]];
-  let bytes = frameHeaderBytes;
+  let frameBytes = frameHeaderBytes;
   for (const message of messages) {
     const currentFrame = frames.at(-1) ?? [];
-    const isFull = bytes + message.length > Limits.batch || currentFrame.length >= Limits.messagesPerFrame;
+    const isFull = frameBytes + message.length > Limits.batch || currentFrame.length >= Limits.messagesPerFrame;
     if (currentFrame.length > 0 && isFull) {
       frames.push([message]);
-      bytes = frameHeaderBytes + message.length;
+      frameBytes = frameHeaderBytes + message.length;
     } else {
       currentFrame.push(message);
-      bytes += message.length;
+      frameBytes += message.length;
     }
   }
   return frames;

@@ -1,6 +1,6 @@
 import { oneLine } from '../base/lines.ts';
 import { persistentFailures } from '../base/supervisor.ts';
-import { isMac, localNetworkFix } from '../base/systems/macos.ts';
+import { isMac, localNetworkPermissionHint } from '../base/systems/macos.ts';
 import { type PeerId, shortPeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import type { PeerClock } from './core/step/io.ts';
@@ -13,22 +13,24 @@ const maxClockSkewMs = 5 * 60_000;
 const maxReasonLength = 200;
 
 export type ClockProblem =
-  /** The clock of the named PC differs from the majority of the mesh. `isHere` is true for the local PC. */
+  /** The clock of the named PC is `aheadMs` ahead of the majority of the mesh. `isHere` is true for the local PC. */
   | { readonly type: 'clock-off'; readonly name: string; readonly isHere: boolean; readonly aheadMs: number }
-  /** The clocks disagree and no majority exists, so the wrong clock cannot be identified. */
+  /**
+   * The clocks of the named PCs are up to `byMs` apart. No majority agrees, so the wrong clock cannot be identified.
+   */
   | { readonly type: 'clocks-differ'; readonly names: readonly string[]; readonly byMs: number };
 
 /** The mesh is invite-only, and this PC is not on its member list. */
-interface LockedOut {
+interface LockedOutProblem {
   readonly type: 'locked-out';
   readonly mesh: string;
 }
 
 /** A PC overloads the other PCs. */
-export type ExcessProblem =
+export type OverloadProblem =
   /** The PC sends too many messages and was rate limited. */
   | { readonly type: 'sends-too-much'; readonly name: string }
-  /** The PC has too many open tasks, so its new submissions are rejected. */
+  /** The PC has too many open tasks, so its new submissions are rejected. `isHere` is true for the local PC. */
   | { readonly type: 'too-many-open'; readonly name: string; readonly isHere: boolean };
 
 /** A background job fails repeatedly. */
@@ -38,26 +40,33 @@ interface RepeatedFailure {
   readonly reason: string;
 }
 
-/** The sandbox worked at an earlier start but is now unavailable. `reason` includes the fix. */
-interface SandboxGone {
+/** The sandbox worked the last time that the peer ran, but is now unavailable. `reason` includes the fix. */
+interface SandboxUnavailableProblem {
   readonly type: 'sandbox-gone';
   readonly reason: string;
 }
 
 /** A problem that the user must fix before the PCs can work together. */
-export type Problem = ConnectionObstacle | ClockProblem | ExcessProblem | LockedOut | RepeatedFailure | SandboxGone;
+export type Problem =
+  | ConnectionObstacle
+  | ClockProblem
+  | OverloadProblem
+  | LockedOutProblem
+  | RepeatedFailure
+  | SandboxUnavailableProblem;
 
 interface NetworkSymptoms {
+  /** Whether the mesh refuses this PC because it is not a member. */
   readonly isRefused: boolean;
   readonly obstacles: readonly ConnectionObstacle[];
   /** The peers that were recently rate limited. */
-  readonly slowed: readonly PeerId[];
+  readonly throttledPeers: readonly PeerId[];
 }
 
 /** Collects the current problems of a peer. */
 export function findPeerProblems(
   peer: { readonly self: PeerId; readonly mesh: string; view(): View },
-  { isRefused, obstacles, slowed }: NetworkSymptoms,
+  { isRefused, obstacles, throttledPeers }: NetworkSymptoms,
 ): readonly Problem[] {
   const view = peer.view();
   const names = new Map(view.names());
@@ -69,14 +78,16 @@ export function findPeerProblems(
     ...dropSecondaryObstacles(obstacles),
     ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
     ...findClockProblems(view.clocks()),
-    ...slowed.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
+    ...throttledPeers.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
     ...view
       .peersAtTaskLimit()
       .map((id) => ({ type: 'too-many-open' as const, name: nameOf(id), isHere: id === peer.self })),
   ];
 }
 
-/** Drops secondary symptoms: if this PC cannot send at all, unreachable peers and their firewalls are not the cause. */
+/**
+ * Drops misleading obstacles: if this PC cannot send at all, reports about unreachable peers are only a side effect.
+ */
 export const dropSecondaryObstacles = (obstacles: readonly ConnectionObstacle[]): readonly ConnectionObstacle[] =>
   obstacles.some(({ type }) => type === 'sending-refused')
     ? obstacles.filter(({ type }) => type !== 'no-answer' && type !== 'takes-no-connection')
@@ -97,7 +108,7 @@ export function findClockProblems(clocks: readonly PeerClock[]): readonly ClockP
   return [{ type: 'clocks-differ', names: clocks.map(({ name }) => name), byMs }];
 }
 
-/** Formats a problem and its fix as one line: `heard laptop (10.0.0.7), but it takes no connection on TCP 4001: …`. */
+/** Formats a problem and its fix as one line for the user. */
 export function formatProblem(problem: Problem): string {
   switch (problem.type) {
     case 'takes-no-connection': {
@@ -113,7 +124,9 @@ export function formatProblem(problem: Problem): string {
       return `${name} (${host}) is slow to answer: it or this PC is very busy, and they keep trying to connect`;
     }
     case 'sending-refused': {
-      const fix = isMac ? localNetworkFix : 'allow outgoing traffic to it on this PC, also in the settings of a VPN';
+      const fix = isMac
+        ? localNetworkPermissionHint
+        : 'allow outgoing traffic to it on this PC, also in the settings of a VPN';
       return `this PC refuses to send to the local network (${problem.code}): ${fix}`;
     }
     case 'no-answer':
@@ -146,7 +159,7 @@ export function formatProblem(problem: Problem): string {
   }
 }
 
-const units = [
+const timeUnits = [
   ['day', 24 * 3_600_000],
   ['hour', 3_600_000],
   ['minute', 60_000],
@@ -154,6 +167,6 @@ const units = [
 
 /** Formats a duration in the largest unit that gives a value of at least 2, such as `36 hours`. */
 function formatTimeSpan(ms: number): string {
-  const [unit, unitMs] = units.find(([, size]) => Math.abs(ms) >= 2 * size) ?? units[2];
+  const [unit, unitMs] = timeUnits.find(([, size]) => Math.abs(ms) >= 2 * size) ?? timeUnits[2];
   return `${Math.round(Math.abs(ms) / unitMs)} ${unit}s`;
 }

@@ -1,43 +1,49 @@
 import type { PeerId } from '../protocol/values/ids.ts';
 import { setBounded } from '../protocol/values/set-bounded.ts';
 
-/** Rate limit per member, in cost units. Each message, each KB and each message sent in response costs one unit. */
+/**
+ * Rate limit for one mesh member, in cost units. A received message costs one unit, plus one unit per KB and one unit
+ * per response.
+ */
 export interface MemberLimit {
-  /** Sustained rate, in units per second. */
-  readonly perSecond: number;
-  /** Burst size: a member whose usage exceeds this value is throttled. */
-  readonly burst: number;
+  /** Sustained rate. */
+  readonly unitsPerSecond: number;
+  /** A member whose usage exceeds this value is throttled. */
+  readonly burstUnits: number;
   /** A member whose usage exceeds this value is served after the other members. */
   readonly lowPriorityThreshold: number;
 }
 
 /**
- * The default is high enough that a healthy PC is never throttled. In a simulated mesh of 50 PCs that got 100 tasks at
- * once, no member exceeded `lowPriorityThreshold`. A burst of 10,000 tasks of 4 KB is 20,000 messages and 40,000 KB, or
- * 60,000 units.
+ * The default is high enough that a healthy PC is never throttled. For scale, submitting 10,000 tasks of 4 KB at once
+ * costs 60,000 units. In a simulation with 50 PCs and 100 simultaneous tasks, no member exceeded
+ * `lowPriorityThreshold`.
  */
-export const defaultMemberLimit: MemberLimit = { perSecond: 2_000, burst: 200_000, lowPriorityThreshold: 20_000 };
+export const defaultMemberLimit: MemberLimit = {
+  unitsPerSecond: 2_000,
+  burstUnits: 200_000,
+  lowPriorityThreshold: 20_000,
+};
 
 /** Extra cost of an invalid message, which a healthy PC never sends. */
 const invalidMessageCost = 10;
 /** Gossip costs more than other messages, because the peer verifies its signature and forwards it. */
 const gossipCost = 10;
 /** How long a throttled member is reported to the user. */
-const reportThrottledForMs = 10 * 60_000;
+const throttleWarningDurationMs = 10 * 60_000;
 /** Bounds memory use. A real mesh has far fewer members. */
 const maxTrackedMembers = 1_024;
 
 interface Bucket {
   readonly usage: number;
-  readonly at: number;
+  readonly updatedAt: number;
   /** When the member was last throttled. */
   readonly throttledAt: number;
 }
 
 /**
- * Leaky-bucket rate limiter for incoming messages, with one bucket per member. A faulty member may repeat or forge
- * messages at full speed. The peer then reads from that member more slowly, so other members are not delayed. Messages
- * on the member's direct connection are delayed but never dropped, so the member can catch up.
+ * Leaky-bucket rate limiter for incoming messages, with one bucket per member. The peer reads more slowly from a member
+ * that floods it, so that other members are not delayed. Direct messages are only delayed, never dropped.
  */
 export class MemberRateLimiter {
   readonly #limit: MemberLimit;
@@ -59,43 +65,43 @@ export class MemberRateLimiter {
   }
 
   /** Charges a member for an invalid message. */
-  onForged(from: PeerId): void {
+  onInvalidMessage(from: PeerId): void {
     this.#charge(from, invalidMessageCost);
   }
 
-  /** Charges a member for the messages that this peer sent in response to it. */
+  /** Charges a member for the responses that its messages caused. */
   onResponses(from: PeerId, messageCount: number): void {
     if (messageCount > 0) this.#charge(from, messageCount);
   }
 
-  /** Whether the member has used enough that other members should be served first. */
+  /** Whether the member's usage is so high that other members should be served first. */
   isLowPriority(member: PeerId): boolean {
     return this.#currentUsage(member) > this.#limit.lowPriorityThreshold;
   }
 
   /** How long to wait before reading from the member again. Usually 0. */
-  waitMs(member: PeerId): number {
-    const { burst, perSecond } = this.#limit;
-    return (Math.max(0, this.#currentUsage(member) - burst) / perSecond) * 1_000;
+  getReadDelayMs(member: PeerId): number {
+    const { burstUnits, unitsPerSecond } = this.#limit;
+    return (Math.max(0, this.#currentUsage(member) - burstUnits) / unitsPerSecond) * 1_000;
   }
 
   /** Returns the members that were recently throttled. */
   recentlyThrottled(): readonly PeerId[] {
-    const since = this.#now() - reportThrottledForMs;
-    return [...this.#buckets].flatMap(([member, { throttledAt }]) => (throttledAt > since ? [member] : []));
+    const cutoff = this.#now() - throttleWarningDurationMs;
+    return [...this.#buckets].flatMap(([member, { throttledAt }]) => (throttledAt > cutoff ? [member] : []));
   }
 
   #charge(member: PeerId, units: number): void {
     const at = this.#now();
     const usage = this.#currentUsage(member) + units;
     const previousThrottledAt = this.#buckets.get(member)?.throttledAt ?? Number.NEGATIVE_INFINITY;
-    const throttledAt = usage > this.#limit.burst ? at : previousThrottledAt;
-    setBounded(this.#buckets, member, { usage, at, throttledAt }, maxTrackedMembers);
+    const throttledAt = usage > this.#limit.burstUnits ? at : previousThrottledAt;
+    setBounded(this.#buckets, member, { usage, updatedAt: at, throttledAt }, maxTrackedMembers);
   }
 
   #currentUsage(member: PeerId): number {
     const bucket = this.#buckets.get(member);
     if (bucket === undefined) return 0;
-    return Math.max(0, bucket.usage - ((this.#now() - bucket.at) / 1_000) * this.#limit.perSecond);
+    return Math.max(0, bucket.usage - ((this.#now() - bucket.updatedAt) / 1_000) * this.#limit.unitsPerSecond);
   }
 }

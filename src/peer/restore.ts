@@ -5,20 +5,22 @@ import type { DataLoss, Store, StoreContents, UnreadableRecord } from './store/s
 
 /** The state that the peer loaded from disk at startup. */
 export interface RestoredState {
+  /** A number that increases with every start of the peer. */
   readonly incarnation: number;
   readonly stored: StoredState;
   readonly tasks: readonly Task[];
   /** Records that could not be parsed. They stay in the store but are never read again. */
-  readonly unreadable: readonly UnreadableRecord[];
+  readonly unreadableRecords: readonly UnreadableRecord[];
 }
 
 /**
- * Opens the store, loads its contents and starts a new incarnation.
+ * Opens the store and loads its contents.
  *
- * A1, A2 and A4 (docs/protocol.md) hold only if every vote is restored from disk. `shouldKeepIdentity` therefore
- * receives the data loss, if any, and decides whether this peer keeps the identity that it voted under. Before it
- * returns false, it must delete the old identity: the next step makes the store consistent again, so a later start
- * could not detect the loss.
+ * A peer that has lost a stored vote could vote twice, which breaks rules A1, A2 and A4 of docs/protocol.md. The
+ * `shouldKeepIdentity` callback receives the data loss, if any, and decides whether the peer keeps its identity.
+ *
+ * The callback must delete the old identity before it returns false. This function then repairs the store, so a later
+ * start could no longer detect the loss.
  * @throws StoreError, after closing the store.
  */
 export async function restoreState(
@@ -30,13 +32,13 @@ export async function restoreState(
   try {
     const { tasks, invalid } = verifyStoredTasks(contents, verify);
     const unreadable = [...contents.unreadable, ...invalid];
-    const isSamePeer = await shouldKeepIdentity(
-      mayHaveLostVotes(contents, unreadable) ? { type: 'unreadable-votes' } : contents.loss,
+    const keepsIdentity = await shouldKeepIdentity(
+      mayHaveLostVotes(contents, unreadable) ? { type: 'unreadable-votes' } : contents.dataLoss,
     );
-    const registers = isSamePeer ? contents.stored.registers : [];
-    const oldIdentityVoteKeys = isSamePeer ? [] : contents.stored.registers.map(registerKey);
+    const registers = keepsIdentity ? contents.stored.registers : [];
+    const oldIdentityVoteKeys = keepsIdentity ? [] : contents.stored.registers.map(registerKey);
     const incarnation = await store.begin([...unreadable.map(({ key }) => key), ...oldIdentityVoteKeys]);
-    return { incarnation, stored: { ...contents.stored, registers }, tasks, unreadable };
+    return { incarnation, stored: { ...contents.stored, registers }, tasks, unreadableRecords: unreadable };
   } catch (error) {
     await store.close();
     throw error;
@@ -50,19 +52,22 @@ function verifyStoredTasks(
   const [tasks, invalid]: [Task[], UnreadableRecord[]] = [[], []];
   for (const { task: id, record } of stored.tasks) {
     const task = verifyTask(record, verify);
-    if ('invalid' in task) invalid.push({ key: taskKey(id), why: task.invalid });
-    else if (task.id !== id) invalid.push({ key: taskKey(id), why: 'it is the record of another task' });
+    if ('invalid' in task) invalid.push({ key: taskKey(id), reason: task.invalid });
+    else if (task.id !== id) invalid.push({ key: taskKey(id), reason: 'it is the record of another task' });
     else tasks.push(task);
   }
   return { tasks, invalid };
 }
 
-/** Record kinds that contain no votes. Losing them is safe, and the peer gets most of them back from other peers. */
+/**
+ * The kinds of stored record that contain no votes. Losing such a record is safe, and most can be fetched again from
+ * other peers.
+ */
 const kindsWithoutVotes = ['knowledge', 'submission', 'peer', 'spend', 'quota', 'tombstone', 'watch'];
 
 /**
- * Whether the unreadable records may include a vote. A vote is lost if its register or its task record is unreadable. A
- * record of an unknown kind may also contain a vote.
+ * Whether the unreadable records may include a vote. Votes are stored in a register record, which is useless without
+ * its task record. A record of an unknown kind may also contain a vote.
  */
 function mayHaveLostVotes({ stored }: StoreContents, unreadable: readonly UnreadableRecord[]): boolean {
   const votedTaskKeys = new Set(stored.registers.map(({ task }) => taskKey(task)));

@@ -15,14 +15,16 @@ import type { Network } from './network/network.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
-/** Requests a review from the available PCs that have the agent. Resolves to null if no PC completes the review. */
+/**
+ * Asks another PC to review work with the agent named in the request. Resolves to null if no PC completes the review.
+ */
 export type RequestReview = (
   request: ReviewRequest,
   onUpdate: (update: ReviewUpdate) => void,
   signal: AbortSignal,
 ) => Promise<ReviewUpdate | null>;
 
-/** Reviews the work of another PC. Returns null if this PC lacks the agent or is busy. */
+/** Reviews the work of another PC. Returns null if this PC is busy or lacks the requested agent. */
 export type PerformReview = (
   task: Task,
   request: ReviewRequest,
@@ -38,7 +40,7 @@ export interface ReviewsDeps {
   readonly performReview: PerformReview;
   /** Returns this PC's remaining budget for today, or null if it has no daily budget. */
   readonly remainingTodayUsd: () => number | null;
-  /** Adds part of a review's cost to this PC's spending. */
+  /** Adds an amount to this PC's recorded spending. */
   readonly recordSpend: (usd: number) => Promise<unknown>;
   /** How often the reviewing PC reports progress. */
   readonly progressIntervalMs?: number;
@@ -46,17 +48,18 @@ export interface ReviewsDeps {
 
 /** Progress updates also act as a keep-alive: the network aborts a transfer after 20 s without a chunk. */
 const defaultProgressIntervalMs = 3_000;
-/** An accepted request expires after this time. The requester fetches the answer immediately or not at all. */
-const fetchTimeoutMs = 20_000;
+/** An accepted review request expires if the requester does not fetch the answer within this time. */
+const pendingRequestTtlMs = 20_000;
 const maxRequestBytes = 256 * 1024;
 const transferPrefix = 'review/';
 
-/** Whether a transfer name belongs to a review. */
+/** Whether the name of a file transfer identifies a review. */
 export const isReviewTransfer = (name: string): boolean => name.startsWith(transferPrefix);
 
 /**
  * Lets an agent on another PC review finished work. Reviews reuse the file transfer protocol: the requester uploads the
- * request under a new name, then downloads the answer under the same name. Older versions reject these names.
+ * request under a unique file name, then downloads the answer under the same name. Peers on older versions reject the
+ * upload.
  *
  *   put review/ID request ─→ accepted | rejected       get review/ID ─→ progress… result
  */
@@ -70,25 +73,25 @@ export class Reviews {
   }
 
   /** Tries the available PCs in turn until one completes the review. */
-  readonly ask: RequestReview = async (request, onUpdate, signal) => {
+  readonly requestReview: RequestReview = async (request, onUpdate, signal) => {
     const candidates = this.#deps
       .peers()
       .filter((peer) => !peer.self && isAvailable(peer) && hasAgent(peer, request.agent));
     let spentUsd: number | null = null;
     for (const { advert } of candidates) {
-      let latest: ReviewUpdate = { progress: '', costUsd: null };
+      let latestUpdate: ReviewUpdate = { progress: '', costUsd: null };
       try {
         for await (const update of this.#requestFrom(advert.peer, request)) {
           signal.throwIfAborted();
-          latest = { ...update, by: advert.peer, costUsd: addNullable(spentUsd, update.costUsd) };
-          if (update.end !== undefined) return latest;
-          onUpdate(latest);
+          latestUpdate = { ...update, by: advert.peer, costUsd: addNullable(spentUsd, update.costUsd) };
+          if (update.end !== undefined) return latestUpdate;
+          onUpdate(latestUpdate);
         }
       } catch {
         // The peer runs an older version, is busy or has disconnected. Try the next peer.
         signal.throwIfAborted();
       }
-      spentUsd = latest.costUsd ?? spentUsd;
+      spentUsd = latestUpdate.costUsd ?? spentUsd;
     }
     return null;
   };
@@ -101,12 +104,13 @@ export class Reviews {
   }
 
   async onPut(from: PeerId, name: string, chunks: Chunks): Promise<void> {
-    const received: Uint8Array[] = [];
+    const receivedChunks: Uint8Array[] = [];
     for await (const chunk of chunks) {
-      received.push(chunk);
-      if (received.reduce((total, { length }) => total + length, 0) > maxRequestBytes) throw new Error('too large');
+      receivedChunks.push(chunk);
+      if (receivedChunks.reduce((total, { length }) => total + length, 0) > maxRequestBytes)
+        throw new Error('too large');
     }
-    const request = reviewRequestSchema.parse(decodeCbor(Buffer.concat(received)));
+    const request = reviewRequestSchema.parse(decodeCbor(Buffer.concat(receivedChunks)));
     if (
       !this.#deps.peers().some((peer) => peer.self && isAvailable(peer) && hasAgent(peer, request.agent)) ||
       this.#pendingRequests.size > 0
@@ -114,7 +118,7 @@ export class Reviews {
       throw new Error('not free');
     this.#pendingRequests.set(`${from} ${name}`, request);
     // Expire the request in case the requester never fetches the answer.
-    setTimeout(() => this.#pendingRequests.delete(`${from} ${name}`), fetchTimeoutMs).unref();
+    setTimeout(() => this.#pendingRequests.delete(`${from} ${name}`), pendingRequestTtlMs).unref();
   }
 
   async onGet(from: PeerId, name: string): Promise<Chunks | null> {
@@ -126,13 +130,13 @@ export class Reviews {
 
   async *#streamReview(task: Task, request: ReviewRequest, from: PeerId): AsyncGenerator<Uint8Array> {
     const abortController = new AbortController();
-    let latest: ReviewUpdate = { progress: '', costUsd: null };
-    let spendRecorded: Promise<unknown> = Promise.resolve();
+    let latestUpdate: ReviewUpdate = { progress: '', costUsd: null };
+    let pendingSpendWrite: Promise<unknown> = Promise.resolve();
     const onUpdate = (update: ReviewUpdate): void => {
-      const usd = addUsd(update.costUsd ?? 0, -(latest.costUsd ?? 0));
+      const additionalUsd = addUsd(update.costUsd ?? 0, -(latestUpdate.costUsd ?? 0));
       // Ignore errors: recording fails only while this peer shuts down.
-      if (usd > 0) spendRecorded = this.#deps.recordSpend(usd).catch(() => {});
-      latest = update;
+      if (additionalUsd > 0) pendingSpendWrite = this.#deps.recordSpend(additionalUsd).catch(() => {});
+      latestUpdate = update;
     };
     const leftTodayUsd = this.#deps.remainingTodayUsd();
     const review = this.#deps.performReview(
@@ -149,8 +153,8 @@ export class Reviews {
           review,
           delay(this.#deps.progressIntervalMs ?? defaultProgressIntervalMs, null, { signal: abortController.signal }),
         ]);
-        await spendRecorded;
-        yield encodeCbor(result ?? latest);
+        await pendingSpendWrite;
+        yield encodeCbor(result ?? latestUpdate);
         if (result !== null) return;
       }
     } finally {

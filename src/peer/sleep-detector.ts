@@ -1,11 +1,11 @@
 import type { Now } from '../protocol/values/ids.ts';
 
-/** Smaller wall clock jumps are ignored and drop no lease: users and NTP often make such adjustments. */
+/** Smaller jumps of the wall clock do not count as sleep: users and NTP often make such adjustments. */
 export const minSleepMs = 1_000;
 
 /**
  * Detects system sleep: the wall clock advanced while the monotonic clock stood still. Setting the wall clock causes a
- * false positive, which costs only an election.
+ * false positive, which at worst triggers an extra leader election.
  */
 export class SleepDetector {
   #offsetMs: number | null = null;

@@ -28,6 +28,7 @@ export interface PeerOptions
   readonly identity: { readonly peer: PeerId; readonly sign: Sign; readonly verify: Verify };
   readonly mesh: {
     readonly name: string;
+    /** The key that the mesh was created with, before any key rotation. */
     readonly firstKey?: Uint8Array;
     /** The most recently saved mesh state. */
     readonly state?: MeshState;
@@ -37,34 +38,37 @@ export interface PeerOptions
   readonly network: Network;
   readonly store: Store;
   /** The state loaded from `store`, which this process has locked. */
-  readonly restored: RestoredState;
+  readonly restoredState: RestoredState;
   /**
-   * Creates the agent runner. Called only after the store is locked, because the runner kills processes left by an
-   * earlier peer with the same state folder.
+   * Creates the agent runner. Called only after the store is locked, because a new runner kills the processes that an
+   * earlier peer with the same state folder left behind.
    */
-  readonly agents: (
-    files: Pick<CheckpointTransfers, 'store' | 'fetch'>,
-    fateOf: (task: TaskId) => RetentionStatus,
+  readonly createAgentRunner: (
+    checkpointTransfers: Pick<CheckpointTransfers, 'store' | 'fetch'>,
+    getRetentionStatus: (task: TaskId) => RetentionStatus,
     requestReview: RequestReview,
   ) => LiveAgents;
-  readonly checkpoints: CheckpointFolder;
-  /** Transfers issue-mesh releases between peers. Absent if this peer does not accept them. */
+  readonly checkpointFolder: CheckpointFolder;
+  /**
+   * Handles transfers of issue-mesh release packages between peers. Absent if this peer does not accept updates from
+   * other peers.
+   */
   readonly programs?: FileHandler;
-  /** Rate limit for each other member. The default is enough for any healthy member. */
+  /** Limits the incoming messages from each mesh member. The default is enough for any healthy member. */
   readonly rateLimit?: MemberLimit;
   /** Problems found before startup. They are reported for the lifetime of this peer. */
   readonly startProblems?: readonly Problem[];
   readonly log: Log;
   readonly timing?: Partial<Timing>;
   /**
-   * Called when a disk write fails or a bug is detected. The process must exit, because it can no longer honor its
-   * votes.
+   * Called when a disk write fails or a bug is detected. The process must exit, because it can no longer guarantee that
+   * its election votes are persisted.
    */
   readonly onFatal: (error: unknown) => void;
 }
 
 /**
- * Starts the network and the core.
+ * Starts a peer: its network, its core state machine and its agent runner.
  * @throws NetworkError, after closing the network and the store.
  */
 export async function startPeer(options: PeerOptions): Promise<PeerService> {
@@ -73,33 +77,33 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     mesh,
     network,
     store,
-    restored,
-    agents: startAgents,
-    checkpoints,
+    restoredState,
+    createAgentRunner: startAgents,
+    checkpointFolder,
     programs,
     ...remainingOptions
   } = options;
   const { log, onFatal, saveMesh, startProblems = [], ...coreOptions } = remainingOptions;
-  const { stored, tasks, incarnation } = restored;
+  const { stored, tasks, incarnation } = restoredState;
   const { peer: self, sign, verify } = identity;
   try {
-    const fate = (id: TaskId): RetentionStatus => core.view(readClocks()).fate(id);
+    const getRetentionStatus = (id: TaskId): RetentionStatus => core.view(readClocks()).fate(id);
     const shouldKeepCheckpoints = (id: TaskId): boolean => core.view(readClocks()).needsCheckpoints(id);
     const logDebug = (event: string, fields: Readonly<Record<string, unknown>>): void => log('debug', event, fields);
     const timing = { ...defaultTiming, ...options.timing };
     /**
-     * Waits briefly before rejecting a checkpoint: it can arrive before this peer learns that the sender works on the
-     * task.
+     * Waits briefly before rejecting a checkpoint, because the upload can arrive before this peer learns that the
+     * sender is the task's worker.
      */
-    const shouldAcceptCopy = async (...args: Parameters<View['acceptsCheckpoint']>): Promise<boolean> =>
+    const shouldAcceptCheckpoint = async (...args: Parameters<View['acceptsCheckpoint']>): Promise<boolean> =>
       shouldKeepCheckpoints(args[0]) &&
-      waitUntil(driver, () => core.view(readClocks()).acceptsCheckpoint(...args), timing.replicateMs);
-    const copies = new CheckpointTransfers({
+      waitUntil(driver, () => core.view(readClocks()).acceptsCheckpoint(...args), timing.replicationTimeoutMs);
+    const checkpointTransfers = new CheckpointTransfers({
       self,
-      folder: checkpoints,
+      folder: checkpointFolder,
       network,
       isNeeded: shouldKeepCheckpoints,
-      shouldAccept: shouldAcceptCopy,
+      shouldAccept: shouldAcceptCheckpoint,
       log: logDebug,
     });
     const reviews: Reviews = new Reviews({
@@ -110,10 +114,10 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
         const { here, budgets } = core.view(readClocks()).spend();
         return budgets.dailyUsd === null ? null : remainingUsd(budgets.dailyUsd, here.usd);
       },
-      recordSpend: (usd) => driver.command({ type: 'spend', usd }),
+      recordSpend: (usd) => driver.sendCommand({ type: 'spend', usd }),
       performReview: (...args) => agents.review?.(...args) ?? null,
     });
-    const agents = startAgents(copies, fate, reviews.ask);
+    const agents = startAgents(checkpointTransfers, getRetentionStatus, reviews.requestReview);
     const config: CoreConfig = {
       budgets: { dailyUsd: null, meshDailyUsd: null },
       ...coreOptions,
@@ -130,13 +134,26 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       aptitude: (repository) => agents.aptitude(repository),
     };
     const core = new Core(config, stored, tasks, readClocks());
-    await checkpoints.sweep((task) => shouldKeepCheckpoints(task as TaskId));
+    await checkpointFolder.sweep((task) => shouldKeepCheckpoints(task as TaskId));
     for (const { peer, addresses } of stored.peers)
       if (core.standing(peer) === 'member') network.addPeer(peer, addresses);
-    const deps = { core, mesh, saveMesh, network, store, agents, verify, copies, reviews, programs, log, onFatal };
+    const deps = {
+      core,
+      mesh,
+      saveMesh,
+      network,
+      store,
+      agents,
+      verify,
+      copies: checkpointTransfers,
+      reviews,
+      programs,
+      log,
+      onFatal,
+    };
     const driver: Driver = new Driver({ ...deps, startProblems, rateLimit: options.rateLimit });
     await driver.start();
-    return Object.assign(driver, { copies });
+    return Object.assign(driver, { checkpoints: checkpointTransfers });
   } catch (error) {
     await network.stop();
     await store.close();

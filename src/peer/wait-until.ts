@@ -1,6 +1,9 @@
 import type { PeerService } from './service.ts';
 
-/** Waits until the condition holds or `timeoutMs` passes, checking after each peer event. Returns whether it holds. */
+/**
+ * Waits until `condition` is true or `timeoutMs` has passed, and returns the final value of `condition`. Checks the
+ * condition after each peer event.
+ */
 export async function waitUntil(
   service: Pick<PeerService, 'subscribe'>,
   condition: () => boolean,

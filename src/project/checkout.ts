@@ -30,12 +30,13 @@ export interface CheckoutOptions extends ShellOptions {
   readonly repository: Repository;
   /** The tracked files of the clone. */
   readonly files: readonly IndexFile[];
-  /** The tracked files before the change. Set this if the clone already contains part of the change. */
-  readonly baseline?: readonly IndexFile[];
-  /** The task's folder, relative to the clone. */
+  /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
+  readonly baselineFiles?: readonly IndexFile[];
+  /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
-  readonly warm: WarmCache | null;
+  /** The cache of installed dependencies, or null to install from scratch. */
+  readonly warmCache: WarmCache | null;
 }
 
 export type SuiteResult = PlannedSuite &
@@ -44,15 +45,15 @@ export type SuiteResult = PlannedSuite &
     | { readonly type: 'failed'; readonly failure: CommandFailure }
   );
 
-/** Exit code that signals "no tests found". No test runner uses this value. */
+/** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
 export const noTestsExitCode = 93;
 
 /**
- * A clone in which dependencies are installed and tests run. Used for an attempt, for its base commit and for a dry
- * run.
+ * A clone in which dependencies are installed and tests run. Used to test an agent's work, to test the base commit for
+ * comparison, and for dry runs.
  */
 export class Checkout {
-  /** The sandbox with the repository's toolchain on PATH. The agent also runs in it. */
+  /** The sandbox, with the repository's toolchain on PATH. The agent runs in the same sandbox. */
   readonly sandbox: Sandbox;
   readonly shell: Shell;
   readonly tree: Tree;
@@ -79,15 +80,15 @@ export class Checkout {
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
     this.#installer = new Installer({
       shell: this.shell,
-      custom: customSetup,
-      baseline: Tree.of(tree.clone, options.baseline ?? options.files),
+      customCommand: customSetup,
+      baselineTree: Tree.of(tree.clone, options.baselineFiles ?? options.files),
       canRun: (projectCommand) => this.canRun(projectCommand),
     });
   }
 
   /** Detects the clone's projects, toolchain and setup command without modifying the clone. */
   static async open(options: CheckoutOptions): Promise<Checkout> {
-    const tree = Tree.of(options.places.clone, options.files);
+    const tree = Tree.of(options.paths.clone, options.files);
     const [projects, toolchain, customSetup] = await Promise.all([
       findProjects(tree, options.folder),
       findToolchain([tree.subtree(options.folder), tree]),
@@ -98,8 +99,11 @@ export class Checkout {
 
   /** Whether `setUp` has anything to do. */
   get needsSetup(): boolean {
-    const installs = this.#customSetup ?? this.#relevantProjects.some(({ install }) => install !== null);
-    return installs !== false || Object.keys(this.#options.settings.lend).length > 0;
+    const hasInstall =
+      this.#customSetup === null
+        ? this.#relevantProjects.some(({ install }) => install !== null)
+        : this.#customSetup !== false;
+    return hasInstall || Object.keys(this.#options.settings.lend).length > 0;
   }
 
   get #relevantProjects(): readonly Project[] {
@@ -107,17 +111,17 @@ export class Checkout {
   }
 
   /**
-   * Copies the user's lent files into the clone and installs the dependencies. If `isTrusted` is true, the result may
-   * be cached for later tasks.
+   * Copies the user's local files, such as `.env`, into the clone, and installs the dependencies. If `isTrusted` is
+   * true, the installation may be cached for later tasks.
    */
   async setUp(
     isTrusted: boolean,
     deadline: Deadline,
-  ): Promise<{ readonly lent: LendResult; readonly steps: readonly SetupStep[] }> {
-    const { places, settings } = this.#options;
-    const lent = await lendFiles(places.clone, settings.lend);
-    this.#lentFiles = lent.files;
-    const cacheContext = await this.#cacheContext(isTrusted);
+  ): Promise<{ readonly lendResult: LendResult; readonly steps: readonly SetupStep[] }> {
+    const { paths, settings } = this.#options;
+    const lendResult = await lendFiles(paths.clone, settings.lend);
+    this.#lentFiles = lendResult.files;
+    const cacheContext = await this.#createCacheContext(isTrusted);
     const steps = await this.#installer.setUp(
       this.tree,
       this.#projects,
@@ -125,22 +129,22 @@ export class Checkout {
       cacheContext,
       deadline,
     );
-    return { lent, steps };
+    return { lendResult, steps };
   }
 
   /**
-   * Returns null if the cache cannot be used. An installation embeds its clone's path, so a cached copy works only in a
-   * sandbox that mounts every clone at the same path.
+   * Returns null if the warm cache cannot be used. Installed dependencies embed the clone's path, so the cache works
+   * only in a sandbox that mounts every clone at the same path.
    */
-  async #cacheContext(canSave: boolean): Promise<WarmCacheContext | null> {
-    const { warm: cache, repository, places, sandbox } = this.#options;
+  async #createCacheContext(canSave: boolean): Promise<WarmCacheContext | null> {
+    const { warmCache: cache, repository, paths, sandbox } = this.#options;
     if (cache === null || sandbox.isInPlace === true) return null;
-    const searchPath = [...this.toolchain.folders, ...(process.env.PATH ?? '').split(delimiter)];
+    const searchPath = [...this.toolchain.binFolders, ...(process.env.PATH ?? '').split(delimiter)];
     const interpreters = await Promise.all(
       ['node', 'python3', 'ruby'].map((name) => fingerprintInterpreter(name, searchPath)),
     );
     const fingerprint = JSON.stringify([interpreters, this.#lentFiles]);
-    return { cache, repository, folders: { home: sandboxHomeOf(places), clone: places.clone }, fingerprint, canSave };
+    return { cache, repository, folders: { home: sandboxHomeOf(paths), clone: paths.clone }, fingerprint, canSave };
   }
 
   /**
@@ -156,7 +160,7 @@ export class Checkout {
     return { ...plan, suites: [...plan.suites, ...findRemovedSuites(this.#projects, projects, changedPaths, tree)] };
   }
 
-  /** Runs all suites. Continues after a failure, because that suite may also fail on the base commit. */
+  /** Runs all suites. Does not stop at a failed suite, because the failure may also occur on the base commit. */
   async runTests(
     { projects, suites }: Pick<TestPlan, 'projects' | 'suites'>,
     deadline: Deadline,
@@ -167,29 +171,29 @@ export class Checkout {
       return stepResults.get(key) ?? null;
     };
     const results: SuiteResult[] = [];
-    for (const planned of suites) {
-      const { suite, project } = planned;
+    for (const plannedSuite of suites) {
+      const { suite, project } = plannedSuite;
       if (!(await this.canRun(suite))) {
-        results.push({ ...planned, type: 'lacks-program' });
+        results.push({ ...plannedSuite, type: 'lacks-program' });
         continue;
       }
-      let failure = await runOnce('custom', () => this.#installer.updateCustom(projects, deadline));
-      for (const toUpdate of projects.filter(
+      let failure = await runOnce('custom', () => this.#installer.rerunCustomIfStale(projects, deadline));
+      for (const projectToUpdate of projects.filter(
         (candidate) => candidate.id === project?.id || this.#installer.isStale(candidate),
       ))
-        failure ??= await runOnce(toUpdate.id, () => this.#installer.update(toUpdate, deadline));
+        failure ??= await runOnce(projectToUpdate.id, () => this.#installer.ensureInstalled(projectToUpdate, deadline));
       const { build } = suite;
       if (build)
         failure ??= await runOnce(`${build.folder} ${build.line}`, () => this.shell.run('build', build, deadline));
       failure ??= await this.shell.run('test', { ...suite, line: toSuiteScript(suite) }, deadline);
-      results.push(toSuiteResult(planned, failure));
+      results.push(toSuiteResult(plannedSuite, failure));
     }
     return results;
   }
 
   /**
-   * Stops the setup's servers while `action` runs, to free their ports. Not needed in a sandbox, which has its own
-   * ports.
+   * Stops the servers that the setup command started, runs `action`, and restarts the servers. This frees their ports
+   * for `action`. In a sandbox, which has its own ports, the servers keep running.
    */
   async withFreePorts<T>(action: () => Promise<T>, deadline: Deadline): Promise<T> {
     if (this.shell.isConfined || !this.shell.hasServers) return action();
@@ -201,25 +205,28 @@ export class Checkout {
 
   /** An environment problem that may explain test failures even though the test output does not mention it. */
   get suspectedObstacle(): Obstacle | null {
-    return this.#installer.obstacle ?? this.toolchain.missing;
+    return this.#installer.obstacle ?? this.toolchain.missingVersion;
   }
 
   canRun(projectCommand: ProjectCommand): Promise<boolean> {
-    return canRun(projectCommand, this.tree.clone, this.toolchain.folders);
+    return canRun(projectCommand, this.tree.clone, this.toolchain.binFolders);
   }
 
-  /** Stops the setup's servers and removes the lent files. Call only after all agent processes have exited. */
+  /**
+   * Stops the servers that the setup command started, and removes the user's copied files. Call only after all agent
+   * processes have exited.
+   */
   async close(): Promise<void> {
     await this.shell.cleanUp();
     await removeLentFiles(this.tree.clone, this.#lentFiles);
   }
 }
 
-function toSuiteResult(planned: PlannedSuite, failure: CommandFailure | null): SuiteResult {
-  if (failure === null) return { ...planned, type: 'passed' };
+function toSuiteResult(plannedSuite: PlannedSuite, failure: CommandFailure | null): SuiteResult {
+  if (failure === null) return { ...plannedSuite, type: 'passed' };
   const hasNoTests =
-    failure.stage === 'test' && failure.code === noTestsExitCode && planned.suite.noTestsCheck !== undefined;
-  return hasNoTests ? { ...planned, type: 'no-tests' } : { ...planned, type: 'failed', failure };
+    failure.stage === 'test' && failure.exitCode === noTestsExitCode && plannedSuite.suite.noTestsCheck !== undefined;
+  return hasNoTests ? { ...plannedSuite, type: 'no-tests' } : { ...plannedSuite, type: 'failed', failure };
 }
 
 const toSuiteScript = ({ line, noTestsCheck }: TestSuite): string =>

@@ -23,39 +23,40 @@ export interface DryRunRequest {
   readonly remote: GitRemote;
   readonly settings: ProjectSettings;
   readonly sandbox: Sandbox;
-  /** An existing folder for the temporary clone, which is removed afterwards. */
-  readonly scratch: string;
+  /** An existing folder in which the temporary clone is created. */
+  readonly scratchFolder: string;
   readonly limits: TimeLimits;
   readonly signal: AbortSignal;
-  readonly onCloned: (branch: string, tookMs: number) => void;
+  readonly onCloned: (branch: string, durationMs: number) => void;
   readonly onEvent: (event: ShellEvent) => void;
 }
 
 export interface DryRunResult {
-  readonly lent: LendResult;
-  readonly steps: readonly SetupStep[];
+  /** Which of the user's local files, such as `.env`, were copied into the clone. */
+  readonly lendResult: LendResult;
+  readonly setupSteps: readonly SetupStep[];
   /** Null if tests are disabled. */
-  readonly results: readonly SuiteResult[] | null;
-  /** See `Checkout.suspectedObstacle`. */
-  readonly suspect: Obstacle | null;
+  readonly suiteResults: readonly SuiteResult[] | null;
+  /** An environment problem that may explain test failures even though the test output does not mention it. */
+  readonly suspectedObstacle: Obstacle | null;
 }
 
 /**
- * Dry run: clones, installs and tests a repository as an attempt would, but without an agent. Uses neither the shared
- * mirrors nor the warm cache, because a running peer owns them.
+ * Clones, installs and tests a repository as a real task would, but without an agent. Bypasses the shared git mirrors
+ * and the dependency cache, because a running peer owns them.
  * @throws GitError or WorkspaceError.
  */
 export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
-  const { repository, remote, scratch, signal } = request;
-  const root = await mkdtemp(join(scratch, 'rehearsal-'));
+  const { repository, remote, scratchFolder, signal } = request;
+  const tempFolder = await mkdtemp(join(scratchFolder, 'rehearsal-'));
   try {
     const startedAt = performance.now();
-    const mirrors = new Mirrors(root);
+    const mirrors = new Mirrors(tempFolder);
     const { dir: mirrorDir, base } = await mirrors.refresh(remote, null, signal);
     const files = await listTreeFiles(base.commit, { gitDir: mirrorDir, signal });
-    const clone = {
-      root,
-      name: cloneFolderName(repository),
+    const cloneOptions = {
+      root: tempFolder,
+      repositoryName: cloneFolderName(repository),
       mirrorDir,
       mirrors,
       remote,
@@ -63,10 +64,17 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       files,
       signal,
     };
-    return await withPristineClone(clone, async ({ places }) => {
+    return await withPristineClone(cloneOptions, async ({ sandboxPaths }) => {
       request.onCloned(base.branch, performance.now() - startedAt);
       const tagPrefix = `rehearsal.${randomUUID()}.`;
-      const checkout = await Checkout.open({ ...request, places, files, folder: '', warm: null, tagPrefix });
+      const checkout = await Checkout.open({
+        ...request,
+        paths: sandboxPaths,
+        files,
+        folder: '',
+        warmCache: null,
+        tagPrefix,
+      });
       try {
         return await setUpAndTest(checkout, request);
       } finally {
@@ -75,16 +83,16 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       }
     });
   } finally {
-    await tryRemoveFolder(root);
+    await tryRemoveFolder(tempFolder);
   }
 }
 
 async function setUpAndTest(checkout: Checkout, { limits, signal }: DryRunRequest): Promise<DryRunResult> {
-  const { lent, steps } = await checkout.setUp(false, createSetupDeadline(limits, signal));
+  const { lendResult, steps } = await checkout.setUp(false, createSetupDeadline(limits, signal));
   const plan = await checkout.planTests(checkout.tree.paths);
   // Skip the tests after a failed setup: they would repeat the install, which would fail again.
-  const hasFailed = steps.some(({ type }) => type === 'failed');
-  const deadline = { limits: () => ({ ...limits, wallMs: testTimeoutMs }), signal };
-  const results = plan && (hasFailed ? [] : await checkout.runTests(plan, deadline));
-  return { lent, steps, results, suspect: checkout.suspectedObstacle };
+  const hasSetupFailed = steps.some(({ type }) => type === 'failed');
+  const deadline = { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal };
+  const results = plan && (hasSetupFailed ? [] : await checkout.runTests(plan, deadline));
+  return { lendResult, setupSteps: steps, suiteResults: results, suspectedObstacle: checkout.suspectedObstacle };
 }

@@ -3,7 +3,9 @@ import type { Ecosystem, InstallCommand, TestSuite } from './ecosystems/ecosyste
 import { ecosystems, make } from './ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from './tree.ts';
 
-/** A folder of a repository that one ecosystem installs and tests. */
+/**
+ * A folder of a repository that is installed and tested with the tools of one ecosystem, such as JavaScript or Rust.
+ */
 export interface Project {
   /** Stable across commits. */
   readonly id: string;
@@ -14,7 +16,7 @@ export interface Project {
   readonly suites: readonly TestSuite[];
 }
 
-/** Matches folders whose manifests are test data or side projects. */
+/** Matches folders that hold no real projects, such as vendored code, fixtures and examples. */
 const ignoredFolderPattern =
   /(?:^|\/)(?:node_modules|vendor|third[_-]?party|(?:__)?fixtures?(?:__)?|testdata|examples?|samples?|templates?|docs?|website|bench(?:marks?)?|fuzz|\.[^/]+)\//;
 
@@ -38,24 +40,25 @@ async function findEcosystemProjects(
   paths: readonly string[],
 ): Promise<readonly Project[]> {
   const markerFolders = paths
-    .filter((path) => ecosystem.marker.test(path.slice(path.lastIndexOf('/') + 1)))
+    .filter((path) => ecosystem.markerFilePattern.test(path.slice(path.lastIndexOf('/') + 1)))
     .map(folderOf);
   const folders = new Set([
-    ...(ecosystem.isImplied?.(root) ? [''] : []),
+    ...(ecosystem.isImplicitRootProject?.(root) ? [''] : []),
     ...markerFolders.toSorted((a, b) => a.length - b.length),
   ]);
   const projects: Project[] = [];
   for (const folder of [...folders].slice(0, maxProjectFolders)) {
     const tree = root.subtree(folder);
-    const outer = projects.findLast((project) => isInFolder(folder, project.tree.folder));
-    if (outer !== undefined && (await ecosystem.isSeparate?.(tree, outer.tree)) !== true) continue;
-    const [install, suites] = await Promise.all([ecosystem.install(tree), ecosystem.suites(tree, null)]);
+    const enclosingProject = projects.findLast((project) => isInFolder(folder, project.tree.folder));
+    if (enclosingProject !== undefined && (await ecosystem.isSeparateProject?.(tree, enclosingProject.tree)) !== true)
+      continue;
+    const [install, suites] = await Promise.all([ecosystem.findInstallCommand(tree), ecosystem.findSuites(tree, null)]);
     projects.push({ id: `${ecosystem.name} ${folder}`, ecosystem, tree, install, suites });
   }
   return projects;
 }
 
-/** Returns the projects that contain `folder`, plus those that have tests and are direct subfolders of it. */
+/** Returns the projects that contain `folder`, and the projects with tests in direct subfolders of `folder`. */
 export const findRelevantProjects = (projects: readonly Project[], folder: string): readonly Project[] =>
   projects.filter(
     ({ tree, suites }) =>
@@ -65,33 +68,38 @@ export const findRelevantProjects = (projects: readonly Project[], folder: strin
 export interface AffectedProjects {
   readonly projects: readonly Project[];
   /** Changed source files that no project tests. */
-  readonly untested: readonly string[];
+  readonly untestedPaths: readonly string[];
 }
 
 /** Finds the projects whose tests cover the changed files. */
 export function findAffectedProjects(projects: readonly Project[], changedPaths: readonly string[]): AffectedProjects {
   const projectsWithTests = projects.filter(({ suites }) => suites.length > 0);
-  const affected = new Set<Project>();
-  const untested: string[] = [];
+  const affectedProjects = new Set<Project>();
+  const untestedPaths: string[] = [];
   for (const path of changedPaths) {
-    const enclosing = projectsWithTests.filter(({ tree }) => isInFolder(path, tree.folder));
-    const owners = projectsWithTests.filter((project) => matchesPath(project, path, 'sources'));
-    const dependents = projectsWithTests.filter((project) => matchesPath(project, path, 'inputs'));
-    const [makeProjects, nonMakeProjects] = partitionByMake(enclosing.length > 0 ? enclosing : projectsWithTests);
+    const enclosingProjects = projectsWithTests.filter(({ tree }) => isInFolder(path, tree.folder));
+    const projectsBySource = projectsWithTests.filter((project) => matchesPath(project, path, 'sources'));
+    const projectsByInstallInput = projectsWithTests.filter((project) => matchesPath(project, path, 'inputs'));
+    const [makeProjects, nonMakeProjects] = partitionByMake(
+      enclosingProjects.length > 0 ? enclosingProjects : projectsWithTests,
+    );
     const isSource = ecosystems.some(({ sources }) => sources.test(path));
-    const matchedProjects = [...owners, ...dependents];
-    const needsMake = owners.length === 0 && (isSource || nonMakeProjects.length === 0);
+    const matchedProjects = [...projectsBySource, ...projectsByInstallInput];
+    const needsMake = projectsBySource.length === 0 && (isSource || nonMakeProjects.length === 0);
     for (const project of [
       ...(matchedProjects.length > 0 ? matchedProjects : nonMakeProjects),
       ...(needsMake ? makeProjects : []),
     ])
-      affected.add(project);
-    // A file that is an install input counts as covered: the install may compile it as a native extension.
+      affectedProjects.add(project);
+    // A source file also counts as covered if an install depends on it: the install may compile it as a native
+    // extension.
     const isCovered =
-      owners.length > 0 || makeProjects.length > 0 || dependents.some(({ install }) => install !== null);
-    if (isSource && !isCovered && !ignoredFolderPattern.test(path)) untested.push(path);
+      projectsBySource.length > 0 ||
+      makeProjects.length > 0 ||
+      projectsByInstallInput.some(({ install }) => install !== null);
+    if (isSource && !isCovered && !ignoredFolderPattern.test(path)) untestedPaths.push(path);
   }
-  return { projects: projects.filter((project) => affected.has(project)), untested };
+  return { projects: projects.filter((project) => affectedProjects.has(project)), untestedPaths };
 }
 
 function matchesPath({ ecosystem, tree }: Project, path: string, patternKind: 'sources' | 'inputs'): boolean {

@@ -1,6 +1,6 @@
 /**
- * The user's settings for one repository. For `setup` and `verify`, null auto-detects the command and false disables
- * it.
+ * The user's settings for one repository. `setup` is the install command, and `verify` is the test command. For both,
+ * null means auto-detect and false disables the step.
  */
 export interface ProjectSettings {
   readonly setup: string | false | null;
@@ -9,13 +9,16 @@ export interface ProjectSettings {
   readonly lend: Readonly<Record<string, string>>;
 }
 
-/** The user's setup settings on this PC, keyed by repository: `owner/name`, URL or path. */
+/** The user's install settings on this PC. Both maps are keyed by repository: `owner/name`, URL or path. */
 export interface SetupSettings {
+  /** The install command of each repository. False disables the install. */
   readonly commands: Readonly<Record<string, string | false>>;
+  /** Local files, such as `.env`, to copy into each repository's clone. */
   readonly lend: Readonly<Record<string, ProjectSettings['lend']>>;
 }
 
 export interface VerifySettings {
+  /** The test command of each repository. False disables the tests. */
   readonly commands: Readonly<Record<string, string | false>>;
   /** Maximum number of times that the agent is asked to fix its work. */
   readonly maxFixes: number;

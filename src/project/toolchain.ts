@@ -9,28 +9,29 @@ import { findExecutable, isExecutable } from '../sandbox/processes/search-path.t
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import type { Tree } from './tree.ts';
 
-/** The locally installed language versions that a repository pins, for example in `.nvmrc`. */
+/** The local installations of the language versions that a repository pins, for example in `.nvmrc`. */
 export interface Toolchain {
   /** Folders to prepend to PATH. */
-  readonly folders: readonly string[];
-  readonly missing: Obstacle | null;
+  readonly binFolders: readonly string[];
+  /** Describes the first pinned version that is not installed, or null if all are available. */
+  readonly missingVersion: Obstacle | null;
 }
 
 interface Language {
-  readonly program: string;
+  readonly executable: string;
   /** Version files, each of which contains only a version. */
-  readonly files: readonly string[];
+  readonly versionFiles: readonly string[];
   /** Regex alternatives for the language's name in `.tool-versions`. */
-  readonly tools: string;
+  readonly toolNamePattern: string;
   /** Version manager folders, relative to the home folder, with one subfolder per version. */
   readonly installRoots: readonly string[];
 }
 
 const languages: readonly Language[] = [
   {
-    program: 'node',
-    files: ['.nvmrc', '.node-version'],
-    tools: 'node|nodejs',
+    executable: 'node',
+    versionFiles: ['.nvmrc', '.node-version'],
+    toolNamePattern: 'node|nodejs',
     installRoots: [
       '.nvm/versions/node',
       '.local/share/fnm/node-versions',
@@ -41,9 +42,9 @@ const languages: readonly Language[] = [
     ],
   },
   {
-    program: 'python3',
-    files: ['.python-version'],
-    tools: 'python',
+    executable: 'python3',
+    versionFiles: ['.python-version'],
+    toolNamePattern: 'python',
     installRoots: [
       '.pyenv/versions',
       '.local/share/mise/installs/python',
@@ -52,9 +53,9 @@ const languages: readonly Language[] = [
     ],
   },
   {
-    program: 'ruby',
-    files: ['.ruby-version'],
-    tools: 'ruby',
+    executable: 'ruby',
+    versionFiles: ['.ruby-version'],
+    toolNamePattern: 'ruby',
     installRoots: [
       '.rbenv/versions',
       '.rubies',
@@ -66,32 +67,38 @@ const languages: readonly Language[] = [
 ];
 
 /**
- * Extracts the version from text such as `v24.1`, `ruby-3.3.0` or `cpython-3.12.4-linux`. An alias like `lts/*` has
- * none.
+ * Extracts the version from text such as `v24.1`, `ruby-3.3.0` or `cpython-3.12.4-linux`. Returns undefined for an
+ * alias such as `lts/*`.
  */
 const parseVersion = (text: string): string | undefined =>
   /^(?:[a-z]+[- ])?v?(\d+(?:\.\d+){0,2})/i.exec(text.trim())?.[1];
 
-/** Finds the pinned versions. Earlier trees win, so pass the task's folder before the repository root. */
+/**
+ * Finds the installations of the pinned versions. The first tree that pins a language wins, so pass the task's folder
+ * before the repository root.
+ */
 export async function findToolchain(trees: readonly Tree[], home = homedir()): Promise<Toolchain> {
   const folders: string[] = [];
-  let missing: Obstacle | null = null;
+  let missingVersion: Obstacle | null = null;
   for (const language of languages) {
     const pinnedVersion = await readPinnedVersion(language, trees);
     if (pinnedVersion === undefined) continue;
     const folder = await findInstalledBinFolder(language, pinnedVersion, home);
     if (folder !== null) folders.push(folder);
     else if (!(await isDefaultCompatible(language, pinnedVersion)))
-      missing ??= { code: 'missing-version', subject: `${language.program} ${pinnedVersion}` };
+      missingVersion ??= { code: 'missing-version', subject: `${language.executable} ${pinnedVersion}` };
   }
-  return { folders, missing };
+  return { binFolders: folders, missingVersion };
 }
 
-async function readPinnedVersion({ files, tools }: Language, trees: readonly Tree[]): Promise<string | undefined> {
+async function readPinnedVersion(
+  { versionFiles, toolNamePattern }: Language,
+  trees: readonly Tree[],
+): Promise<string | undefined> {
   for (const tree of trees) {
     const toolVersionsEntry =
-      new RegExp(`^(?:${tools})[ \\t]+(\\S+)`, 'm').exec(await tree.read('.tool-versions'))?.[1] ?? '';
-    const texts = [...(await Promise.all(files.map((name) => tree.read(name)))), toolVersionsEntry];
+      new RegExp(`^(?:${toolNamePattern})[ \\t]+(\\S+)`, 'm').exec(await tree.read('.tool-versions'))?.[1] ?? '';
+    const texts = [...(await Promise.all(versionFiles.map((name) => tree.read(name)))), toolVersionsEntry];
     const version = texts.map(parseVersion).find((candidate) => candidate !== undefined);
     if (version !== undefined) return version;
   }
@@ -103,46 +110,49 @@ const matchesVersion = (version: string | undefined, pinnedVersion: string): boo
 
 /** Returns the bin folder of the newest matching installed version, or null. */
 async function findInstalledBinFolder(
-  { program, installRoots }: Language,
+  { executable, installRoots }: Language,
   pinnedVersion: string,
   home: string,
 ): Promise<string | null> {
-  for (const parent of installRoots.map((name) => join(home, name))) {
-    const names = (await readdir(parent).catch(() => [])).filter((name) =>
+  for (const installRoot of installRoots.map((name) => join(home, name))) {
+    const names = (await readdir(installRoot).catch(() => [])).filter((name) =>
       matchesVersion(parseVersion(name), pinnedVersion),
     );
     const newestFirst = names.toSorted((a, b) => b.localeCompare(a, 'en', { numeric: true }));
     for (const folder of newestFirst.flatMap((name) => [
-      join(parent, name, 'bin'),
-      join(parent, name, 'installation', 'bin'),
+      join(installRoot, name, 'bin'),
+      join(installRoot, name, 'installation', 'bin'),
     ]))
-      if (await isExecutable(join(folder, program))) return folder;
+      if (await isExecutable(join(folder, executable))) return folder;
   }
   return null;
 }
 
-/** Whether the executable on PATH is close enough: same major version for Node, same major and minor otherwise. */
-async function isDefaultCompatible({ program }: Language, pinnedVersion: string): Promise<boolean> {
-  const { stdout } = await run(program, ['--version'], { cwd: '/' });
-  return matchesVersion(parseVersion(stdout), pinnedVersion.split('.', program === 'node' ? 1 : 2).join('.'));
+/**
+ * Whether the version on PATH is compatible with the pinned version. Node must match the major version; other languages
+ * must match major and minor.
+ */
+async function isDefaultCompatible({ executable }: Language, pinnedVersion: string): Promise<boolean> {
+  const { stdout } = await run(executable, ['--version'], { cwd: '/' });
+  return matchesVersion(parseVersion(stdout), pinnedVersion.split('.', executable === 'node' ? 1 : 2).join('.'));
 }
 
 /** Wraps a sandbox so that the toolchain comes first on the PATH of every command. */
-export function withToolchain(sandbox: Sandbox, { folders }: Toolchain): Sandbox {
-  if (folders.length === 0) return sandbox;
+export function withToolchain(sandbox: Sandbox, { binFolders }: Toolchain): Sandbox {
+  if (binFolders.length === 0) return sandbox;
   return {
     name: sandbox.name,
     isInPlace: sandbox.isInPlace === true,
-    confine: async (command, needs, places) => {
+    confine: async (command, needs, paths) => {
       const { PATH = '' } = command.env;
       // Run Node scripts with the default Node: the agent's CLI may not work on the repository's older version.
-      const isScript = (await readFileHead(command.file, 32)).startsWith('#!/usr/bin/env node');
-      const node = isScript ? await findExecutable(PATH.split(delimiter), 'node') : null;
+      const isNodeScript = (await readFileHead(command.file, 32)).startsWith('#!/usr/bin/env node');
+      const node = isNodeScript ? await findExecutable(PATH.split(delimiter), 'node') : null;
       const launchOverride = node === null ? {} : { file: node, args: [command.file, ...command.args] };
-      const env = { ...command.env, PATH: [...folders, PATH].join(delimiter) };
-      return sandbox.confine({ ...command, ...launchOverride, env }, needs, places);
+      const env = { ...command.env, PATH: [...binFolders, PATH].join(delimiter) };
+      return sandbox.confine({ ...command, ...launchOverride, env }, needs, paths);
     },
-    toSandboxPath: (path, places) => sandbox.toSandboxPath(path, places),
+    toSandboxPath: (path, paths) => sandbox.toSandboxPath(path, paths),
     blockedHosts: () => sandbox.blockedHosts(),
     close: () => sandbox.close(),
   };

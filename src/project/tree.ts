@@ -3,17 +3,18 @@ import { join, posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readRegularFile } from '../base/files/regular-file.ts';
 import type { IndexFile } from '../git/commit/staging/index-files.ts';
-import { isInside } from '../git/folders.ts';
+import { isInsideClone } from '../git/folders.ts';
 
 /** Size limit for reading a file. Ample for any manifest. */
 const maxFileBytes = 1024 * 1024;
 
 /** The tracked files of a clone, or of one of its folders. Paths are relative to that folder. */
 export class Tree {
+  /** Path of the clone. */
   readonly clone: string;
   /** Relative to the clone. Empty for the root. */
   readonly folder: string;
-  /** Path → mode and object id. */
+  /** Maps each path to its git mode and object id, joined in one string. */
   readonly #files: ReadonlyMap<string, string>;
   readonly #root: Tree;
 
@@ -25,7 +26,7 @@ export class Tree {
   }
 
   static of(clone: string, files: readonly IndexFile[]): Tree {
-    return new Tree(clone, '', new Map(files.map(({ path, content }) => [path, content])), null);
+    return new Tree(clone, '', new Map(files.map(({ path, modeAndId }) => [path, modeAndId])), null);
   }
 
   get root(): Tree {
@@ -39,11 +40,12 @@ export class Tree {
   subtree(folder: string): Tree {
     if (folder === '') return this;
     const files = new Map<string, string>();
-    for (const [path, content] of this.#files)
-      if (isInFolder(path, folder)) files.set(path.slice(folder.length + 1), content);
+    for (const [path, modeAndId] of this.#files)
+      if (isInFolder(path, folder)) files.set(path.slice(folder.length + 1), modeAndId);
     return new Tree(this.clone, posix.join(this.folder, folder), files, this.#root);
   }
 
+  /** Whether at least one of the paths is tracked. */
   has(...paths: readonly string[]): boolean {
     return paths.some((path) => this.#files.has(path));
   }
@@ -55,11 +57,11 @@ export class Tree {
   /** Reads an untrusted file safely. Returns an empty string if it is missing, too large or not a regular file. */
   async read(path: string): Promise<string> {
     const file = join(this.clone, this.folder, path);
-    if (!this.has(path) || !(await isInside(this.clone, file))) return '';
+    if (!this.has(path) || !(await isInsideClone(this.clone, file))) return '';
     return ((await readRegularFile(file, maxFileBytes)) ?? '').replace(/^\uFEFF/, '');
   }
 
-  /** Returns an empty object for a malformed file. The tool that owns the file reports the error. */
+  /** Parses a TOML file. Returns an empty object if the file is malformed; the build tool reports that error later. */
   async readToml(path: string): Promise<unknown> {
     return this.read(path)
       .then(parseToml)
@@ -75,13 +77,13 @@ export class Tree {
   /** Returns a hash of the paths and contents of the files that match the pattern. */
   hash(pattern = /^/): string {
     const hash = createHash('sha256');
-    for (const [path, content] of this.#files) if (pattern.test(path)) hash.update(`${content} ${path}\0`);
+    for (const [path, modeAndId] of this.#files) if (pattern.test(path)) hash.update(`${modeAndId} ${path}\0`);
     return hash.digest('hex');
   }
 
-  changedSince(before: Tree): readonly string[] {
-    const allPaths = new Set([...this.#files.keys(), ...before.#files.keys()]);
-    return [...allPaths].filter((path) => this.#files.get(path) !== before.#files.get(path));
+  changedSince(olderTree: Tree): readonly string[] {
+    const allPaths = new Set([...this.#files.keys(), ...olderTree.#files.keys()]);
+    return [...allPaths].filter((path) => this.#files.get(path) !== olderTree.#files.get(path));
   }
 }
 

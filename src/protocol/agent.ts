@@ -7,13 +7,13 @@ import type { CommitId, RunId, TaskId, WallMs } from './values/ids.ts';
 import type { Note } from './values/notes.ts';
 
 /**
- * The interface between a peer's core, which decides, and the agent side, which runs the attempts.
+ * A job is one attempt at a task. The peer's core starts the job, and the `AgentRunner` runs it and sends reports:
  *
- *   start ─→ (progress | checkpoint)* ─→ ready ─→ (publish push) ─→ pushed ─→ (publish open) ─→ published
- *                     └─→ failed | refused | quota                    a plain git remote: push ─→ published
+ *   start ─→ (progress | checkpoint)* ─→ ready ─→ (publish push) ─→ ready ─→ (publish open) ─→ done
+ *                     └─→ failed | refused | quota                   a plain git remote: push ─→ done
  *
- * Every job ends with exactly one of `published`, `failed`, `refused`, `quota` or, after `stop`, `stopped`. By then,
- * all of its processes have ended.
+ * Every job ends with exactly one of the reports `done`, `failed`, `refused`, `quota` or, after `stop`, `stopped`. All
+ * of the job's processes have exited before that report.
  */
 export interface Job {
   readonly run: RunId;
@@ -21,7 +21,10 @@ export interface Job {
   readonly attempt: number;
   /** Name of the agent to run. Default: this PC's first agent. */
   readonly agent?: string | undefined;
-  /** Set if an earlier attempt got a grant to push. Check the forge for that push before running the agent again. */
+  /**
+   * Set if an earlier attempt was allowed to push. Check whether that push reached the git server before running the
+   * agent again.
+   */
   readonly publication: Publication | null;
   /** The saved progress of an earlier attempt, from which this attempt continues. */
   readonly saved: SavedWork | null;
@@ -33,59 +36,67 @@ export interface Job {
   /** The known cost of all earlier attempts. */
   readonly earlierCostUsd: number;
   /**
-   * This peer's remaining daily budget. Set even if the agent is not billed, because its reviewer may be. Absent: no
-   * limit.
+   * This peer's remaining daily budget. Set even if the agent is not billed per call, because the reviewing agent may
+   * be. Absent: no limit.
    */
   readonly leftTodayUsd?: number;
   /** Number of earlier attempts that failed. Absent means 0. */
   readonly failures?: number;
   /** The models that earlier attempts used, if known. */
   readonly earlierModels?: readonly string[];
-  /**
-   * If true, this PC must refuse the job when it cannot run the repository's tests, because another PC may be able to.
-   */
+  /** Whether this PC must refuse the job if it cannot run the repository's tests, so that another PC can take it. */
   readonly mustTest: boolean;
-  /** All notes that users sent since the task began, including those that earlier agents acknowledged. */
+  /**
+   * All messages that users sent to the task since it began, including those that earlier agents have already received.
+   */
   readonly notes?: readonly Note[];
 }
 
-/** Whether the job has a note that the agent of the saved work did not acknowledge. */
+/** Whether the job has a user's note that no agent had received when the saved work was checkpointed. */
 export const hasUnacknowledgedNotes = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
   notes.some(({ key }) => saved?.checkpoint.heard?.includes(key) !== true);
 
-/** Whether the attempt starts from work that a user handed over, with no agent checkpoint on top of it yet. */
+/**
+ * Whether the attempt starts directly from unfinished work that a user submitted, rather than from an agent's
+ * checkpoint.
+ */
 export const isHandover = ({ task, saved }: Pick<Job, 'task' | 'saved'>): boolean =>
   saved !== null && saved.checkpoint.blob === handoverOf(task.body)?.blob;
 
 export const PublishSteps = ['push', 'open'] as const;
-/** What a publish grant allows: pushing the branch, or opening the pull request. */
+/**
+ * A step of publishing: pushing the branch, or opening the pull request. Each step needs a grant from the task's
+ * leader.
+ */
 export type PublishStep = (typeof PublishSteps)[number];
 
 /** An event from a running attempt. Costs are running totals in USD, or null if the agent does not report them. */
 export type AgentReport =
+  /** A usage or spending limit interrupted the attempt. `until` is when the limit resets, if known. */
   | { readonly type: 'progress'; readonly text: string; readonly costUsd: number | null }
-  /** Replaces the earlier details. A review's cost appears here before it is included in any total. */
+  /** Replaces the previously reported details. The cost of a review appears here before it is added to `costUsd`. */
   | { readonly type: 'details'; readonly details: AttemptDetails }
   /**
-   * The remaining quota of the agent's subscription is reserved for its owner. The agent finishes this job but takes no
-   * new work before `until`.
+   * The rest of the subscription's quota is reserved for the user's own work. The agent finishes this job but takes no
+   * new job before `until`.
    */
   | { readonly type: 'reserve'; readonly until: WallMs | null; readonly why: Cause }
   /**
-   * Acknowledges notes: the keys of all notes that the agent has received or will receive before it exits. Notes that
-   * arrive after the work is finished are not included.
+   * Acknowledges users' notes. `keys` lists every note that the agent has received or will receive before it exits. A
+   * note that arrives after the work is finished is never acknowledged.
    */
   | { readonly type: 'heard'; readonly keys: readonly string[] }
   /** Progress was saved on this PC and can be copied to the electors. */
   | { readonly type: 'checkpoint'; readonly checkpoint: Checkpoint }
   /**
-   * The work is committed and needs a grant for `step`. The first step is `open` if the branch is already at the
-   * commit.
+   * The work is committed, and the runner requests the leader's permission for `step`. If the remote branch is already
+   * at `commit`, the `push` step is skipped.
    */
   | {
       readonly type: 'ready';
       readonly step: PublishStep;
       readonly commit: CommitId;
+      /** The branch tip that the push may replace. Null: the branch must not exist. */
       readonly expectedTip: CommitId | null;
     }
   | {
@@ -98,6 +109,7 @@ export type AgentReport =
   | {
       readonly type: 'failed';
       readonly reason: string;
+      /** Whether a retry cannot help, so the task fails. */
       readonly final: boolean;
       readonly costUsd: number | null;
       /** The agent exited within seconds, so it may be broken on this PC. */
@@ -107,14 +119,17 @@ export type AgentReport =
       /** A question that the user must answer before the agent can continue. Implies `final`. */
       readonly question?: string;
     }
-  /** This PC cannot do the task, at least for now. The task is not at fault, and finished work is saved. */
+  /**
+   * This PC cannot do the task, at least for now. This does not count as a failure of the task, and any finished work
+   * is saved.
+   */
   | { readonly type: 'refused'; readonly why: Cause }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause; readonly costUsd: number | null }
   | { readonly type: 'stopped'; readonly costUsd?: number };
 
 /**
- * Why a run is stopped. `draining` and `quota` save the progress so that another peer can continue. `quota` means that
- * this peer has reached a spending limit.
+ * Why a run is stopped. `draining`: this peer is shutting down. `quota`: this peer has reached a spending limit. In
+ * these two cases, the progress is saved so that another peer can continue.
  */
 export const StopReasons = ['cancelled', 'superseded', 'draining', 'quota'] as const;
 export type StopReason = (typeof StopReasons)[number];
@@ -128,9 +143,11 @@ export type RetentionStatus = 'open' | 'failed' | 'settled' | 'unknown';
 export interface AgentRunner {
   /** Starts a job. Never throws: all results arrive asynchronously through `report`. */
   start(job: Job, report: (report: AgentReport) => void): void;
-  /** Delivers the grant that a `ready` report requested. The step must start within `validMs` or not at all. */
+  /** Permits the publish step that a `ready` report requested. The step must start within `validMs` or not at all. */
   publish(run: RunId, step: PublishStep, validMs: number): void;
-  /** Delivers a user's note to the run. A `heard` report acknowledges the note if it reaches the agent. */
+  /**
+   * Delivers a user's note to the run. If the note reaches the agent, the runner acknowledges it with a `heard` report.
+   */
   deliverNote(run: RunId, note: Note): void;
   /** Kills all processes of the run. The last report is `stopped`, unless the run had already ended. */
   stop(run: RunId, reason: StopReason): void;
@@ -150,7 +167,7 @@ export interface RepositoryFitness {
 export interface LogQuery {
   readonly task: TaskId;
   readonly attempt: number;
-  /** Byte offset, like `nextOffset`. */
+  /** Byte offset to read from. Pass the `nextOffset` of the previous chunk. */
   readonly offset: number;
   readonly limitBytes: number;
 }
@@ -165,8 +182,8 @@ export interface LogChunk {
   readonly text: string;
   readonly nextOffset: number;
   /**
-   * Timestamps for the lines of `text`, by zero-based line number. Each applies until the next entry. Absent if an
-   * older version wrote the log.
+   * Timestamps for the lines of `text`, by zero-based line number. A timestamp applies to all lines up to the next
+   * entry. Absent if the log has no timestamps because an older issue-mesh version wrote it.
    */
   readonly times?: readonly { readonly line: number; readonly at: WallMs }[] | undefined;
   /** Whether the log is complete: the attempt has ended and this is the last chunk. */

@@ -2,20 +2,23 @@ import { z } from 'zod';
 import { compareStrings, type PeerId, peerIdSchema } from './values/ids.ts';
 
 /**
- * Identifies one run of a peer. `incarnation` is persisted and increases with every start, so a restarted peer is a
- * different owner.
+ * The owner of a ballot or lease: one process lifetime of a peer. `incarnation` is persisted and increases with every
+ * start, so a restarted peer is a different owner.
  */
 export interface Owner {
   readonly peer: PeerId;
   readonly incarnation: number;
 }
 
-/** Orders the leases of one task, and serves as its fencing token. */
+/** A Paxos ballot. Orders the leader leases of one task, and serves as the leader's fencing token. */
 export interface Ballot extends Owner {
   readonly number: number;
 }
 
-/** Identifies one write to a register: its ballot, and its position within that ballot. */
+/**
+ * Identifies one write to a task's replicated state: the leader's ballot, and the write's sequence number under that
+ * ballot.
+ */
 export interface Version {
   readonly ballot: Ballot;
   readonly seq: number;
@@ -31,7 +34,7 @@ export const compareBallots = (a: Ballot, b: Ballot): number =>
 export const compareVersions = (a: Version, b: Version): number => compareBallots(a.ballot, b.ballot) || a.seq - b.seq;
 
 /** Compares nullable versions. Null means "no version yet" and sorts first. */
-export const compareMaybeVersions = (a: Version | null, b: Version | null): number =>
+export const compareNullableVersions = (a: Version | null, b: Version | null): number =>
   a === null ? (b === null ? 0 : -1) : b === null ? 1 : compareVersions(a, b);
 
 export const isSameBallot = (a: Ballot, b: Ballot): boolean => compareBallots(a, b) === 0;

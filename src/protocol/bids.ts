@@ -4,7 +4,7 @@ import { extensible } from './values/bounds.ts';
 import { wallMsSchema } from './values/ids.ts';
 import { openUnion } from './values/newer.ts';
 
-/** A refusal to bid. `until` is when the cause expires, if known. */
+/** A peer's refusal to bid for a task. `why` is the cause, and `until` is when that cause expires, if known. */
 export const declineSchema = extensible({
   type: z.literal('decline'),
   why: causeSchema,
@@ -15,19 +15,24 @@ export type Decline = z.infer<typeof declineSchema>;
 const fractionSchema = z.number().min(0).max(1);
 /** The components of a bid's score, each from 0 to 1 before weighting. */
 export const scorePartsSchema = z.object({
+  /** How well the peer's specialties match the task. */
   specialty: fractionSchema,
   freeSlots: fractionSchema,
+  /** 1 if the peer already has a clone of the repository, otherwise 0. */
   warm: fractionSchema,
+  /** The peer's success rate in earlier attempts. */
   success: fractionSchema,
 });
 export type ScoreParts = z.infer<typeof scorePartsSchema>;
 
+/** A peer's offer to work on a task. `score` is the weighted sum of `parts`. */
 export const bidSchema = extensible({ type: z.literal('bid'), score: fractionSchema, parts: scorePartsSchema });
 export type Bid = z.infer<typeof bidSchema>;
 
 const knownAnswerSchema = z.discriminatedUnion('type', [bidSchema, declineSchema]);
 /** A peer's response to a call for bids: a bid or a decline. */
 export type BidAnswer = z.infer<typeof knownAnswerSchema>;
+/** Forward-compatible schema: an answer type that only newer issue-mesh versions know is parsed as a decline. */
 export const bidAnswerSchema = openUnion<BidAnswer>(knownAnswerSchema, 'type', {
   type: 'decline',
   why: { code: 'newer' },

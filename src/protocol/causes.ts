@@ -8,12 +8,15 @@ import { nameSchema, specialtySchema, totalCostSchema } from './values/schemas.t
 /** The verbatim message of a service or tool. For display only, never used for decisions. */
 const verbatimMessageSchema = z.string().max(Limits.line);
 
-/** The kinds of credentials that an agent can use for its model. Each needs a different fix when it is rejected. */
-export const Logins = ['api-key', 'auth-token', 'oauth-token', 'plan', 'openai-key', 'codex-login'] as const;
+/**
+ * The kinds of credentials for a model API. `plan` is the subscription that the `claude` CLI is logged in to. Each kind
+ * needs a different fix when it is rejected.
+ */
+export const CredentialKinds = ['api-key', 'auth-token', 'oauth-token', 'plan', 'openai-key', 'codex-login'] as const;
 
-/** Why a model API rejects this PC's requests. */
+/** Why a model API rejects this PC's requests. `said` holds the API's error message. */
 export const apiRefusalSchema = z.discriminatedUnion('code', [
-  extensible({ code: z.literal('login-rejected'), login: openEnum(Logins), said: verbatimMessageSchema }),
+  extensible({ code: z.literal('login-rejected'), login: openEnum(CredentialKinds), said: verbatimMessageSchema }),
   extensible({ code: z.literal('no-credit'), said: verbatimMessageSchema }),
   extensible({ code: z.literal('usage-limit'), said: verbatimMessageSchema }),
 ]);
@@ -23,15 +26,17 @@ export type ApiRefusal = z.infer<typeof apiRefusalSchema>;
 export const accessCauseSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('no-token') }),
   extensible({ code: z.literal('token-rejected') }),
+  /** The GitHub token lacks a required permission. */
   extensible({ code: z.literal('token-rights') }),
   extensible({ code: z.literal('rate-limit') }),
-  /** For git servers other than GitHub. */
+  /** The two `git-` codes apply to git servers other than GitHub. */
   extensible({ code: z.literal('git-login-rejected') }),
   extensible({ code: z.literal('git-read-only') }),
   extensible({ code: z.literal('certificate') }),
   /** The repository does not exist or this PC has no access. Servers respond the same way in both cases. */
   extensible({ code: z.literal('no-repository') }),
   extensible({ code: z.literal('unreachable') }),
+  /** The repository is a local folder on a different PC. */
   extensible({ code: z.literal('other-pc') }),
   extensible({ code: z.literal('no-folder'), path: z.string().max(Limits.line) }),
   /** This PC lacks an executable that the repository's test command needs. */
@@ -39,7 +44,7 @@ export const accessCauseSchema = z.discriminatedUnion('code', [
 ]);
 export type AccessCause = z.infer<typeof accessCauseSchema>;
 
-/** Faults of this PC itself. */
+/** Faults of this PC itself. `said` holds the original error message. */
 export const pcCauseSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('no-git') }),
   extensible({ code: z.literal('no-ssh') }),
@@ -59,7 +64,7 @@ export type PcCause = z.infer<typeof pcCauseSchema>;
 /** Maximum number of fixes suggested for a PC that has no agent. */
 export const maxSuggestedFixes = 4;
 
-const causeUnion = z.discriminatedUnion('code', [
+const closedCauseSchema = z.discriminatedUnion('code', [
   ...apiRefusalSchema.options,
   ...accessCauseSchema.options,
   ...pcCauseSchema.options,
@@ -67,31 +72,40 @@ const causeUnion = z.discriminatedUnion('code', [
   extensible({ code: z.literal('api-down'), said: verbatimMessageSchema }),
   extensible({ code: z.literal('daily-budget'), budgetUsd: totalCostSchema }),
   extensible({ code: z.literal('mesh-budget'), budgetUsd: totalCostSchema, spentUsd: totalCostSchema }),
-  /** `fixes` lists what the user can do on that PC. Any single fix is enough. */
+  /** The PC has no usable agent. `fixes` lists alternative ways for the user to set one up. */
   extensible({ code: z.literal('no-executor'), fixes: z.array(z.string().max(200)).max(maxSuggestedFixes) }),
+  /** The peer is shutting down and handing over its work. */
   extensible({ code: z.literal('draining') }),
   /** A user has paused the peer. */
   extensible({ code: z.literal('paused') }),
-  /** `missing`: all required specialties that the peer does not offer. */
+  /** The task requires specialties that the peer does not offer. `missing` lists them. */
   extensible({ code: z.literal('requires'), missing: z.array(specialtySchema).max(Limits.specialties) }),
-  /** The peer has no work slots, so it only votes. */
+  /** The peer is configured to run no attempts. It only votes in elections. */
   extensible({ code: z.literal('no-capacity') }),
-  /** If `running` is below `capacity`, the free slots are offered to other tasks. */
+  /**
+   * The peer has no free slot. If `running` is below `capacity`, the remaining slots are reserved by bids for other
+   * tasks.
+   */
   extensible({ code: z.literal('busy'), running: z.int().nonnegative(), capacity: z.int().positive() }),
-  /** The task record contains a value that only newer versions understand. */
+  /**
+   * This peer is too old for the task: the task record contains a value that only newer issue-mesh versions understand.
+   */
   extensible({ code: z.literal('outdated') }),
   extensible({ code: z.literal('other') }),
   /** Placeholder for a cause that only newer versions know. */
   extensible({ code: z.literal('newer') }),
 ]);
 /** Why a peer declines all work or one task: a code with its parameters. The display code turns it into text. */
-export type Cause = z.infer<typeof causeUnion>;
-export const causeSchema = openUnion<Cause>(causeUnion, 'code', { code: 'newer' }).catch({ code: 'other' });
+export type Cause = z.infer<typeof closedCauseSchema>;
+export const causeSchema = openUnion<Cause>(closedCauseSchema, 'code', { code: 'newer' }).catch({ code: 'other' });
 
-/** Variant for local API clients. Replaces an unknown cause with `newer` instead of passing it on. */
-export const knownCauseSchema = causeUnion.catch({ code: 'newer' });
+/**
+ * Cause schema for clients of the local API. Unlike `causeSchema`, it discards the content of an unknown cause and
+ * returns only the code `newer`.
+ */
+export const knownCauseSchema = closedCauseSchema.catch({ code: 'newer' });
 
-/** The peers that decline for the same cause. */
+/** A group of peers that decline a task for the same cause, `why`. */
 export const declineGroupSchema = z.object({
   why: causeSchema,
   /** The earliest time at which the cause expires for one of these peers. */
@@ -101,22 +115,22 @@ export const declineGroupSchema = z.object({
   names: z.array(nameSchema).max(Limits.declineNames),
 });
 export type DeclineGroup = z.infer<typeof declineGroupSchema>;
-/** Sorted: peers that lack the fewest required specialties come first. */
+/** Decline groups, sorted so that the peers that lack the fewest required specialties come first. */
 export const declineGroupsSchema = z.array(declineGroupSchema).max(Limits.declineGroups);
 
 /** An environment problem on the worker's PC that makes tests fail and that only the user can fix. */
 export type Obstacle = {
   readonly code: 'blocked-host' | 'local-service' | 'hidden-path' | 'missing-program' | 'missing-version';
   /**
-   * The entry to add to `allowHosts` or `allowPaths`, the command whose executable is missing, or a version such as
-   * `node 24`.
+   * What is blocked or missing, depending on `code`: a host for the `allowHosts` setting, a path for `allowPaths`, a
+   * command, or a version such as `node 24`.
    */
   readonly subject: string;
 };
 
 /**
- * Size limit of a `subject`. Older versions forward at most 256 bytes of unknown fields, which a result's other new
- * fields share.
+ * Maximum size of a `subject`. Older peers accept at most 256 bytes of unknown fields per object, and the other
+ * optional fields of a task result also need room.
  */
 export const maxSubjectBytes = 160;
 

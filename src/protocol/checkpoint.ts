@@ -7,9 +7,10 @@ import { noteKeysSchema } from './values/notes.ts';
 /** Describes a worker's saved progress. `blob` is the hash of the checkpoint data. */
 export const checkpointSchema = extensible({
   blob: blobIdSchema,
-  bytes: z.int().positive().max(Limits.finishedWork),
-  /** The commit that the work started from. Equals `commit`, the latest commit, if no file has changed yet. */
+  bytes: z.int().positive().max(Limits.finishedCheckpoint),
+  /** The commit that the work started from. Equals `commit` if no file has changed yet. */
   base: commitIdSchema,
+  /** The latest commit of the saved work. */
   commit: commitIdSchema,
   attempt: z.int().positive(),
   /** Sequence number of the checkpoint within its attempt. */
@@ -17,11 +18,11 @@ export const checkpointSchema = extensible({
   /** Whether the agent had finished, so that only publishing remains. */
   finished: z.boolean(),
   /**
-   * The executor whose session is included, or null if there is no session. Other executors continue from the commit
-   * alone.
+   * Name of the executor whose agent session the checkpoint includes, or null if it includes none. A different executor
+   * ignores the session and continues from the commit.
    */
   session: z.string().min(1).max(50).nullable(),
-  /** The keys of the notes that the agent has acknowledged. */
+  /** The keys of the users' notes that the agent has acknowledged ("heard"). */
   heard: noteKeysSchema.readonly().optional(),
   at: wallMsSchema,
 });
@@ -34,10 +35,13 @@ export const isNewerCheckpoint = (checkpoint: Checkpoint, other: Checkpoint | nu
 
 /** An attempt's saved work, and the peers that have a copy. The next attempt continues from it. */
 export const savedWorkSchema = z.object({
-  /** The task that the attempt belongs to: the current task, or an earlier round with the same key. */
+  /**
+   * The task whose attempt saved the work: the current task, or an earlier run of the same request that is being
+   * retried.
+   */
   task: taskIdSchema,
   checkpoint: checkpointSchema,
-  /** The electors of that task, and the worker. */
+  /** The peers that may hold a copy: the electors of `task`, and the worker. */
   holders: z.array(peerIdSchema).max(Limits.electors + 1),
 });
 export type SavedWork = z.infer<typeof savedWorkSchema>;

@@ -24,12 +24,11 @@ const frameSchema = z.array(z.unknown()).max(Limits.messagesPerFrame);
 
 export const encodeMessage = (message: Message): Uint8Array => encodeCbor(message);
 
-/**
- * Joins already encoded messages into a frame. A frame is a CBOR array of everything that one step sends to one peer.
- */
+/** Joins already encoded messages into a frame: a CBOR array of messages that are sent to one peer together. */
 export function joinIntoFrame(messages: readonly Uint8Array[]): Uint8Array {
   const header = encodeCbor(messages.length);
-  // An array header is encoded like its length as an integer, but with major type 4 instead of 0 (RFC 8949, 3.1).
+  // A CBOR array header equals the encoded length, with the major type changed from 0 (integer) to 4 (array). See RFC
+  // 8949, 3.1.
   header[0] = (header[0] ?? 0) | 0x80;
   const frame = new Uint8Array(messages.reduce((sum, { length }) => sum + length, header.length));
   frame.set(header);
@@ -47,7 +46,7 @@ export const encodeHello = (hello: Hello): Uint8Array => encodeCbor(hello);
 
 export interface DecodedFrame {
   readonly messages: readonly Message[];
-  /** The reason for each skipped message. A newer version may send message types that this version does not know. */
+  /** The reason for each skipped message. A newer peer may send message types that this peer does not know. */
   readonly rejected: readonly string[];
 }
 
@@ -75,7 +74,10 @@ export function decodeGossip(bytes: Uint8Array, now: WallMs): Decoded<Gossip> {
   return parse(gossipSchema, decodeCbor(bytes), now);
 }
 
-/** Decodes a hello. If the two peers share no protocol version, returns only the sender's introduction. */
+/**
+ * Decodes a hello, the first frame on a connection. If the sender shares no protocol version with this peer, the
+ * failure describes the sender in its field `other`.
+ */
 export function decodeHello(
   bytes: Uint8Array,
   now: WallMs,
@@ -83,11 +85,11 @@ export function decodeHello(
 ): Decoded<Hello> | { readonly ok: false; readonly reason: string; readonly other: IncompatiblePeer } {
   if (bytes.length > Limits.frame) return failure('the hello is too large');
   const raw = decodeCbor(bytes);
-  const introduction = introductionSchema.safeParse(raw);
-  if (!introduction.success) return failure('not a hello');
-  const { protocol: lowest, highestProtocol, role, advert } = introduction.data;
-  const givesWay = highestProtocol !== undefined;
-  const other = { lowest, highest: highestProtocol ?? lowest, givesWay, role, ...advert };
+  const parsedIntroduction = introductionSchema.safeParse(raw);
+  if (!parsedIntroduction.success) return failure('not a hello');
+  const { protocol: lowest, highestProtocol, role, advert } = parsedIntroduction.data;
+  const canYieldPolling = highestProtocol !== undefined;
+  const other = { lowest, highest: highestProtocol ?? lowest, givesWay: canYieldPolling, role, ...advert };
   if (negotiateProtocol(localProtocols, other) === null)
     return { ...failure(formatProtocolMismatch(other, localProtocols)), other };
   return parse(helloSchema, raw, now);

@@ -3,16 +3,19 @@ import { compareStrings, type GenerationId, generationIdSchema, type PeerId, pee
 import { Limits } from './values/limits.ts';
 
 /**
- * One electorate of a task, together with the register that it stores. A task starts in the origin generation, which
- * its record names. As PCs join and leave, the leader moves the task to a new generation. A `forced` generation was
- * created without a majority of the previous generation: by the survivor of two PCs, or by a user's `adopt`. Two
- * competing forced generations are a fork.
+ * A generation is one set of electors: the peers that replicate a task's state and elect its leader. A task starts in
+ * the origin generation, whose electors are listed in the task record. As PCs join and leave, the leader moves the task
+ * to a new generation.
  */
 export const generationSchema = z.object({
-  /** 0 is the origin generation, which is sent as null. */
+  /** Starts at 1. The origin generation has the number 0, but is sent as null instead of as this object. */
   number: z.int().positive(),
   id: generationIdSchema,
   electorate: z.array(peerIdSchema).min(1).max(Limits.electors).readonly(),
+  /**
+   * Whether the generation was created without a majority of the previous electors. This happens when one of two PCs is
+   * lost, or when a user runs `adopt`.
+   */
   forced: z.boolean(),
 });
 export type Generation = Readonly<z.infer<typeof generationSchema>>;
@@ -28,13 +31,16 @@ export const originGenerationOf = (task: {
   forced: false,
 });
 
-/** The generation in which a state was written. */
+/** Returns the generation in which a task state was written. */
 export const generationOf = (
   task: Parameters<typeof originGenerationOf>[0],
   state: { readonly generation: Generation | null },
 ): Generation => state.generation ?? originGenerationOf(task);
 
-/** Orders generations by number. In a fork, two generations have the same number and are ordered by id. */
+/**
+ * Orders generations by number. Two competing forced generations (a fork) can have the same number, so the id breaks
+ * ties.
+ */
 export const compareGenerations = (
   a: Pick<Generation, 'number' | 'id'>,
   b: Pick<Generation, 'number' | 'id'>,

@@ -22,12 +22,18 @@ const attempt = z.int().positive();
 const counter = z.int().nonnegative();
 /** The notes that users sent about the task. */
 const notes = z.array(noteSchema).max(Limits.notes).readonly().optional();
-/** The keys of the acknowledged notes: those that this attempt's agent has received or will receive before it exits. */
-const heard = noteKeysSchema.readonly().optional();
+/**
+ * The keys of the notes that the attempt's agent has received or will receive before it exits. Sent in the field
+ * `heard`.
+ */
+const acknowledgedNoteKeys = noteKeysSchema.readonly().optional();
 const messageVariant = <Type extends string, Shape extends z.ZodRawShape>(type: Type, shape: Shape) =>
   z.object({ type: z.literal(type), ...shape });
 
-/** An elector's accepted value, as reported in a promise (P2 in docs/protocol.md). */
+/**
+ * The task state that an elector last accepted, as reported in a Paxos promise. Labels such as P2 refer to rules in
+ * docs/protocol.md; this one is P2.
+ */
 const acceptedSchema = z.object({ version: versionSchema, valueVersion: versionSchema, value: taskStateSchema });
 export type AcceptedValue = z.infer<typeof acceptedSchema>;
 
@@ -35,45 +41,54 @@ export type AcceptedValue = z.infer<typeof acceptedSchema>;
 export const submitReplySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('submitted'), task }),
   z.object({ type: z.literal('existing'), task, ended: z.boolean() }),
-  /** Too few electors have stored the task so far. The peer keeps retrying. */
+  /** The task is stored on too few electors so far (`stored` of `electors`). The submitting peer keeps retrying. */
   z.object({ type: z.literal('pending'), task, stored: counter, electors: counter }),
-  /** `full`: the submitting PC has too many open tasks. The same request succeeds once some of them end. */
+  /**
+   * The submission was rejected. `full` is set if the submitting PC has too many open tasks; a retry succeeds once some
+   * of them end.
+   */
   z.object({ type: z.literal('refused'), reason: z.string().max(Limits.reason), full: z.literal(true).optional() }),
 ]);
 export type SubmitReply = z.infer<typeof submitReplySchema>;
 
 /**
- * `noted`: the running agent gets the note, or the next agent if none is running. `publishing`: too late, the work is
- * finished. `full`: the task has reached its note limit. `outdated`: one of the PCs runs a version without notes.
+ * The results of sending a note to a task. `noted`: the current or next agent will get the note. `publishing`: too
+ * late, the work is finished. `full`: the task has reached its note limit. `outdated`: one of the PCs runs a version
+ * without note support.
  */
 export const NoteResults = ['noted', 'publishing', 'ended', 'full', 'outdated'] as const;
 
 const logTimesSchema = z
   .array(z.object({ line: counter, at: wallMsSchema }))
-  .max(Limits.logTimes)
+  .max(Limits.logTimestamps)
   .readonly();
 
 /** Messages that are gossiped in a large mesh and sent directly to each peer in a small mesh. */
 const announcementSchemas = [
   messageVariant('advert', { advert: advertSchema }),
   messageVariant('progress', { task, attempt, progress: progressSchema }),
+  /** An edit of the list of watched repositories. */
   messageVariant('watch', { entry: watchEntrySchema }),
+  /** The current states of pull requests. */
   messageVariant('pulls', { pulls: z.array(pullStatusSchema).max(Limits.pullsPerMessage) }),
 ] as const;
 
 /**
- * All direct messages between peers. This schema validates them before any handler runs. The order follows a task's
- * lifecycle: records, election, placement, work, publishing, end; then sync and clients.
+ * All direct messages between peers. This schema validates a message before any handler runs. The variants are listed
+ * in the order of a task's lifecycle, followed by the sync and client messages.
  */
 export const messageSchema = z.discriminatedUnion('type', [
   /** The task record, sent to the electors (which answer `stored`) and to peers that request it. */
   messageVariant('task', { record: signedRecordSchema }),
   messageVariant('stored', { task }),
   messageVariant('need-task', { task }),
-  /** Asks which peers are available as electors. Answered immediately. */
+  /**
+   * Asks which peers are available as electors for a new task. Each available peer answers `preflight-ok` immediately.
+   */
   messageVariant('preflight', { nonce: z.string().max(64) }),
   messageVariant('preflight-ok', { nonce: z.string().max(64) }),
 
+  /** Paxos phase 1: a candidate for leader asks an elector to promise `ballot`. */
   messageVariant('prepare', { task, generation, ballot: ballotSchema }),
   messageVariant('promise', {
     task,
@@ -82,7 +97,10 @@ export const messageSchema = z.discriminatedUnion('type', [
     accepted: acceptedSchema.nullable(),
     lease: ownerSchema.nullable(),
   }),
-  /** A1: `holder` owns the live lease, and `promised` is the higher ballot that the elector has promised. */
+  /**
+   * Rejects a `prepare` (A1). `holder` is the owner of an unexpired lease, and `promised` is a higher ballot that the
+   * elector has already promised.
+   */
   messageVariant('prepare-reject', {
     task,
     generation,
@@ -90,7 +108,10 @@ export const messageSchema = z.discriminatedUnion('type', [
     holder: ownerSchema.nullable(),
     promised: ballotSchema.nullable(),
   }),
-  /** A null value means "the value you accepted at `valueVersion`". An elector that lacks it answers `need-value`. */
+  /**
+   * Paxos phase 2: asks an elector to store `value`. A null `value` means "keep the value that you accepted at
+   * `valueVersion`". An elector without that value rejects with the reason `need-value`.
+   */
   messageVariant('accept', {
     task,
     generation,
@@ -99,6 +120,10 @@ export const messageSchema = z.discriminatedUnion('type', [
     value: taskStateSchema.nullable(),
   }),
   messageVariant('accepted', { task, generation, version: versionSchema }),
+  /**
+   * Rejects an `accept`. `promised`: the elector has promised a higher ballot. `held`: another owner holds the lease.
+   * `old`: the elector has accepted a newer version.
+   */
   messageVariant('accept-reject', {
     task,
     generation,
@@ -106,14 +131,21 @@ export const messageSchema = z.discriminatedUnion('type', [
     reason: z.enum(['promised', 'held', 'old', 'need-value']),
     promised: ballotSchema.nullable(),
   }),
+  /** The leader gives up its lease. */
   messageVariant('release', { task, generation, ballot: ballotSchema }),
 
-  /** Sent by an elector that has not installed this generation yet. It sends no other answer until then (M3). */
+  /**
+   * An elector requests the initial state of a generation (a new set of electors). The elector does not vote in that
+   * generation until it has stored the state (M3).
+   */
   messageVariant('need-install', { task, generation }),
-  /** Sent once the seal is committed. `state` is the initial value of the register of `state.generation` (M2). */
+  /**
+   * Gives an elector of a new generation its initial task state. Sent only after a majority of the old electors has
+   * committed the move (M2).
+   */
   messageVariant('install', { task, state: taskStateSchema }),
   messageVariant('installed', { task, generation }),
-  /** Asks an elector for the state in its register. Sent when a user adopts the task. */
+  /** Asks an elector for its stored task state. Sent when a user adopts a task that has lost most of its electors. */
   messageVariant('read', { task, request: z.string().max(64) }),
   messageVariant('read-answer', {
     task,
@@ -124,8 +156,11 @@ export const messageSchema = z.discriminatedUnion('type', [
   /** The sender is shutting down, so other peers must replace it as an elector. */
   messageVariant('leaving', {}),
 
+  /** The leader's call for bids on the task's next attempt. */
   messageVariant('call', { task, attempt, ballot: ballotSchema }),
+  /** A peer's response to a call for bids: a bid or a decline. */
   messageVariant('answer', { task, attempt, answer: bidAnswerSchema }),
+  /** The leader assigns an attempt to the winning bidder. */
   messageVariant('assign', {
     task,
     attempt,
@@ -139,17 +174,21 @@ export const messageSchema = z.discriminatedUnion('type', [
     notes,
   }),
 
-  /** A new leader asks the worker named in the register whether it still runs the attempt. */
+  /** Requests a status report: a new leader asks the assigned worker whether it still runs the attempt. */
   messageVariant('report', { task, attempt, ballot: ballotSchema }),
   messageVariant('heartbeat', {
     task,
     attempt,
     progress: progressSchema.nullable(),
     checkpoint: checkpointSchema.nullable(),
-    heard,
+    heard: acknowledgedNoteKeys,
   }),
-  /** `unknown`: the sender does not lead this task. `notes`: the notes that the worker has not acknowledged. */
+  /**
+   * The leader's answer to a heartbeat. `standing` says whether the attempt is still current, or is `unknown` if the
+   * sender does not lead the task. `notes` are the notes that the worker has not acknowledged.
+   */
   messageVariant('heartbeat-ack', { task, attempt, standing: z.enum(['current', 'stale', 'unknown']), notes }),
+  /** The worker asks the leader for permission to push the branch or to open the pull request. */
   messageVariant('publish-request', {
     task,
     attempt,
@@ -158,7 +197,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     commit: commitIdSchema,
     expectedTip: commitIdSchema.nullable(),
     checkpoint: checkpointSchema.nullable(),
-    heard,
+    heard: acknowledgedNoteKeys,
   }),
   messageVariant('publish-grant', { task, attempt, request: counter, validMs: counter }),
   messageVariant('outcome', {
@@ -170,7 +209,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     agent: nameSchema.optional(),
     ...attemptDetailsShape,
     checkpoint: checkpointSchema.nullable(),
-    heard,
+    heard: acknowledgedNoteKeys,
   }),
   messageVariant('outcome-ack', { task, attempt }),
 
@@ -181,7 +220,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     result: z.enum(['cancelled', 'publishing', 'ended']),
   }),
 
-  /** A user on the PC named `by` takes over the work. Sent to the worker, which answers with its outcome. */
+  /** Tells the worker that a user on the PC named `by` takes over the work. The worker answers with an `outcome`. */
   messageVariant('take', { task, attempt, by: nameSchema }),
 
   /** A user's note about the task. Sent to the electors and answered by the leader. */
@@ -189,9 +228,10 @@ export const messageSchema = z.discriminatedUnion('type', [
   messageVariant('note-answer', { task, request: z.string().max(64), result: z.enum(NoteResults) }),
 
   /**
-   * Anti-entropy sync in three steps: compare the root digests, then the buckets, then the entries of differing
-   * buckets. `watches` and `members` are digests of the watched repositories and of the member list. If either differs,
-   * its entries are sent immediately. The first release has no member list.
+   * Starts anti-entropy sync. Peers compare the `root` digest of all tasks, then the bucket digests, then the entries
+   * of differing buckets. `watches` is a digest of the watched repositories, and `members` a digest of the member list;
+   * a list whose digest differs is sent immediately. `members` is optional because the oldest issue-mesh release does
+   * not send it.
    */
   messageVariant('sync-root', {
     root: z.string().max(64),
@@ -199,18 +239,20 @@ export const messageSchema = z.discriminatedUnion('type', [
     members: z.string().max(64).optional(),
   }),
   messageVariant('sync-buckets', { buckets: z.array(z.string().max(16)).max(256) }),
+  /** The tasks in the given buckets. `reply: true` asks the receiver to answer with its own entries if it is behind. */
   messageVariant('sync-entries', {
     buckets: z.array(z.int().min(0).max(255)).max(256),
     entries: z.array(z.object({ task: taskIdSchema, stamp: stampSchema.nullable() })).max(Limits.syncEntries),
     reply: z.boolean(),
   }),
   /**
-   * If `reply` is true, these are all of the sender's entries, and the receiver replies with any that the sender lacks.
+   * Entries of the list of watched repositories. `reply: true` requests an answer: `entries` is then the complete list,
+   * and the receiver sends back any entries that the sender lacks.
    */
   messageVariant('watches', { entries: z.array(watchEntrySchema).max(2 * Limits.watches), reply: z.boolean() }),
   /**
-   * The member list. `key` is the sender's mesh key, or null if the receiver must not get it. `reply` works as in
-   * `watches`. The receiver ignores the message unless the sender is a member.
+   * The member list. `key` is the sender's mesh key, or null if the receiver must not get the key. `reply: true`
+   * requests the entries that the sender lacks. The receiver ignores this message unless the sender is a member.
    */
   messageVariant('members', {
     members: z.array(signedMemberSchema).max(Limits.members),
@@ -218,8 +260,8 @@ export const messageSchema = z.discriminatedUnion('type', [
     reply: z.boolean(),
   }),
   /**
-   * The sender has met a peer that shares no protocol version with it, and yields polling of these repositories to that
-   * peer.
+   * Reports that `peer` runs an incompatible protocol version. The sender leaves the polling of the repositories in
+   * `polls` to that peer.
    */
   messageVariant('incompatible-peer', {
     peer: peerIdSchema,
@@ -228,28 +270,29 @@ export const messageSchema = z.discriminatedUnion('type', [
   }),
   messageVariant('summary', { summary: summarySchema }),
   /**
-   * A summary without the state, for an elector that has already accepted this version. Otherwise the elector answers
-   * `need-summary`.
+   * A `summary` without the task state, for an elector that has already accepted the state. An elector that lacks the
+   * state answers `need-summary`.
    */
   messageVariant('committed', commitMetadataShape),
   messageVariant('need-summary', { task }),
-  /** The remaining record of a pruned task. */
+  /** The short record that replaces an old task after it is pruned. */
   messageVariant('tombstone', { tombstone: tombstoneSchema }),
 
-  /** A PC without a running peer submits a task through a peer that it discovered. */
+  /**
+   * A PC without a running peer submits a task through a peer that it discovered. `again` reruns the task if it has
+   * already ended.
+   */
   messageVariant('submit', { request: z.string().max(64), draft: draftSchema, again: z.boolean() }),
+  /** The answer to `submit`. Here `reply` holds the result of the submission. */
   messageVariant('submit-answer', { request: z.string().max(64), reply: submitReplySchema }),
 
-  /**
-   * Requests a chunk of an attempt's log from the PC that has it. Handled outside the core, since no decision depends
-   * on it.
-   */
+  /** Requests a chunk of an attempt's log from the PC that stores the log. The answer is a `log-piece`. */
   messageVariant('log-query', { request: z.string().max(64), task, attempt, offset: counter, limitBytes: counter }),
   messageVariant('log-piece', {
     request: z.string().max(64),
     piece: z
       .object({
-        text: z.string().max(Limits.logPiece),
+        text: z.string().max(Limits.logChunk),
         nextOffset: counter,
         end: z.boolean(),
         times: logTimesSchema.optional(),

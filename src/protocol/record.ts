@@ -17,7 +17,9 @@ import { Limits, maxAcceptedNumber } from './values/limits.ts';
 import { Priorities, TriggerEvents } from './values/names.ts';
 import { isNewerPlaceholder, openEnum, openUnion } from './values/newer.ts';
 
-/** A string schema limited by UTF-8 size: records are limited in bytes, and a character takes up to three. */
+/**
+ * Creates a string schema with a limit on the UTF-8 size, because records are limited in bytes rather than characters.
+ */
 const utf8StringSchema = (maxBytes: number) =>
   z
     .string()
@@ -29,8 +31,8 @@ import { budgetSchema, modelSchema, specialtySchema } from './values/schemas.ts'
 export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 
 /**
- * The repository to work on. A path exists only on `host`, the PC where it was submitted, so other PCs decline.
- * `folder` identifies the folder to other peers on the same PC.
+ * The repository to work on. A `path` repository exists only on the PC `host`, so other PCs decline the task. Its
+ * `folder` is an id by which other peers on that PC recognize the same folder.
  */
 export const knownRepositorySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('github'), owner: z.string().min(1).max(100), name: z.string().min(1).max(100) }),
@@ -57,14 +59,14 @@ export function formatRepository(repository: Repository): string {
   }
 }
 
-/** The event on a watched repository that started the work. */
+/** The GitHub event (a label or a comment) that started a task. */
 export const triggerSchema = extensible({
   event: openEnum(TriggerEvents),
   /** The login of the account that triggered the event. */
   by: z.string().min(1).max(100),
-  /** By GitHub's clock. */
+  /** When the event happened, according to GitHub's clock. */
   at: wallMsSchema,
-  /** The comment's id. */
+  /** The id of the triggering comment, if the event is a comment. */
   comment: z.int().positive().optional(),
 });
 export type Trigger = z.infer<typeof triggerSchema>;
@@ -78,8 +80,8 @@ export type Fork = z.infer<typeof forkSchema>;
 
 const FollowUpReasons = ['reviews', 'checks', 'conflict'] as const;
 
-/** A user's unfinished work, from which the first attempt continues. */
-const handover = checkpointSchema.optional();
+/** Unfinished work that a user submitted with the task. The first attempt continues from this work. */
+const handoverSchema = checkpointSchema.optional();
 
 const knownSourceSchema = z.discriminatedUnion('type', [
   z.object({
@@ -90,9 +92,9 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     labels: z.array(z.string().max(100)).max(100),
     /** Absent if a user submitted the issue manually. */
     trigger: triggerSchema.optional(),
-    handover,
+    handover: handoverSchema,
   }),
-  z.object({ type: z.literal('prompt'), handover }),
+  z.object({ type: z.literal('prompt'), handover: handoverSchema }),
   /** A follow-up on an open pull request, which adds one commit to its branch. */
   z.object({
     type: z.literal('pull'),
@@ -102,27 +104,30 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     /** The reason for the follow-up. `conflict`: the branch cannot be merged into its base. */
     why: openEnum(FollowUpReasons),
     /** The id of the first comment of each review thread to reply to. */
-    threads: z.array(z.int().positive()).max(Limits.threads),
-    /** Ids of the reviews whose body gets a reply in the conversation. */
-    reviews: z.array(z.int().positive()).max(Limits.threads).optional(),
+    threads: z.array(z.int().positive()).max(Limits.reviewThreads),
+    /** Ids of the reviews whose summary text needs a reply in the pull request's conversation. */
+    reviews: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
     /** Ids of the conversation comments to reply to. */
-    comments: z.array(z.int().positive()).max(Limits.threads).optional(),
+    comments: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
     /** The subset of `comments` that were posted on the issue, before the pull request existed. */
     onIssue: z
-      .object({ number: z.int().positive(), comments: z.array(z.int().positive()).max(Limits.threads) })
+      .object({ number: z.int().positive(), comments: z.array(z.int().positive()).max(Limits.reviewThreads) })
       .optional(),
-    /** Set if the mesh did not open the pull request. Only its author then marks a draft as ready. */
+    /**
+     * Set if someone other than the mesh opened the pull request. The mesh then never marks a draft as ready for
+     * review.
+     */
     adopted: z.literal(true).optional(),
     /**
-     * The fork that has the branch. `branch` is then the base repository's ref, such as `pull/12/head`, so that a
-     * version without fork support cannot pick an unrelated branch of the same name.
+     * Set if the pull request's branch is in a fork. The outer `branch` field then holds a ref such as `pull/12/head`,
+     * so that an older peer without fork support cannot push to an unrelated branch of the same name.
      */
     fork: forkSchema.optional(),
     /**
-     * The title and text of the task that opened the pull request. Absent if the mesh did not open it, or if an older
-     * version submitted the follow-up.
+     * The title and text of the original task that opened the pull request. Absent if the mesh did not open the pull
+     * request, or if an older peer submitted the follow-up.
      */
-    origin: utf8StringSchema(Limits.origin).optional(),
+    origin: utf8StringSchema(Limits.originalTaskText).optional(),
   }),
 ]);
 export type TaskSource = z.infer<typeof knownSourceSchema>;
@@ -135,8 +140,8 @@ export const handoverOf = ({ source }: { readonly source: TaskSource }): Checkpo
   source.type === 'pull' ? null : (source.handover ?? null);
 
 /**
- * Encodes a draft for the wire. A source with `handover` gets its own type, which older versions store and vote on but
- * never work on. Otherwise they would drop `handover` and start without the user's work.
+ * Encodes a draft for the wire. If the source has a `handover`, its type gets the suffix `-handover`. Older peers never
+ * work on an unknown type, so they cannot ignore the field and start without the user's work.
  */
 export function encodeDraft<Request extends { readonly source: TaskSource }>(draft: Request): Request {
   const { source } = draft;
@@ -153,42 +158,47 @@ const draftShape = {
   key: taskKeySchema,
   title: z.string().min(1).max(Limits.title),
   prompt: utf8StringSchema(Limits.prompt),
+  /** Where the task came from: an issue, a prompt or a pull request. */
   source: sourceSchema,
   repository: repositorySchema,
   /** The branch to start from. Null: the remote's default branch. */
   base: z.string().min(1).max(250).nullable(),
-  /** The result branch for an issue, if the repository forbids the default name. */
+  /** Overrides the name of an issue's result branch, if the repository's rules forbid the default name. */
   branch: z.string().min(1).max(200).optional(),
-  /** A folder of a monorepo. Null: the repository root. */
+  /** The monorepo folder to work in. Null: the repository root. */
   path: z.string().min(1).max(500).nullable(),
-  /** The command that must pass before publishing. Null: auto-detect. */
+  /** The test command that must pass before publishing. Null: auto-detect. */
   verify: z.string().min(1).max(2_000).nullable(),
   /**
    * Whether changes to CI workflows may be published. Off by default, because workflows run before anyone reviews them.
    */
   allowWorkflows: z.boolean().optional(),
-  /** The model that the user requested. If absent, the PC and the specialist choose. */
+  /**
+   * The model that the user requested. If absent, the settings of the worker's PC and of the specialist (the agent's
+   * role) decide.
+   */
   model: modelSchema.optional(),
   /** Labels for the pull request. */
   labels: z.array(z.string().min(1).max(Limits.label)).max(20).optional(),
+  /** The specialties (kinds of work, such as `backend`) that the task needs from a worker. */
   requires: z.object({
     specialties: z.array(specialtySchema).max(Limits.specialties),
     /**
      * True if the user requested the specialties, which makes them mandatory. Inferred specialties only affect the
-     * score.
+     * score of a bid.
      */
     explicit: z.boolean(),
     reason: z.string().max(Limits.line),
     /**
-     * The definition file of the submitter's custom specialist, for PCs that lack it. Nested here because older
-     * versions would reject an unknown top-level field of this size.
+     * The definition file of the submitter's custom specialist, for PCs that lack the file. Nested under `requires`
+     * because older peers would reject an unknown top-level field of this size.
      */
     specialist: z.object({ name: specialtySchema, file: utf8StringSchema(Limits.specialist) }).optional(),
   }),
-  /** The questions that agents asked in earlier rounds, with the user's answers. */
+  /** The questions that agents asked in earlier runs of this task, with the user's answers. */
   answers: z
     .array(z.object({ question: z.string().max(Limits.question), answer: z.string().min(1).max(Limits.answer) }))
-    .max(Limits.answers)
+    .max(Limits.questionsPerTask)
     .optional(),
   priority: openEnum(Priorities),
   limits: z.object({
@@ -198,7 +208,10 @@ const draftShape = {
   }),
 };
 
-/** A requested task, before a peer adds the submitter, a nonce and an electorate. */
+/**
+ * A draft is a task as the user requested it. The submitting peer turns it into a task by adding fields such as the
+ * submitter and the electors.
+ */
 export const draftSchema = extensible(draftShape);
 export type Draft = z.infer<typeof draftSchema>;
 
@@ -213,16 +226,20 @@ export const localDraftSchema = extensible({
 export const taskBodySchema = extensible({
   ...draftShape,
   format: z.literal(1),
-  /** Starts at 1 and increases with each retry of the same key. */
+  /** Starts at 1 and increases each time a task with the same `key` is resubmitted. */
   round: z.int().positive(),
   submitter: peerIdSchema,
   createdAt: wallMsSchema,
-  /** Random hex string that spreads the electorates of tasks over the mesh. */
+  /** Random hex string that makes the choice of electors differ between tasks. */
   nonce: z.string().regex(/^[0-9a-f]{16,64}$/),
+  /** The initial electors: the peers that replicate the task's state and elect its leader. */
   electorate: z.array(peerIdSchema).min(1).max(Limits.electors),
   /** The saved work of the failed previous round, from which the first attempt continues. */
   savedWork: savedWorkSchema.optional(),
-  /** Work that the previous round left on one PC. An attempt on that PC continues from it. */
+  /**
+   * Work that the previous round could not checkpoint and left in a folder on one PC. An attempt on that PC continues
+   * from the folder.
+   */
   unsavedWork: unsavedWorkSchema.optional(),
   /**
    * For a follow-up: the last published work on the pull request. The agent resumes that session, but takes the files
@@ -239,7 +256,7 @@ export const signedRecordSchema = z.object({
 });
 export type SignedRecord = z.infer<typeof signedRecordSchema>;
 
-/** A task: an immutable, signed record, decoded. */
+/** A decoded task record. The record is immutable and signed by its submitter. */
 export interface Task {
   readonly id: TaskId;
   readonly body: TaskBody;
@@ -247,11 +264,12 @@ export interface Task {
 }
 
 /**
- * Whether this version understands the task. If not, the peer stores the task and votes on it, but does not work on it.
+ * Whether this issue-mesh version understands the draft. A peer stores and votes on an unsupported task, but never
+ * works on it.
  */
 export function isSupportedDraft({ source, repository }: Draft): boolean {
-  const isKnown = source.type !== 'pull' || FollowUpReasons.some((why) => why === source.why);
-  return isKnown && !isNewerPlaceholder(source) && !isNewerPlaceholder(repository);
+  const hasKnownReason = source.type !== 'pull' || FollowUpReasons.some((reason) => reason === source.why);
+  return hasKnownReason && !isNewerPlaceholder(source) && !isNewerPlaceholder(repository);
 }
 
 /** Returns the original request, without the fields that the submitting peer added. */
@@ -278,8 +296,8 @@ export function signTask(body: TaskBody, sign: Sign): Task {
 }
 
 /**
- * Decodes and verifies a record. Returns the reason instead of throwing, since malicious or corrupt records are
- * expected input. Pass `now` to bounds-check a record from another peer; stored records were already checked.
+ * Decodes a record and verifies its signature. Returns the reason instead of throwing, since malicious or corrupt
+ * records are expected input. Pass `now` for a record from another peer, to also check the bounds of its numbers.
  */
 export function verifyTask(signed: SignedRecord, verify: Verify, now?: WallMs): Task | { readonly invalid: string } {
   const value = decodeCbor(signed.bytes);
@@ -293,7 +311,8 @@ export function verifyTask(signed: SignedRecord, verify: Verify, now?: WallMs): 
 }
 
 /**
- * Returns the name of the result branch. Every peer computes the same name, so the forge can reject a second result.
+ * Returns the name of the result branch. Every peer computes the same name, so the git server can reject a duplicate
+ * result.
  */
 export function resultBranchOf(task: Pick<Task, 'id' | 'body'>): string {
   const { source, round, branch } = task.body;
@@ -309,8 +328,8 @@ export function resultBranchOf(task: Pick<Task, 'id' | 'body'>): string {
 }
 
 /**
- * Returns the branch names to try for the result, in order. Another mesh or a user may have taken the first name. The
- * second name includes a prefix of `eventId`, which is unique to this mesh.
+ * Returns the branch names to try for the result, in order. An issue gets a fallback name, because another mesh or a
+ * user may have taken the default name. The fallback ends in part of `eventId`, which is unique to this mesh.
  */
 export function candidateBranchesOf(task: Pick<Task, 'id' | 'body'>, eventId: string): readonly [string, ...string[]] {
   const defaultName = resultBranchOf(task);
@@ -322,9 +341,9 @@ export const isBranchForIssue = (issue: number, branch: string): boolean =>
   branch === `peer/issue-${issue}` || branch.startsWith(`peer/issue-${issue}-`);
 
 /**
- * Returns the id of the event that a task responds to, derived from its key and round. The task's commits carry this
- * id: during a network partition, two tasks may respond to the same event, and only one may publish. Except for
- * follow-ups, the id includes `meshSecret`, because other meshes may work on the same issue.
+ * Returns the id of the event that started a task, derived from the task's key and round. The task's commits carry this
+ * id, so that only one task publishes if a network partition creates two for the same event. Except for follow-ups, the
+ * id depends on `meshSecret`, because other meshes may work on the same issue.
  */
 export function eventIdOf({ source, key, round }: TaskBody, meshSecret: string): string {
   const name = source.type === 'pull' ? `${key} ${round}` : `${meshSecret} ${key} ${round}`;

@@ -3,8 +3,8 @@ import { type TaskId, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import type { PullRequestStatus, WatchKey } from './watch.ts';
 
 /**
- * `merged`, `closed`: the state of the task's pull request, or of its branch in a local repository. `dismissed`: no
- * further work is needed. `taken`: a user continues the work in their own clone.
+ * How a user resolved an ended task. `merged`, `closed`: the state of the task's pull request, or of its branch in a
+ * local repository. `dismissed`: no further work is needed. `taken`: the user continues the work in their own clone.
  */
 export const ResolutionStates = ['merged', 'closed', 'dismissed', 'taken'] as const;
 
@@ -12,17 +12,17 @@ export const ResolutionStates = ['merged', 'closed', 'dismissed', 'taken'] as co
 export const resolutionSchema = z.object({
   state: z.enum(ResolutionStates),
   at: wallMsSchema,
-  /** A GitHub login, or the name of the PC where the user resolved the task. Null if unknown. */
+  /** Who resolved the task: a GitHub login, or the name of the user's PC. Null if unknown. */
   by: z.string().max(100).nullable(),
 });
 export type Resolution = Readonly<z.infer<typeof resolutionSchema>>;
 
 /** Formats the end reason of a task that a user took over. */
-export const formatTakeoverReason = (by: string): string => `a person continues the work on ${by}`;
+export const formatTakeoverReason = (pcName: string): string => `a person continues the work on ${pcName}`;
 
 /**
- * Picks the same resolution on every peer, regardless of arrival order: the more final state wins, then the earlier
- * time.
+ * Picks one of two resolutions, independent of their order, so that all peers agree. The state with the higher
+ * `precedence` wins, then the earlier time.
  */
 export function mergeResolutions(a: Resolution | null, b: Resolution | null): Resolution | null {
   if (a === null || b === null) return a ?? b;
@@ -32,12 +32,15 @@ export function mergeResolutions(a: Resolution | null, b: Resolution | null): Re
 
 const precedence = { dismissed: 0, taken: 1, closed: 2, merged: 3 } as const;
 
-/** Cannot collide with a real repository, because GitHub has no account `_`. */
-const wirePrefix = '_/';
+/**
+ * Prefix of the fake repository name in an encoded resolution. No real repository matches, because GitHub has no
+ * account `_`.
+ */
+const fakeRepositoryPrefix = '_/';
 
-/** Encodes a resolution as the state of a fake pull request, because every released version can read that shape. */
+/** Encodes a resolution as the status of a fake pull request, because older peers can read that shape too. */
 export const encodeResolution = (task: TaskId, { state, at, by }: Resolution): PullRequestStatus => ({
-  repository: `${wirePrefix}${task}` as WatchKey,
+  repository: `${fakeRepositoryPrefix}${task}` as WatchKey,
   number: 1,
   state: state === 'merged' ? 'merged' : 'closed',
   checks: null,
@@ -49,15 +52,15 @@ export const encodeResolution = (task: TaskId, { state, at, by }: Resolution): P
 });
 
 /**
- * Returns null for the state of a real pull request. `closed` is decoded as `dismissed`, because only the task can
- * distinguish the two: see `Resolutions`.
+ * Reverses `encodeResolution`. Returns null for the status of a real pull request. The encoding does not distinguish
+ * `closed` from `dismissed`, so both are decoded as `dismissed`.
  */
 export function decodeResolution(
   pull: PullRequestStatus,
 ): { readonly task: TaskId; readonly resolution: Resolution } | null {
   const { repository, state, at, endedBy = null, taken } = pull;
-  if (!repository.startsWith(wirePrefix) || state === 'open') return null;
-  const task = taskIdSchema.safeParse(repository.slice(wirePrefix.length));
+  if (!repository.startsWith(fakeRepositoryPrefix) || state === 'open') return null;
+  const task = taskIdSchema.safeParse(repository.slice(fakeRepositoryPrefix.length));
   if (!task.success) return null;
   const unmergedState = taken === true ? 'taken' : 'dismissed';
   return { task: task.data, resolution: { state: state === 'merged' ? state : unmergedState, at, by: endedBy } };

@@ -32,10 +32,11 @@ export const resultSchema = extensible({
   }).nullable(),
   /** Whether the repository's own test command passed. Absent or null if none was run. */
   verified: z.boolean().nullable().optional(),
+  /** Why the tests did not pass, if the change is not at fault. */
   testProblem: testProblemSchema.optional(),
   /**
-   * The review by a second agent before publishing. `remarks` is null if the review failed. Absent if none was
-   * requested.
+   * The code review by a second agent before publishing. `by` is that agent, and `remarks` is the number of its
+   * comments, or null if the review failed. Absent if no review was requested.
    */
   secondLook: extensible({
     by: z.string().min(1).max(50),
@@ -57,20 +58,26 @@ const knownOutcomeSchema = z.discriminatedUnion('type', [
     keptIn: z.string().max(Limits.reason).optional(),
     /** A question that the user must answer before the agent can continue. */
     question: z.string().max(Limits.question).optional(),
-    /** The PC on which a user took over the work. The agent saved its work and did not actually fail. */
+    /**
+     * Name of the PC on which a user took over the work. If set, the agent did not really fail: it saved its work and
+     * stopped.
+     */
     takenBy: nameSchema.optional(),
   }),
+  /** The leader gave up on the attempt, for example because the worker's heartbeats stopped. */
   extensible({ type: z.literal('lapsed'), reason: z.string().max(Limits.reason) }),
   /** The worker could not run the attempt, through no fault of the task: no free slot, no access or no disk space. */
   extensible({ type: z.literal('refused'), why: causeSchema }),
+  /** A usage or spending limit interrupted the attempt. `until` is when the limit resets, if known. */
   extensible({ type: z.literal('quota'), until: wallMsSchema.nullable(), why: causeSchema }),
+  /** The worker shut down and handed the attempt back. */
   extensible({ type: z.literal('drained'), reason: z.string().max(Limits.reason) }),
   extensible({ type: z.literal('stopped'), reason: z.string().max(Limits.reason) }),
 ]);
 export type Outcome = z.infer<typeof knownOutcomeSchema>;
 /**
- * How an attempt ended. Only `failed` and `lapsed` count towards the retry limits. An outcome from a newer version ends
- * the task, because this version cannot tell whether to retry.
+ * How an attempt ended. Only `failed` and `lapsed` count towards the retry limits. An unknown outcome type from a newer
+ * peer fails the task, because this peer cannot tell whether to retry.
  */
 export const outcomeSchema = openUnion<Outcome>(knownOutcomeSchema, 'type', {
   type: 'failed',
@@ -91,7 +98,7 @@ export const attemptSchema = extensible({
   startedAt: wallMsSchema,
   endedAt: wallMsSchema.nullable(),
   outcome: outcomeSchema.nullable(),
-  /** The total cost, or the last reported cost of a lapsed attempt. Null if none was reported. */
+  /** The attempt's total cost, or the last reported cost if the worker was lost. Null if no cost was reported. */
   costUsd: costSchema.nullable(),
   /** The agent that ran the attempt, such as `codex`. Absent if the worker did not report it or was lost. */
   agent: nameSchema.optional(),
@@ -105,17 +112,17 @@ export const attemptSchema = extensible({
         finished: z.boolean().optional(),
       }),
     )
-    .max(Limits.checkpointsKept)
+    .max(Limits.checkpointsPerAttempt)
     .default([]),
 });
 export type AttemptRecord = z.infer<typeof attemptSchema>;
 
-const knownEndSchema = z.discriminatedUnion('name', [
+const knownTerminalPhaseSchema = z.discriminatedUnion('name', [
   extensible({ name: z.literal('done'), result: resultSchema }),
   extensible({
     name: z.literal('failed'),
     reason: z.string().max(Limits.reason),
-    /** The agent's question. The next round continues with the answer. */
+    /** A question that the agent asked the user. A retry of the task continues with the answer. */
     question: z.string().max(Limits.question).optional(),
   }),
   extensible({
@@ -125,8 +132,8 @@ const knownEndSchema = z.discriminatedUnion('name', [
   }),
 ]);
 /** The phase of a task that has ended. */
-export type TerminalPhase = z.infer<typeof knownEndSchema>;
-export const terminalPhaseSchema = openUnion<TerminalPhase>(knownEndSchema, 'name', {
+export type TerminalPhase = z.infer<typeof knownTerminalPhaseSchema>;
+export const terminalPhaseSchema = openUnion<TerminalPhase>(knownTerminalPhaseSchema, 'name', {
   name: 'failed',
   reason: unknownEndReason,
 });
@@ -135,10 +142,10 @@ const knownPhaseSchema = z.discriminatedUnion('name', [
   extensible({ name: z.literal('open') }),
   extensible({ name: z.literal('assigned'), attempt: z.int().positive(), worker: peerIdSchema }),
   extensible({ name: z.literal('publishing'), attempt: z.int().positive(), worker: peerIdSchema }),
-  ...knownEndSchema.options,
+  ...knownTerminalPhaseSchema.options,
   /**
-   * Placeholder for a phase that only newer versions know. `endedAt` tells whether it is terminal. If not, only newer
-   * versions lead the task.
+   * Placeholder for a phase that only newer issue-mesh versions know. The task has ended if its `endedAt` is set. An
+   * older peer never leads a task that is still active in such a phase.
    */
   extensible({ name: z.literal('newer') }),
 ]);
@@ -146,34 +153,43 @@ export type Phase = z.infer<typeof knownPhaseSchema>;
 export const phaseSchema = openUnion<Phase>(knownPhaseSchema, 'name', { name: 'newer' });
 
 /**
- * The register's value: exactly what the next leader needs. Only the task's leader writes it.
- *
- * `furthest` is the highest progress rank reached. It never decreases, although the phase goes back when an attempt
- * lapses. If two tasks have the same key, the higher rank wins. If the rank could drop, each task could be cancelled in
- * favour of the other.
+ * A task's replicated state, which its electors store. The state holds exactly what a new leader needs, and only the
+ * task's leader writes it.
  */
 export const taskStateSchema = extensible({
   phase: phaseSchema,
+  /**
+   * The highest `ProgressRank` that the task has reached. Of two duplicate tasks, the one with the higher rank
+   * continues. The rank never decreases, even if the phase goes back; otherwise each duplicate could be cancelled in
+   * favour of the other.
+   */
   furthest: z.int().min(0).max(3),
   /** The number of attempts started so far, which is also the number of the latest attempt. */
   attemptsStarted: z.int().nonnegative(),
-  attempts: z.array(attemptSchema).max(Limits.attemptsKept),
+  attempts: z.array(attemptSchema).max(Limits.attemptsPerState),
+  /** Number of failed attempts. */
   failures: z.int().nonnegative(),
-  /** Lapses since the last checkpoint. */
+  /** Number of attempts that lapsed since the last checkpoint. */
   lapses: z.int().nonnegative(),
-  /** The total cost of all ended attempts, including those no longer listed. Never decreases. */
+  /** The total cost of all ended attempts, including those dropped from `attempts`. Never decreases. */
   spentUsd: totalCostSchema.default(0),
   /** When the task ended, by its leader's clock. Null for an open task. */
   endedAt: wallMsSchema.nullable().default(null),
-  /** The last committed publication. The next attempt first checks whether the forge has it. */
+  /** The last push that the leader allowed. The next attempt first checks whether that push reached the git server. */
   publication: publicationSchema.nullable(),
   /** The newest checkpoint, from which the next attempt continues. */
   checkpoint: checkpointSchema.nullable().default(null),
   /** The notes that users sent since the task began. Every agent that works on the task gets them. */
   notes: storedNotesSchema.optional(),
-  /** The generation in which this state was written. Null: the origin generation, which the task record names. */
+  /**
+   * The generation (set of electors) in which this state was written. Null: the initial generation, listed in the task
+   * record.
+   */
   generation: generationSchema.nullable().default(null),
-  /** The seal. If set, this register is closed and the task continues in the given generation (M1 to M3). */
+  /**
+   * The generation that the task has moved to. Setting this field "seals" the state: the old electors accept no further
+   * changes (rules M1 to M3 in docs/protocol.md).
+   */
   moved: generationSchema.nullable().default(null),
 });
 export type TaskState = z.infer<typeof taskStateSchema>;
@@ -204,7 +220,7 @@ export const isTerminal = (state: TaskState): boolean => terminalPhaseOf(state) 
 
 export function terminalPhaseOf({ phase, endedAt }: TaskState): TerminalPhase | null {
   if (phase.name === 'done' || phase.name === 'failed' || phase.name === 'cancelled') return phase;
-  // The spread preserves the original value of the unknown phase.
+  // Spread `phase` to keep the original value that is attached to the placeholder.
   return phase.name === 'newer' && endedAt !== null ? { ...phase, name: 'failed', reason: unknownEndReason } : null;
 }
 
@@ -222,7 +238,7 @@ export const endTimeOf = ({ createdAt }: Pick<TaskBody, 'createdAt'>, state: Tas
 export const activePhase = (state: TaskState): ActivePhase | null =>
   state.phase.name === 'assigned' || state.phase.name === 'publishing' ? state.phase : null;
 
-/** open → assigned when the leader has chosen a bid. */
+/** Starts the next attempt on the worker whose bid the leader chose. Phase: open → assigned. */
 export function assign(state: TaskState, worker: PeerId, at: WallMs): TaskState {
   expectPhase(state, 'open');
   const attempt = state.attemptsStarted + 1;
@@ -240,13 +256,13 @@ export function assign(state: TaskState, worker: PeerId, at: WallMs): TaskState 
     phase: { name: 'assigned', attempt, worker },
     furthest: Math.max(state.furthest, ProgressRank.assigned),
     attemptsStarted: attempt,
-    attempts: [...state.attempts, record].slice(-Limits.attemptsKept),
+    attempts: [...state.attempts, record].slice(-Limits.attemptsPerState),
   };
 }
 
 /** Records a checkpoint once a majority of the electors has a copy. The phase stays `assigned` or `publishing`. */
 export function saveCheckpoint(state: TaskState, checkpoint: Checkpoint): TaskState {
-  const { attempt } = expectActive(state);
+  const { attempt } = expectActivePhase(state);
   if (checkpoint.attempt !== attempt) throw new Error(`bug: a checkpoint of attempt ${checkpoint.attempt}`);
   const { commit, at, number, finished } = checkpoint;
   return {
@@ -257,16 +273,16 @@ export function saveCheckpoint(state: TaskState, checkpoint: Checkpoint): TaskSt
       record.number === attempt
         ? {
             ...record,
-            checkpoints: [...record.checkpoints, { commit, at, number, finished }].slice(-Limits.checkpointsKept),
+            checkpoints: [...record.checkpoints, { commit, at, number, finished }].slice(-Limits.checkpointsPerAttempt),
           }
         : record,
     ),
   };
 }
 
-/** assigned | publishing → publishing when the worker asked for a grant to push `publication`. */
+/** Records that the worker asked for permission to push `publication`. Phase: assigned | publishing → publishing. */
 export function startPublishing(state: TaskState, publication: Publication): TaskState {
-  const { attempt, worker } = expectActive(state);
+  const { attempt, worker } = expectActivePhase(state);
   return {
     ...state,
     phase: { name: 'publishing', attempt, worker },
@@ -276,8 +292,8 @@ export function startPublishing(state: TaskState, publication: Publication): Tas
 }
 
 /**
- * assigned | publishing → open, done or failed when the attempt has ended.
- * Failed after the agent's third failure, after the fifth lapse without a checkpoint, or if the outcome is final.
+ * Records the outcome of the running attempt. Phase: assigned | publishing → open | done | failed. The task fails if
+ * the outcome is final or if one of the `AttemptLimits` is reached.
  */
 export function endAttempt(
   state: TaskState,
@@ -287,10 +303,10 @@ export function endAttempt(
   agent?: string,
   details: AttemptDetails = {},
 ): TaskState {
-  const { attempt } = expectActive(state);
+  const { attempt } = expectActivePhase(state);
   const failures = state.failures + (outcome.type === 'failed' ? 1 : 0);
   const lapses = state.lapses + (outcome.type === 'lapsed' ? 1 : 0);
-  const ended: TaskState = {
+  const stateAfterAttempt: TaskState = {
     ...state,
     failures,
     lapses,
@@ -309,21 +325,30 @@ export function endAttempt(
     ),
   };
   if (outcome.type === 'done') {
-    return { ...ended, phase: { name: 'done', result: outcome.result }, furthest: ProgressRank.done, endedAt: at };
+    return {
+      ...stateAfterAttempt,
+      phase: { name: 'done', result: outcome.result },
+      furthest: ProgressRank.done,
+      endedAt: at,
+    };
   }
   if (outcome.type === 'failed' && (outcome.final || failures >= AttemptLimits.maxFailures)) {
     const { reason, question } = outcome;
-    return { ...ended, phase: { name: 'failed', reason, ...(question !== undefined && { question }) }, endedAt: at };
+    return {
+      ...stateAfterAttempt,
+      phase: { name: 'failed', reason, ...(question !== undefined && { question }) },
+      endedAt: at,
+    };
   }
   if (lapses >= AttemptLimits.maxLapses) {
     // Truncate the reason: a state with a longer reason could not be sent, so the task would never end.
     const reason = `${lapses} attempts lapsed: ${outcome.reason}`.slice(0, Limits.reason);
-    return { ...ended, phase: { name: 'failed', reason }, endedAt: at };
+    return { ...stateAfterAttempt, phase: { name: 'failed', reason }, endedAt: at };
   }
-  return { ...ended, phase: { name: 'open' } };
+  return { ...stateAfterAttempt, phase: { name: 'open' } };
 }
 
-/** Returns the notes that include their text, skipping key-only entries. */
+/** Returns the complete notes. Skips entries that `stripNoteText` has reduced to their key. */
 export const notesWithText = ({ notes = [] }: Pick<TaskState, 'notes'>): readonly Note[] =>
   notes.filter((note): note is Note => 'text' in note);
 
@@ -340,7 +365,9 @@ export const appendNote = (state: TaskState, note: Note): TaskState => ({
   notes: [...(state.notes ?? []), note],
 });
 
-/** Drops the notes that the agent did not acknowledge before it finished, so that they can trigger other work. */
+/**
+ * Drops the notes that the agent finished without reading, so that the comments behind them can start a follow-up task.
+ */
 export function dropUnacknowledgedNotes(state: TaskState, acknowledgedKeys: readonly string[]): TaskState {
   const unacknowledgedKeys = new Set(unacknowledgedNotes(state, acknowledgedKeys).map(({ key }) => key));
   return unacknowledgedKeys.size === 0
@@ -351,7 +378,7 @@ export function dropUnacknowledgedNotes(state: TaskState, acknowledgedKeys: read
 export const unacknowledgedNotes = (state: TaskState, acknowledgedKeys: readonly string[]): readonly Note[] =>
   notesWithText(state).filter(({ key }) => !acknowledgedKeys.includes(key));
 
-/** Reduces notes to their keys, for older peers without note support. See `storedNotesSchema`. */
+/** Reduces notes to their keys. Older peers without note support accept only small unknown fields. */
 export const stripNoteText = (state: TaskState): TaskState =>
   notesWithText(state).length === 0 ? state : { ...state, notes: state.notes?.map(({ key }) => ({ key })) };
 
@@ -369,15 +396,15 @@ export function outOfBudgetReason(
   return `its budget of ${formatUsd(budgetUsd)} is spent: ${formatUsd(spentUsd)} so far`;
 }
 
-/** open → failed when no further attempt may start. */
+/** Fails a task for which no further attempt may start. Phase: open → failed. */
 export function failOpenTask(state: TaskState, reason: string, at: WallMs): TaskState {
   expectPhase(state, 'open');
   return { ...state, phase: { name: 'failed', reason }, endedAt: at };
 }
 
 /**
- * open | assigned → cancelled, on a user's request or because another task has the same key. Publishing cannot be
- * cancelled.
+ * Cancels a task, on a user's request or because it duplicates another task. Phase: open | assigned → cancelled. A task
+ * that is publishing cannot be cancelled.
  */
 export function cancel(
   state: TaskState,
@@ -390,19 +417,20 @@ export function cancel(
   if (active?.name === 'publishing' || isTerminal(state) || isInUnknownPhase(state)) {
     throw new Error(`bug: cancel in phase ${state.phase.name}`);
   }
-  const ended = active === null ? state : endAttempt(state, { type: 'stopped', reason }, at, costUsd);
-  return { ...ended, phase: { name: 'cancelled', reason, duplicateOf }, endedAt: at };
+  const stateAfterAttempt = active === null ? state : endAttempt(state, { type: 'stopped', reason }, at, costUsd);
+  return { ...stateAfterAttempt, phase: { name: 'cancelled', reason, duplicateOf }, endedAt: at };
 }
 
 /**
- * Adds the seal, the last value of this generation's register. The phase is unchanged. An ended task cannot be sealed.
+ * Marks the state as the last one of its generation and names the next generation. The phase is unchanged. An ended
+ * task cannot be sealed.
  */
 export function seal(state: TaskState, next: Generation): TaskState {
   if (isTerminal(state) || state.moved !== null) throw new Error(`bug: seal in phase ${state.phase.name}`);
   return { ...state, moved: next };
 }
 
-/** Returns the initial value of `next`'s register (M3): everything that the previous generation committed. */
+/** Returns the initial state for the generation `next`: everything that the previous generation committed (M3). */
 export const enterGeneration = (state: TaskState, next: Generation): TaskState => ({
   ...state,
   generation: next,
@@ -413,7 +441,7 @@ function expectPhase(state: TaskState, name: Phase['name']): void {
   if (state.phase.name !== name) throw new Error(`bug: expected phase ${name}, found ${state.phase.name}`);
 }
 
-function expectActive(state: TaskState): ActivePhase {
+function expectActivePhase(state: TaskState): ActivePhase {
   const active = activePhase(state);
   if (active === null) throw new Error(`bug: no attempt under way in phase ${state.phase.name}`);
   return active;

@@ -11,8 +11,9 @@ import { Limits } from './values/limits.ts';
 import { costSchema } from './values/schemas.ts';
 
 /** One event in a task's history. For display only, never used for decisions. */
-export const storyEventSchema = extensible({
+export const historyEventSchema = extensible({
   at: wallMsSchema,
+  /** The peer that recorded the event. */
   by: peerIdSchema,
   event: z.string().max(50),
   detail: z.string().max(Limits.reason),
@@ -21,25 +22,29 @@ export const storyEventSchema = extensible({
   /** The peers that declined or stopped, and why. */
   declined: declineGroupsSchema.optional(),
 });
-export type StoryEvent = z.infer<typeof storyEventSchema>;
+export type TaskHistoryEvent = z.infer<typeof historyEventSchema>;
 
+/** A peer's bid or decline, as an entry in the leader's ranking of bids. */
 export const rankedAnswerSchema = z.object({ peer: peerIdSchema, answer: bidAnswerSchema });
 export type RankedAnswer = z.infer<typeof rankedAnswerSchema>;
 
-/** The metadata that a leader announces along with a committed state. */
+/** The metadata that a task's leader announces along with each committed task state. */
 export const commitMetadataShape = {
   task: taskIdSchema,
   version: versionSchema,
   leader: peerIdSchema.nullable(),
-  /** Why no peer takes the task: empty if no peer has answered, null if the task is not waiting. */
+  /**
+   * Why no peer takes the task, as groups of declining peers. Empty if no peer has answered, and null if the task is
+   * not waiting for a worker.
+   */
   stalled: declineGroupsSchema.nullable(),
-  /** The responses to the last call for bids. Empty if they were already announced. */
-  answers: z.array(rankedAnswerSchema).max(Limits.bidsPerStory),
-  /** The history events since the last summary. */
-  story: z.array(storyEventSchema).max(Limits.storyEventsPerSummary),
+  /** The responses to the last call for bids. Empty if an earlier summary already carried them. */
+  answers: z.array(rankedAnswerSchema).max(Limits.bidsPerSummary),
+  /** The events added to the task's history (its "story") since the last summary. */
+  story: z.array(historyEventSchema).max(Limits.historyEventsPerSummary),
 };
 
-/** The message that a leader broadcasts after every commit. */
+/** A task's state and metadata. The leader broadcasts a summary each time it commits a new state. */
 export const summarySchema = extensible({ ...commitMetadataShape, state: taskStateSchema });
 export type Summary = z.infer<typeof summarySchema>;
 
@@ -52,9 +57,12 @@ export const progressSchema = z.object({
 });
 export type Progress = z.infer<typeof progressSchema>;
 
-/** Orders the states of a task. After a fork, it also decides which copy of the task continues. */
+/**
+ * A stamp identifies and orders the states of a task. If a network partition forked the task into two copies, the
+ * higher stamp decides which copy continues.
+ */
 export const stampSchema = z.object({
-  /** 2 = done, 1 = ended without a result, 0 = open or running. */
+  /** Rank of the task's end: 2 = done, 1 = failed or cancelled, 0 = not ended. */
   ended: z.int().min(0).max(2),
   generation: z.object({ number: z.int().nonnegative(), id: generationIdSchema }),
   version: versionSchema,
@@ -63,14 +71,14 @@ export type Stamp = z.infer<typeof stampSchema>;
 
 export function stampOf(state: TaskState, version: Version): Stamp {
   const { number, id } = state.generation ?? { number: 0, id: originId };
-  const ended = state.phase.name === 'done' ? 2 : isTerminal(state) ? 1 : 0;
-  return { ended, generation: { number, id }, version };
+  const endRank = state.phase.name === 'done' ? 2 : isTerminal(state) ? 1 : 0;
+  return { ended: endRank, generation: { number, id }, version };
 }
 
 /**
- * Orders stamps. An ended task beats an open task, and a result beats any other end. Then the later generation wins,
- * then the later version. Without a fork, only generation and version decide. After a fork, every peer picks the same
- * copy.
+ * Orders stamps. A done task beats a failed or cancelled task, which beats an active task. Ties go to the higher
+ * generation number, then the higher version, then the generation id, so every peer picks the same copy of a forked
+ * task.
  */
 export const compareStamps = (a: Stamp, b: Stamp): number =>
   a.ended - b.ended ||
@@ -78,17 +86,22 @@ export const compareStamps = (a: Stamp, b: Stamp): number =>
   compareVersions(a.version, b.version) ||
   compareGenerations(a.generation, b.generation);
 
-export const compareMaybeStamps = (a: Stamp | null, b: Stamp | null): number =>
+export const compareNullableStamps = (a: Stamp | null, b: Stamp | null): number =>
   a === null ? (b === null ? 0 : -1) : b === null ? 1 : compareStamps(a, b);
 
 export const describeStamp = ({ ended, generation, version }: Stamp): string =>
   `${ended}/${generation.number}.${generation.id}/${describeVersion(version)}`;
 
-/** The version of a generation's initial value. It is lower than any version written later. */
+/**
+ * Returns the version of the first state of a generation (a set of electors). Every later write has a higher version.
+ */
 export const initialVersion = ({ electorate: [firstElector] }: Pick<Generation, 'electorate'>): Version => ({
   ballot: { number: 0, peer: firstElector as PeerId, incarnation: 0 },
   seq: 0,
 });
 
-/** Whether the generation has had a leader. This proves that a majority of its electors had installed it. */
+/**
+ * Whether the stamp's generation has had a leader. If so, a majority of that generation's electors has stored its
+ * initial state.
+ */
 export const hasHadLeader = ({ version }: Pick<Stamp, 'version'>): boolean => version.ballot.number > 0;

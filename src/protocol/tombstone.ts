@@ -11,10 +11,7 @@ import { totalCostSchema } from './values/schemas.ts';
 
 const truncatedTextSchema = z.string().max(Limits.tombstoneText);
 
-/**
- * The remaining record of a pruned task: its key and round, how it ended, and its last stamp, which is compared with
- * later updates.
- */
+/** The short record that replaces an old task after it is pruned. */
 export const tombstoneSchema = extensible({
   task: taskIdSchema,
   key: taskKeySchema,
@@ -24,23 +21,25 @@ export const tombstoneSchema = extensible({
   priority: openEnum(Priorities),
   submitter: peerIdSchema,
   createdAt: wallMsSchema,
-  /** By the last leader's clock. */
+  /** When the task ended, according to its last leader's clock. */
   endedAt: wallMsSchema,
-  /** The number of attempts started, and their total cost. */
+  /** The number of attempts started. */
   attempts: z.int().nonnegative(),
   spentUsd: totalCostSchema,
+  /** Identifies the task's last known state, so that a peer can tell whether an incoming update is newer. */
   stamp: stampSchema,
+  /** How the task ended: done, failed or cancelled. */
   end: terminalPhaseSchema,
 });
 export type Tombstone = Readonly<z.infer<typeof tombstoneSchema>>;
 
-/** The fields that do not depend on how the task ended. */
-type TombstoneHead = Pick<
+/** The tombstone fields that come from the task record and do not depend on how the task ended. */
+type TombstoneRecordFields = Pick<
   Tombstone,
   'task' | 'key' | 'round' | 'title' | 'repository' | 'priority' | 'submitter' | 'createdAt'
 >;
 
-const tombstoneHeadOf = ({ id, body }: Task): TombstoneHead => ({
+const recordFieldsOf = ({ id, body }: Task): TombstoneRecordFields => ({
   task: id,
   key: body.key,
   round: body.round,
@@ -53,22 +52,21 @@ const tombstoneHeadOf = ({ id, body }: Task): TombstoneHead => ({
 
 /** Creates the tombstone of a task. Returns null if the task has not ended. */
 export const tombstoneOf = (task: Task, state: TaskState, stamp: Stamp): Tombstone | null =>
-  buildTombstone(tombstoneHeadOf(task), state, stamp);
+  buildTombstone(recordFieldsOf(task), state, stamp);
 
 /**
- * Builds a tombstone from its head and a task state, such as a later update. Returns null if that state is not
- * terminal.
+ * Builds a tombstone from the record's fields and a task state. Returns null if the task has not ended in that state.
  */
-export function buildTombstone(head: TombstoneHead, state: TaskState, stamp: Stamp): Tombstone | null {
-  const end = terminalPhaseOf(state);
-  const endedAt = endTimeOf(head, state);
-  if (end === null || endedAt === null) return null;
+export function buildTombstone(recordFields: TombstoneRecordFields, state: TaskState, stamp: Stamp): Tombstone | null {
+  const terminalPhase = terminalPhaseOf(state);
+  const endedAt = endTimeOf(recordFields, state);
+  if (terminalPhase === null || endedAt === null) return null;
   const { attemptsStarted: attempts, spentUsd } = state;
-  return { ...head, endedAt, attempts, spentUsd, stamp, end: truncateReason(end) };
+  return { ...recordFields, endedAt, attempts, spentUsd, stamp, end: truncateReason(terminalPhase) };
 }
 
-const truncateReason = (end: TerminalPhase): TerminalPhase =>
-  end.name === 'done' ? end : { ...end, reason: end.reason.slice(0, Limits.tombstoneText) };
+const truncateReason = (phase: TerminalPhase): TerminalPhase =>
+  phase.name === 'done' ? phase : { ...phase, reason: phase.reason.slice(0, Limits.tombstoneText) };
 
 /** Sorts older tasks first, so that every peer drops the same tombstones. */
 export const compareTombstones = (a: Tombstone, b: Tombstone): number =>

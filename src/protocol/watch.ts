@@ -17,32 +17,37 @@ const slugSchema = z
   .max(100)
   .regex(/^[A-Za-z0-9_.-]+$/);
 
-/** Such as `dependabot[bot]`. */
+/** A bot's login, such as `dependabot[bot]`. */
 const botLoginSchema = z
   .string()
   .max(100)
   .regex(/^[A-Za-z0-9_.[\]-]+$/);
 
-/** A base branch name, limited in bytes because the first release preserves only small unknown fields. */
+/**
+ * A base branch name. Limited in bytes, because older peers treat it as an unknown field and accept only small ones.
+ */
 export const watchBaseSchema = z
   .string()
   .min(1)
-  .max(Limits.watchBase)
-  .refine((name) => utf8ToBytes(name).length <= Limits.watchBase, `at most ${Limits.watchBase} bytes expected`);
+  .max(Limits.baseBranchName)
+  .refine(
+    (name) => utf8ToBytes(name).length <= Limits.baseBranchName,
+    `at most ${Limits.baseBranchName} bytes expected`,
+  );
 
 export const watchKeySchema = z
   .string()
   .max(201)
   .regex(/^[a-z0-9_.-]+\/[a-z0-9_.-]+$/) as unknown as z.ZodType<WatchKey>;
 
-/** A repository whose issues start work automatically. */
+/** A watch: the settings of a GitHub repository whose issues start tasks automatically. */
 export const watchSchema = extensible({
   /** `owner` and `name` use GitHub's capitalization. GitHub ignores case, so `WatchKey` is in lower case. */
   owner: slugSchema,
   name: slugSchema,
   /** The label that starts work on an issue. */
   label: z.string().min(1).max(Limits.label),
-  /** Events before this time, by GitHub's clock, are ignored. */
+  /** Events before this time are ignored. The time is compared with GitHub's timestamps. */
   since: wallMsSchema,
   /** The only bots whose labels and comments start work. */
   bots: z
@@ -55,9 +60,11 @@ export const watchSchema = extensible({
   base: watchBaseSchema.optional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Absent: no. */
   autoMerge: z.boolean().optional(),
-  /** GitHub's repository id, which survives renames. Absent until a poller has read it. */
+  /** GitHub's repository id, which survives renames. Absent until a peer has polled the repository. */
   id: z.int().positive().optional(),
-  /** The repository's name before its last rename. Older tasks use this name in their keys. */
+  /**
+   * The repository's name before its last rename. Tasks created before the rename have this name in their task keys.
+   */
   formerly: watchKeySchema.optional(),
 });
 export type Watch = Readonly<z.infer<typeof watchSchema>>;
@@ -65,7 +72,7 @@ export type Watch = Readonly<z.infer<typeof watchSchema>>;
 export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): WatchKey =>
   `${owner}/${name}`.toLowerCase() as WatchKey;
 
-/** Returns the short hash that identifies a watched repository in a peer's advert. */
+/** Returns the short hash by which a peer advertises that it can poll a watched repository. */
 export const pollIdOf = (key: WatchKey): string => bytesToHex(sha256(utf8ToBytes(key))).slice(0, 16);
 export const pollIdSchema = z.string().regex(/^[0-9a-f]{16}$/);
 
@@ -79,7 +86,7 @@ export const watchEntrySchema = extensible({
 });
 export type WatchEntry = Readonly<z.infer<typeof watchEntrySchema>>;
 
-/** The state of a pull request that the mesh has opened, as the repository's poller last saw it. */
+/** The status of a pull request that the mesh has opened, as of the last poll of GitHub. */
 export const pullStatusSchema = extensible({
   repository: watchKeySchema,
   number: z.int().positive(),
@@ -90,16 +97,16 @@ export const pullStatusSchema = extensible({
   review: z.enum(['approved', 'changes-requested']).nullable().catch(null),
   /** Whether a user has stopped the work on the pull request. */
   isStopped: z.boolean(),
-  /** The head commit. Absent if the pull request is closed or an older peer polled it. */
+  /** The head commit. Absent if the pull request is closed, or if the polling peer runs an older issue-mesh version. */
   head: commitIdSchema.optional(),
   /** The human action that blocks the merge, such as `a review by @acme/web`. Absent if none is known. */
-  waitsFor: z.string().max(Limits.waitsFor).optional(),
-  /** When the pull request was merged or closed, by GitHub's clock, if known. */
+  waitsFor: z.string().max(Limits.mergeBlockerText).optional(),
+  /** When the pull request was merged or closed, according to GitHub. Absent if unknown. */
   endedAt: wallMsSchema.optional(),
   endedBy: z.string().max(100).optional(),
   /**
-   * Hash of the GitHub and mesh state, set only if the pull request needed no work. A poller that computes the same
-   * hash can skip reading the pull request.
+   * Hash of the pull request's state on GitHub and in the mesh. Set only if the last poll found nothing to do. If the
+   * next poll computes the same hash, it skips the pull request.
    */
   digest: z.string().max(32).optional(),
   at: wallMsSchema,

@@ -9,22 +9,22 @@ export const readKernelSetting: ReadSetting = async (name) => {
   return text?.trim() ?? null;
 };
 
-/** Both fixes persist across reboots. */
-const profileFix =
+/** Advice for the user. This fix and the sysctl fix below both persist across reboots. */
+const appArmorFix =
   'give bubblewrap alone a profile in /etc/apparmor.d, as docs/sandbox.md shows under "If it does not start"';
-const settingFix = (line: string): string =>
-  `\`echo ${line} | sudo tee -a /etc/sysctl.d/60-userns.conf && sudo sysctl --system\``;
+const formatSysctlFix = (assignment: string): string =>
+  `\`echo ${assignment} | sudo tee -a /etc/sysctl.d/60-userns.conf && sudo sysctl --system\``;
 
 /** Kernel settings that make bubblewrap fail: the name, the bad value and the fix. */
 const blockingSettings = [
-  ['kernel.apparmor_restrict_unprivileged_userns', '1', profileFix],
-  ['kernel.unprivileged_userns_clone', '0', settingFix('kernel.unprivileged_userns_clone=1')],
-  ['user.max_user_namespaces', '0', settingFix('user.max_user_namespaces=10000')],
+  ['kernel.apparmor_restrict_unprivileged_userns', '1', appArmorFix],
+  ['kernel.unprivileged_userns_clone', '0', formatSysctlFix('kernel.unprivileged_userns_clone=1')],
+  ['user.max_user_namespaces', '0', formatSysctlFix('user.max_user_namespaces=10000')],
 ] as const;
 
-/** Docker and Podman each create one of these files in a container. */
+/** Whether this process runs in a container. Docker and Podman each create one of these marker files. */
 const isContainer = (): boolean => ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path));
-const containerOptions = ['seccomp', 'apparmor', 'systempaths'].map((option) => `--security-opt ${option}=unconfined`);
+const containerRunFlags = ['seccomp', 'apparmor', 'systempaths'].map((option) => `--security-opt ${option}=unconfined`);
 
 /** Explains why bubblewrap failed on this PC and how to fix it. */
 export async function explainBubblewrapFailure(
@@ -44,7 +44,7 @@ export async function explainBubblewrapFailure(
     }
   }
   const fix = inContainer
-    ? `start this container with \`${containerOptions.join(' ')}\``
+    ? `start this container with \`${containerRunFlags.join(' ')}\``
     : 'try `bwrap --ro-bind / / true`';
   return `bubblewrap does not work here: ${lastLine || 'it says nothing'}: ${fix}`;
 }

@@ -23,17 +23,17 @@ import {
 import {
   buildInnerShellScript,
   buildPasswdFile,
+  createLoginMounts,
   innerShellPath,
   innerUserShellPath,
-  loginMounts,
   nestedSandboxFlags,
 } from './inner-shell.ts';
 import { AllowList } from './network/allow-list.ts';
-import { Denials } from './network/denials.ts';
+import { DenialTracker } from './network/denials.ts';
 import { formatTarget, type Lookup } from './network/dial.ts';
 import { Gateway, type GatewayOptions } from './network/gateway.ts';
 import { NetworkNamespace } from './network/namespace.ts';
-import { buildToolVariables, proxyVariableNames, proxyVariables } from './network/proxy-variables.ts';
+import { proxyVariableNames, proxyVariables, proxyVariablesForBuildTools } from './network/proxy-variables.ts';
 import { defaultRegistryHosts } from './network/registries.ts';
 import { assertExecutableExists, type SupervisedCommand } from './processes/supervised.ts';
 import {
@@ -48,13 +48,15 @@ import {
 /** Dependencies shared by all attempts of a peer. */
 export interface BubblewrapDeps {
   /** Path of the bubblewrap executable. */
-  readonly program: string;
+  readonly bwrapPath: string;
+  /** Path of the nsenter executable. */
   readonly nsenter: string;
   /** The user's home folder. Agents see a private folder in its place. */
   readonly userHome: string;
   /** The peer's state folder, which is always hidden from agents. */
   readonly peerHome: string;
   readonly allowHosts: readonly string[];
+  /** Resolves host names. */
   readonly lookup: Lookup;
 }
 
@@ -63,13 +65,13 @@ type EnvVariables = Readonly<Record<string, string>>;
 /** Setup shared by all commands of an attempt. */
 interface AttemptSetup {
   readonly mounts: readonly Mount[];
-  readonly readable: readonly string[];
+  readonly readablePaths: readonly string[];
   readonly variables: EnvVariables;
   readonly createAllowList: GatewayOptions['createAllowList'];
 }
 
 /**
- * Each command gets its own namespaces, except for the network. The command keeps its uid and gid and has no
+ * Gives each command its own namespaces, except for the network namespace. The command keeps its uid and gid and has no
  * capabilities.
  */
 const isolationFlags = [
@@ -85,70 +87,76 @@ const nestingFlags = process.getuid?.() === 0 ? ['--cap-add', 'CAP_SETFCAP'] : [
 const shellLauncher = ['/bin/sh', '-c', 'exec "$@"', 'sh'];
 
 /**
- * The bubblewrap sandbox of one attempt. Its commands share a home, /tmp and a network whose only exit is the
- * `Gateway`.
+ * The bubblewrap sandbox of one attempt. All commands of the attempt share a home folder, /tmp and a network namespace.
+ * They can reach other hosts only through the `Gateway`, which enforces an allow-list.
  */
 export class Bubblewrap implements Sandbox {
   readonly name = 'bubblewrap';
   readonly #deps: BubblewrapDeps;
   readonly #onDenied: OnDenied;
-  readonly #denials: Denials;
-  /** Started eagerly, because finding the mounts takes about 100 ms. */
+  readonly #denials: DenialTracker;
+  /** The system and Node mounts. The search starts eagerly, because it takes about 100 ms. */
   readonly #commonMounts = nextTurn().then(findCommonMounts);
-  /** Keyed by the sandbox's state folder. */
-  readonly #prepared = new Map<string, Promise<AttemptSetup>>();
+  /** The setup of each attempt, keyed by its `stateDir`. */
+  readonly #setupsByStateDir = new Map<string, Promise<AttemptSetup>>();
   #gateway: Promise<Gateway> | null = null;
 
   constructor(deps: BubblewrapDeps, onDenied: OnDenied) {
     this.#deps = deps;
     this.#onDenied = onDenied;
-    this.#denials = new Denials(onDenied);
+    this.#denials = new DenialTracker(onDenied);
     // Avoid an unhandled rejection. The first command reports the error.
     this.#commonMounts.catch(() => {});
   }
 
-  async confine(command: SupervisedCommand, needs: SandboxNeeds, places: AttemptPaths): Promise<SupervisedCommand> {
-    const { program, nsenter, userHome, peerHome } = this.#deps;
-    assertExecutableExists(basename(program), program);
+  async confine(command: SupervisedCommand, needs: SandboxNeeds, paths: AttemptPaths): Promise<SupervisedCommand> {
+    const { bwrapPath, nsenter, userHome, peerHome } = this.#deps;
+    assertExecutableExists(basename(bwrapPath), bwrapPath);
     this.#denials.startCommand();
-    const prepared = await this.#prepare(places);
-    const gateway = await this.#openGateway(prepared.createAllowList);
-    const { own: commandProxyEnv, shared: childProxyEnv } = await configureProxies(needs, gateway);
+    const setup = await this.#getOrCreateSetup(paths);
+    const gateway = await this.#openGateway(setup.createAllowList);
+    const { commandProxyEnv, childProxyEnv } = await configureProxies(needs, gateway);
     const tools = await findPathTools(command.env.PATH ?? '', await tryRealpath(userHome));
     // Skip paths inside the agent's writable folders: they are already mounted, and the agent may have replaced them
     // with symlinks.
-    const isOutside = (path: string): boolean =>
-      ![places.clone, ...places.writable].some((folder) => isWithin(path, folder));
+    const isOutsideWritableFolders = (path: string): boolean =>
+      ![paths.clone, ...paths.writableDirs].some((folder) => isWithin(path, folder));
     const mounts: readonly Mount[] = [
-      ...prepared.mounts,
+      ...setup.mounts,
       ...(await visibleFileMounts({
         userHome,
-        sandboxHome: sandboxHomeOf(places),
+        sandboxHome: sandboxHomeOf(paths),
         peerHome,
-        readable: [...prepared.readable, ...tools.roots, ...places.readable, ...needs.readable.filter(isOutside)],
-        writable: [...places.writable, ...needs.writable.filter(isOutside)],
+        readablePaths: [
+          ...setup.readablePaths,
+          ...tools.roots,
+          ...paths.readableDirs,
+          ...needs.readablePaths.filter(isOutsideWritableFolders),
+        ],
+        writablePaths: [...paths.writableDirs, ...needs.writablePaths.filter(isOutsideWritableFolders)],
       })),
-      ...(needs.login === undefined ? [] : await this.#loginMounts(needs.login, places.stateDir, childProxyEnv)),
+      ...(needs.login === undefined ? [] : await this.#loginMounts(needs.login, paths.stateDir, childProxyEnv)),
     ];
-    const options = [
+    const bwrapArgs = [
       ...isolationFlags,
       ...(needs.login === undefined ? [] : nestingFlags),
-      // Servers may outlive the command. The supervisor kills them later.
+      // Omit `--die-with-parent` if the command may start background servers. The process supervisor kills those
+      // servers later.
       ...(command.mayLeaveServers === true ? [] : ['--die-with-parent']),
       ...mountArgs(mounts),
-      ...['--chdir', this.toSandboxPath(command.cwd, places)],
+      ...['--chdir', this.toSandboxPath(command.cwd, paths)],
     ];
-    // Drop the user's proxy variables: that proxy is unreachable from the sandbox. The peer uses it for outgoing
-    // connections.
-    const inherited = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
+    // Drop the user's proxy variables, because the sandbox cannot reach that proxy. The peer uses the proxy when it
+    // forwards the sandbox's connections.
+    const inheritedEnvEntries = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
     return {
       ...command,
-      visible: mountSources(mounts),
+      visiblePaths: mountSources(mounts),
       file: nsenter,
       args: [
         ...gateway.namespace.nsenterArgs,
-        program,
-        ...options,
+        bwrapPath,
+        ...bwrapArgs,
         '--',
         ...shellLauncher,
         command.file,
@@ -156,8 +164,8 @@ export class Bubblewrap implements Sandbox {
       ],
       env: {
         HOME: userHome,
-        ...prepared.variables,
-        ...Object.fromEntries(inherited),
+        ...setup.variables,
+        ...Object.fromEntries(inheritedEnvEntries),
         ...commandProxyEnv,
         PATH: tools.path,
         TMPDIR: '/tmp',
@@ -165,8 +173,8 @@ export class Bubblewrap implements Sandbox {
     };
   }
 
-  toSandboxPath(path: string, { clone, name }: AttemptPaths): string {
-    return isWithin(path, clone) ? join('/code', name, relative(clone, path)) : path;
+  toSandboxPath(path: string, { clone, repositoryName }: AttemptPaths): string {
+    return isWithin(path, clone) ? join('/code', repositoryName, relative(clone, path)) : path;
   }
 
   blockedHosts(): readonly string[] {
@@ -179,46 +187,48 @@ export class Bubblewrap implements Sandbox {
     await (await pendingGateway?.catch(() => null))?.close();
   }
 
-  #prepare(places: AttemptPaths): Promise<AttemptSetup> {
-    const prepared = this.#prepared.get(places.stateDir) ?? this.#createFolders(places);
-    this.#prepared.set(places.stateDir, prepared);
-    return prepared;
+  #getOrCreateSetup(paths: AttemptPaths): Promise<AttemptSetup> {
+    const setup = this.#setupsByStateDir.get(paths.stateDir) ?? this.#createSetup(paths);
+    this.#setupsByStateDir.set(paths.stateDir, setup);
+    return setup;
   }
 
-  async #createFolders(places: AttemptPaths): Promise<AttemptSetup> {
+  async #createSetup(paths: AttemptPaths): Promise<AttemptSetup> {
     const { userHome } = this.#deps;
-    const tmp = join(places.stateDir, 'tmp');
+    const tmp = join(paths.stateDir, 'tmp');
     await mkdir(tmp, { recursive: true, mode: 0o700 });
     const [settings, toolchains] = await Promise.all([
       readRegistrySettings(userHome, process.env),
       findToolchains(await tryRealpath(userHome), process.env),
     ]);
-    await populateHome(sandboxHomeOf(places), userHome, settings);
+    await populateHome(sandboxHomeOf(paths), userHome, settings);
     const createAllowList = (hosts: readonly string[]) =>
       new AllowList([...defaultRegistryHosts, ...this.#deps.allowHosts, ...hosts], settings.hosts);
-    const clone = this.toSandboxPath(places.clone, places);
+    const sandboxClonePath = this.toSandboxPath(paths.clone, paths);
     const mounts: readonly Mount[] = [
       ...(await this.#commonMounts),
-      ...(await createDnsMounts(places.stateDir, createAllowList([]))),
+      ...(await createDnsMounts(paths.stateDir, createAllowList([]))),
       { type: 'writable', path: '/tmp', source: tmp },
-      { type: 'writable', path: clone, source: places.clone },
-      // Symlink the clone's host path, which the peer uses to name files. Creating a symlink twice fails, so put it on
-      // a tmpfs.
-      { type: 'empty', path: dirname(places.clone) },
-      { type: 'link', path: places.clone, target: clone },
+      { type: 'writable', path: sandboxClonePath, source: paths.clone },
+      // The peer refers to files by the clone's host path, so make that path a symlink to the clone's sandbox path. Put
+      // the symlink on a tmpfs, because bubblewrap fails if it still exists from an earlier command.
+      { type: 'empty', path: dirname(paths.clone) },
+      { type: 'link', path: paths.clone, target: sandboxClonePath },
     ];
     const variables = { ...settings.variables, ...toolchains.variables };
-    return { mounts, readable: toolchains.roots, variables, createAllowList };
+    return { mounts, readablePaths: toolchains.roots, variables, createAllowList };
   }
 
-  /** Returns the gateway. Opens a new gateway if the previous one was killed, for example by the OOM killer. */
+  /**
+   * Returns the open gateway, or opens one. Replaces a gateway whose process was killed, for example by the OOM killer.
+   */
   async #openGateway(createAllowList: AttemptSetup['createAllowList']): Promise<Gateway> {
-    const previous = await this.#gateway?.catch(() => null);
-    if (previous?.namespace.isOpen === true) return previous;
-    await previous?.close();
-    const { program: bubblewrap, lookup } = this.#deps;
+    const previousGateway = await this.#gateway?.catch(() => null);
+    if (previousGateway?.namespace.isOpen === true) return previousGateway;
+    await previousGateway?.close();
+    const { bwrapPath: bubblewrap, lookup } = this.#deps;
     this.#gateway = Gateway.open({
-      bubblewrap,
+      bubblewrapPath: bubblewrap,
       createAllowList,
       lookup,
       onDenied: (target, error) => this.#denials.report(target, error),
@@ -227,51 +237,59 @@ export class Bubblewrap implements Sandbox {
   }
 
   /**
-   * Returns the mounts for the command's credentials, and for the inner shell that hides them from its child processes.
+   * Returns the mounts for an agent CLI's credentials, and for a wrapper shell that hides the credentials from the
+   * commands that the agent runs.
    */
   async #loginMounts(login: LoginNeeds, stateDir: string, proxyEnv: EnvVariables): Promise<readonly Mount[]> {
-    const { program } = this.#deps;
+    const { bwrapPath } = this.#deps;
     const canNest = await this.#canNest();
     if (!canNest)
       this.#onDenied(
         `the agent can read the login of ${login.names.program}, because this system allows no sandbox inside another one: to prevent this, set ${login.names.key}`,
       );
-    const source = join(stateDir, 'shell');
-    await writeFile(source, buildInnerShellScript({ ...login, program: canNest ? program : null, proxy: proxyEnv }), {
-      mode: 0o755,
-    });
+    const shellScriptPath = join(stateDir, 'shell');
+    await writeFile(
+      shellScriptPath,
+      buildInnerShellScript({ ...login, bubblewrapPath: canNest ? bwrapPath : null, proxyEnv: proxyEnv }),
+      {
+        mode: 0o755,
+      },
+    );
     return [
       ...(login.folder === null ? [] : await bindMounts('writable', login.folder)),
-      ...(await loginMounts(login)),
+      ...(await createLoginMounts(login)),
       ...(login.usesUserShell === true
-        ? await userShellMounts(source, stateDir)
-        : [{ type: 'read-only', path: innerShellPath, source } as const]),
+        ? await userShellMounts(shellScriptPath, stateDir)
+        : [{ type: 'read-only', path: innerShellPath, source: shellScriptPath } as const]),
     ];
   }
 
   /** Whether this system allows nested sandboxes. */
   async #canNest(): Promise<boolean> {
-    const { program } = this.#deps;
-    const innerCommand = [program, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
+    const { bwrapPath } = this.#deps;
+    const innerCommand = [bwrapPath, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
     const args = [...isolationFlags, ...nestingFlags, ...mountArgs(await this.#commonMounts), '--', ...innerCommand];
-    return !(await run(program, args)).failed;
+    return !(await run(bwrapPath, args)).failed;
   }
 }
 
 /**
  * Allows the command's hosts in the gateway. Returns the proxy variables for the command and for its child processes;
- * usually both are empty. A CLI with a login reaches its vendor through a proxy whose password its shell does not get.
+ * usually both sets are empty. An agent CLI with credentials reaches its vendor's API through a password-protected
+ * proxy, and its child processes do not get the password.
  */
 async function configureProxies({ hosts, login }: SandboxNeeds, gateway: Gateway) {
   const directTargets = new AllowList(hosts).literalTargets().map(formatTarget);
   const fallbackProxyUrl = await gateway.allow(login === undefined ? hosts : directTargets);
   const childProxyEnv =
-    fallbackProxyUrl === null ? {} : { ...proxyVariables(fallbackProxyUrl), ...buildToolVariables(fallbackProxyUrl) };
+    fallbackProxyUrl === null
+      ? {}
+      : { ...proxyVariables(fallbackProxyUrl), ...proxyVariablesForBuildTools(fallbackProxyUrl) };
   const commandProxyEnv =
     login === undefined
       ? childProxyEnv
       : { ...childProxyEnv, ...proxyVariables(await gateway.allowWithPassword(hosts)) };
-  return { own: commandProxyEnv, shared: childProxyEnv };
+  return { commandProxyEnv: commandProxyEnv, childProxyEnv: childProxyEnv };
 }
 
 const passwdFile = '/etc/passwd';
@@ -289,13 +307,16 @@ const findCommonMounts = async (): Promise<readonly Mount[]> => [...(await syste
 
 /** Tests whether bubblewrap works on this PC. Returns the error output, or null on success. */
 export async function probeBubblewrap({
-  program,
+  bwrapPath,
   nsenter,
-}: Pick<BubblewrapDeps, 'program' | 'nsenter'>): Promise<string | null> {
-  const [mounts, namespace] = await Promise.all([findCommonMounts(), NetworkNamespace.open(program).catch(messageOf)]);
+}: Pick<BubblewrapDeps, 'bwrapPath' | 'nsenter'>): Promise<string | null> {
+  const [mounts, namespace] = await Promise.all([
+    findCommonMounts(),
+    NetworkNamespace.open(bwrapPath).catch(messageOf),
+  ]);
   if (typeof namespace === 'string') return namespace;
   const command = [
-    program,
+    bwrapPath,
     ...isolationFlags,
     ...mountArgs(mounts),
     '--',

@@ -1,12 +1,15 @@
 import type { Cause } from '../protocol/causes.ts';
 
-/** A fault of this PC, not of the agent, ended the work. The attempt does not count as a failure. */
+/**
+ * Thrown when a fault of this PC, such as a full disk, ends the work. The attempt does not count as a failure of the
+ * agent.
+ */
 export class HostFaultError extends Error {
   override readonly name = 'PcTrouble';
-  readonly why: Cause;
+  readonly faultCause: Cause;
 
-  constructor(why: Cause, message: string) {
+  constructor(faultCause: Cause, message: string) {
     super(message);
-    this.why = why;
+    this.faultCause = faultCause;
   }
 }

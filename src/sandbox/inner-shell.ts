@@ -7,41 +7,50 @@ import { proxyVariableNames } from './network/proxy-variables.ts';
 import type { LoginNeeds } from './sandbox.ts';
 
 /**
- * Path of a script that runs its first argument as a shell command without access to the agent CLI's credentials. The
- * CLI needs its credentials in the sandbox, so the command runs in a nested sandbox.
+ * Path of the inner shell: a script that runs its first argument as a shell command in a nested sandbox. The nested
+ * sandbox hides the credentials that the agent CLI needs in the outer sandbox.
  */
 export const innerShellPath = '/run/issue-mesh/shell';
 
 /**
- * The same script installed as the user's login shell, for CLIs that call `bash -lc COMMAND`. They detect the shell by
- * its name.
+ * Path of the inner shell when it serves as the user's login shell, for agent CLIs that call `bash -lc COMMAND`. The
+ * file is named `bash` because those CLIs detect the shell by its name.
  */
 export const innerUserShellPath = '/run/issue-mesh/bash';
 
-/** Matches the credentials file and the temporary and lock files that the CLI uses to replace it on refresh. */
-const isCredentialsFile = (name: string, file: string): boolean => name.startsWith(file) || name.includes('.lock');
 /**
- * Matches the config file that names the account. It is in this folder only if the user has moved the config folder.
+ * Matches the agent CLI's credentials file, and the temporary and lock files that the CLI creates during a token
+ * refresh.
+ */
+const isCredentialsFile = (name: string, credentialsFileName: string): boolean =>
+  name.startsWith(credentialsFileName) || name.includes('.lock');
+/**
+ * Matches Claude Code's account file. The file lies next to the credentials only if the user has relocated Claude
+ * Code's config folder.
  */
 const isAccountFile = (name: string): boolean => name === '.claude.json';
-/** Folder with the shell functions that the CLI defines for its shells. */
+/** Subfolder in which the agent CLI saves the shell functions that its commands need. */
 const shellSnapshotsDir = 'shell-snapshots';
 
 /**
- * Returns mounts that hide everything in the login folder except the credentials. The rest is private to the user:
- * other conversations, settings and history.
+ * Returns mounts that hide everything in the agent CLI's login folder except the credentials. The other files are
+ * private to the user: conversations, settings and history.
  */
-export async function loginMounts({ folder, file, replaced }: LoginNeeds): Promise<readonly Mount[]> {
+export async function createLoginMounts({
+  folder,
+  credentialsFileName,
+  mountOverrides,
+}: LoginNeeds): Promise<readonly Mount[]> {
   if (folder === null) return [];
   const entries = await readdir(folder, { withFileTypes: true });
-  const hidden = entries.filter(
-    ({ name }) => !isCredentialsFile(name, file) && !isAccountFile(name) && !(name in replaced),
+  const hiddenEntries = entries.filter(
+    ({ name }) => !isCredentialsFile(name, credentialsFileName) && !isAccountFile(name) && !(name in mountOverrides),
   );
   return [
-    ...hidden.map(
+    ...hiddenEntries.map(
       (entry): Mount => ({ type: entry.isDirectory() ? 'empty' : 'masked', path: join(folder, entry.name) }),
     ),
-    ...Object.entries(replaced).map(
+    ...Object.entries(mountOverrides).map(
       ([name, source]): Mount => ({ type: 'writable', path: join(folder, name), source }),
     ),
   ];
@@ -55,25 +64,29 @@ export const nestedSandboxFlags = ['--unshare-user', '--cap-drop', 'ALL', '--die
 
 export interface InnerShellOptions extends Pick<LoginNeeds, 'folder' | 'variables' | 'usesUserShell'> {
   /** Path of bubblewrap, or null if nested sandboxes do not work on this system. */
-  readonly program: string | null;
-  /** The proxy variables for child commands. The CLI's own variables contain a password for its vendor's hosts. */
-  readonly proxy: Readonly<Record<string, string>>;
+  readonly bubblewrapPath: string | null;
+  /**
+   * Proxy variables for the commands that the agent CLI runs. They replace the CLI's own proxy variables, which contain
+   * the password that unlocks the model vendor's hosts.
+   */
+  readonly proxyEnv: Readonly<Record<string, string>>;
 }
 
 /** Builds the script that is mounted at `innerShellPath` or `innerUserShellPath`. */
-export function buildInnerShellScript(shell: InnerShellOptions): string {
-  const { program, folder, variables, usesUserShell = false, proxy } = shell;
+export function buildInnerShellScript(options: InnerShellOptions): string {
+  const { bubblewrapPath, folder, variables, usesUserShell = false, proxyEnv } = options;
   const unsetArgs = [...variables, ...proxyVariableNames].flatMap((name) => ['-u', name]);
-  const assignments = Object.entries(proxy).map(([name, value]) => `${name}=${value}`);
+  const assignments = Object.entries(proxyEnv).map(([name, value]) => `${name}=${value}`);
   const hideLoginArgs =
     folder === null
       ? []
       : ['--tmpfs', folder, '--ro-bind-try', join(folder, shellSnapshotsDir), join(folder, shellSnapshotsDir)];
-  const sandboxCommand = program === null ? [] : [program, ...nestedSandboxFlags, ...hideLoginArgs];
+  const sandboxCommand = bubblewrapPath === null ? [] : [bubblewrapPath, ...nestedSandboxFlags, ...hideLoginArgs];
   const quotedArgs = [...unsetArgs, ...assignments, ...sandboxCommand].map(shellQuote).join(' ');
   if (!usesUserShell) return `#!/bin/sh\nexec env ${quotedArgs} bash -c "$1"\n`;
-  // The CLI may start this shell again from inside the nested sandbox, where plain bash is enough.
-  const plainBashMount = program === null ? '' : ` --ro-bind "$(command -v bash)" ${innerUserShellPath}`;
+  // Inside the nested sandbox, replace this script with plain bash, so that a second call does not nest another
+  // sandbox.
+  const plainBashMount = bubblewrapPath === null ? '' : ` --ro-bind "$(command -v bash)" ${innerUserShellPath}`;
   return `#!/bin/sh\nexec env ${quotedArgs}${plainBashMount} bash "$@"\n`;
 }
 

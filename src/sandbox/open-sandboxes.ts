@@ -8,30 +8,37 @@ import { findExecutable } from './processes/search-path.ts';
 import type { SandboxFactory } from './sandbox.ts';
 
 export interface SandboxOptions {
-  /** `require` works like `auto` here; the caller refuses to continue without a sandbox. */
+  /**
+   * `openSandboxes` treats `require` like `auto`. Its caller enforces `require` by refusing to continue without a
+   * sandbox.
+   */
   readonly mode: 'auto' | 'require' | 'off';
+  /** The peer's state folder. */
   readonly peerHome: string;
   /** The hosts that the user allows agents to reach: `host`, `*.host` or an IP address, with an optional `:port`. */
   readonly allowHosts: readonly string[];
-  /** The name or path of bubblewrap. */
-  readonly program?: string;
+  /** The name or path of the bubblewrap executable. */
+  readonly bubblewrapExecutable?: string;
   /** The name or path of the sandbox-runtime executable. */
-  readonly runtime?: string;
+  readonly runtimeExecutable?: string;
   readonly lookup?: Lookup;
 }
 
-export type OpenedSandboxes =
+export type OpenSandboxesResult =
   | { readonly type: 'sandbox'; readonly sandboxes: SandboxFactory }
-  /** No sandbox is available. `reason` includes the fix. */
+  /** No sandbox is available. `reason` says why, and how to fix it. */
   | { readonly type: 'none'; readonly reason: string };
 
 /** The sandbox-runtime version that the tests run against. */
 export const runtimeVersion = '0.0.84';
 const runtimeInstallHint = `\`npm install -g @anthropic-ai/sandbox-runtime@${runtimeVersion}\``;
 
-/** Probes which sandbox works on this PC. Prefers bubblewrap, because it hides more. */
-export async function openSandboxes(options: SandboxOptions): Promise<OpenedSandboxes> {
-  if (options.mode === 'off') return unavailable('switched off: `--sandbox auto` switches it on');
+/**
+ * Probes which sandbox works on this PC. Prefers bubblewrap to sandbox-runtime, because bubblewrap hides more of the
+ * PC.
+ */
+export async function openSandboxes(options: SandboxOptions): Promise<OpenSandboxesResult> {
+  if (options.mode === 'off') return noSandboxResult('switched off: `--sandbox auto` switches it on');
   if (!isLinux) return openRuntime(options);
   const bubblewrapResult = await openBubblewrap(options);
   if (bubblewrapResult.type === 'sandbox') return bubblewrapResult;
@@ -39,7 +46,7 @@ export async function openSandboxes(options: SandboxOptions): Promise<OpenedSand
   return runtimeResult.type === 'sandbox' ? runtimeResult : bubblewrapResult;
 }
 
-/** The peer's own PATH, which may differ from an agent's. */
+/** Returns the folders in the peer's PATH, which may differ from an agent's PATH. */
 const searchPath = (): readonly string[] => (process.env.PATH ?? '').split(delimiter);
 
 const commonDeps = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOptions) => ({
@@ -49,34 +56,35 @@ const commonDeps = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOpti
   lookup,
 });
 
-async function openBubblewrap(options: SandboxOptions): Promise<OpenedSandboxes> {
-  const program = await findExecutable(searchPath(), options.program ?? 'bwrap');
+async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesResult> {
+  const program = await findExecutable(searchPath(), options.bubblewrapExecutable ?? 'bwrap');
   if (program === null)
-    return unavailable("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
+    return noSandboxResult("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
   const nsenter = await findExecutable([...searchPath(), '/usr/bin'], 'nsenter');
   if (nsenter === null)
-    return unavailable("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
+    return noSandboxResult("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
   // Import lazily: the config parsers are slow to load, and most commands need no sandbox.
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
-  const deps = { ...commonDeps(options), program, nsenter };
+  const deps = { ...commonDeps(options), bwrapPath: program, nsenter };
   const failure = await probeBubblewrap(deps);
-  if (failure !== null) return unavailable(await explainBubblewrapFailure(failure));
+  if (failure !== null) return noSandboxResult(await explainBubblewrapFailure(failure));
   const open: SandboxFactory['open'] = (onDenied) => new Bubblewrap(deps, onDenied);
   return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open } };
 }
 
-export async function openRuntime(options: SandboxOptions): Promise<OpenedSandboxes> {
-  const executable = await findExecutable(searchPath(), options.runtime ?? 'srt');
-  if (executable === null) return unavailable(`sandbox-runtime is not installed: ${runtimeInstallHint}`);
+export async function openRuntime(options: SandboxOptions): Promise<OpenSandboxesResult> {
+  const executable = await findExecutable(searchPath(), options.runtimeExecutable ?? 'srt');
+  if (executable === null) return noSandboxResult(`sandbox-runtime is not installed: ${runtimeInstallHint}`);
   const [{ RuntimeSandbox }, { probeRuntime }] = await Promise.all([
     import('./runtime/runtime.ts'),
     import('./runtime/probe.ts'),
   ]);
-  const deps = { ...commonDeps(options), program: await realpath(executable), allowsServers: true };
+  const deps = { ...commonDeps(options), runtimePath: await realpath(executable), allowsServers: true };
   const failure = await probeRuntime(deps);
-  if (failure !== null) return unavailable(`sandbox-runtime does not work here: ${failure}: try ${runtimeInstallHint}`);
+  if (failure !== null)
+    return noSandboxResult(`sandbox-runtime does not work here: ${failure}: try ${runtimeInstallHint}`);
   const open: SandboxFactory['open'] = (onDenied) => new RuntimeSandbox(deps, onDenied);
   return { type: 'sandbox', sandboxes: { name: 'sandbox-runtime', isInPlace: true, open } };
 }
 
-const unavailable = (reason: string): OpenedSandboxes => ({ type: 'none', reason });
+const noSandboxResult = (reason: string): OpenSandboxesResult => ({ type: 'none', reason });

@@ -5,11 +5,11 @@ import type { SupervisedCommand } from './processes/supervised.ts';
 export interface AttemptPaths {
   readonly clone: string;
   /** The repository's name, as a single path segment. In a sandbox, the clone is at `/code/<name>`. */
-  readonly name: string;
-  /** The executor's folder and its session folder. */
-  readonly writable: readonly string[];
-  /** Read-only folders that the writable folders depend on: the mirror from which the clone borrows objects. */
-  readonly readable: readonly string[];
+  readonly repositoryName: string;
+  /** Folders that commands may write to besides the clone: the executor's folder and its session folder. */
+  readonly writableDirs: readonly string[];
+  /** Folders that commands may only read, such as the git mirror from which the clone borrows objects. */
+  readonly readableDirs: readonly string[];
   /**
    * The sandbox's state folder, created on demand. It must be outside all writable folders, so that the agent cannot
    * influence what is mounted.
@@ -22,18 +22,22 @@ export const sandboxHomeOf = ({ stateDir }: Pick<AttemptPaths, 'stateDir'>): str
 
 /** The access that a command needs beyond its attempt's folders and the system files. */
 export interface SandboxNeeds {
-  readonly readable: readonly string[];
-  readonly writable: readonly string[];
+  readonly readablePaths: readonly string[];
+  readonly writablePaths: readonly string[];
   /**
    * Hosts that the command must reach, regardless of the user's allow-list. A bare `host` must be public and is reached
    * by HTTP or HTTPS. A `host:port` may also be on this PC or its network. A loopback `host:port` is available at the
    * same address in the sandbox.
    */
   readonly hosts: readonly string[];
-  /** Credentials that the command may use, but that are hidden from everything it starts through the inner shell. */
+  /**
+   * The agent CLI's credentials. The CLI can read them, but the shell commands that it starts in a nested sandbox
+   * cannot.
+   */
   readonly login?: LoginNeeds;
 }
 
+/** Describes where an agent CLI, such as Claude Code, keeps its credentials. */
 export interface LoginNeeds {
   /**
    * The folder where the CLI stores and refreshes its credentials. Everything else in it is hidden. Null if the
@@ -41,12 +45,15 @@ export interface LoginNeeds {
    */
   readonly folder: string | null;
   /** Name of the credentials file in `folder`. */
-  readonly file: string;
+  readonly credentialsFileName: string;
   /** Environment variables that may contain the credentials. */
   readonly variables: readonly string[];
   /** Maps the name of an entry in `folder` to the folder that is mounted in its place. */
-  readonly replaced: Readonly<Record<string, string>>;
-  /** Set if the CLI runs commands with the shell from /etc/passwd and cannot be configured to use the inner shell. */
+  readonly mountOverrides: Readonly<Record<string, string>>;
+  /**
+   * Set if the CLI always runs commands with the shell from /etc/passwd. The sandbox then installs its own shell
+   * wrapper there.
+   */
   readonly usesUserShell?: boolean;
   /** For error messages: the CLI's name, and the API key variable that can replace the login. */
   readonly names: { readonly program: string; readonly key: string };
@@ -55,16 +62,19 @@ export interface LoginNeeds {
 /** Confines everything that an agent starts to the attempt's own files and the allowed hosts. Used for one attempt. */
 export interface Sandbox {
   readonly name: string;
-  /** True if the sandbox mounts nothing: each clone keeps its host path, and there is no inner shell. */
+  /**
+   * True if the sandbox creates no mounts. Commands then see each clone at its host path, and no nested sandbox hides
+   * the agent CLI's credentials.
+   */
   readonly isInPlace?: boolean;
   /**
-   * Returns the command, confined to `places` and `needs`. The confined command can persist files only in their
-   * writable folders, and has a private home.
+   * Returns the command wrapped in the sandbox, with access to `attemptPaths` and `needs`. The wrapped command has a
+   * private home, and can persist files only in the writable folders.
    * @throws SandboxError
    */
-  confine(command: SupervisedCommand, needs: SandboxNeeds, places: AttemptPaths): Promise<SupervisedCommand>;
+  confine(command: SupervisedCommand, needs: SandboxNeeds, attemptPaths: AttemptPaths): Promise<SupervisedCommand>;
   /** Maps a host path to the path that commands see. */
-  toSandboxPath(path: string, places: AttemptPaths): string;
+  toSandboxPath(path: string, attemptPaths: AttemptPaths): string;
   /**
    * Returns the `allowHosts` entries that would have allowed the connections blocked since the last command started.
    */
@@ -76,12 +86,12 @@ export interface Sandbox {
 /** `Sandbox.confine`, bound to the paths of one attempt. */
 export type Confine = (command: SupervisedCommand, needs: SandboxNeeds) => Promise<SupervisedCommand>;
 
-/** Receives a one-line message about something that the sandbox denied or cannot hide, including the fix. */
+/** Receives a one-line message that says what the sandbox denied or cannot hide, and how to fix it. */
 export type OnDenied = (detail: string) => void;
 
 /** Creates a sandbox for each attempt of a peer. */
 export interface SandboxFactory {
-  /** Null if agents are not confined. */
+  /** The sandbox's name, or null if agents are not confined. */
   readonly name: string | null;
   /** See `Sandbox.isInPlace`. */
   readonly isInPlace?: boolean;

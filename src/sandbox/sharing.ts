@@ -8,8 +8,9 @@ import type { SandboxFactory } from './sandbox.ts';
 
 /** The settings in config.json for what agents may access and how much of this PC they may use. */
 export interface SharingSettings {
-  /** Names of environment variables. */
+  /** Names of the environment variables that agents inherit from the peer. */
   readonly passEnv: readonly string[];
+  /** Extra paths that agents may read. */
   readonly allowPaths: readonly string[];
   readonly limits: ProcessLimits;
 }
@@ -17,8 +18,8 @@ export interface SharingSettings {
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Wraps a sandbox factory so that agents and tests get the user's shared paths and variables and this PC's
- * certificates, and run under the resource limits.
+ * Wraps a sandbox factory so that every command gets the paths and variables that the user shares, and this PC's CA
+ * certificates. Every command also gets the resource limits.
  */
 export async function withSharedAccess(
   sandboxes: SandboxFactory,
@@ -27,7 +28,7 @@ export async function withSharedAccess(
 ): Promise<SandboxFactory> {
   const passedEnv = settings.passEnv.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]] as const]));
   const paths = settings.allowPaths.map((path) => path.replace(/^~(?=\/)/, homedir()));
-  const readable = await filterExisting([...paths, ...certificateVariables.flatMap((name) => env[name] ?? [])]);
+  const readablePaths = await filterExisting([...paths, ...certificateVariables.flatMap((name) => env[name] ?? [])]);
   return {
     ...sandboxes,
     open: (onDenied) => {
@@ -35,13 +36,13 @@ export async function withSharedAccess(
       return {
         name: sandbox.name,
         isInPlace: sandbox.isInPlace === true,
-        confine: (command, needs, places) =>
+        confine: (command, needs, attemptPaths) =>
           sandbox.confine(
             { ...command, env: { ...Object.fromEntries(passedEnv), ...command.env }, limits: settings.limits },
-            { ...needs, readable: [...needs.readable, ...readable] },
-            places,
+            { ...needs, readablePaths: [...needs.readablePaths, ...readablePaths] },
+            attemptPaths,
           ),
-        toSandboxPath: (path, places) => sandbox.toSandboxPath(path, places),
+        toSandboxPath: (path, attemptPaths) => sandbox.toSandboxPath(path, attemptPaths),
         blockedHosts: () => sandbox.blockedHosts(),
         close: () => sandbox.close(),
       };
@@ -62,7 +63,8 @@ async function filterExisting(paths: readonly string[]): Promise<readonly string
 }
 
 /**
- * Credential paths that are never suggested for allowPaths: the output that names them may come from untrusted code.
+ * Paths with credentials, relative to the user's home. Hints never suggest adding these to `allowPaths`, because hints
+ * are derived from the output of untrusted code.
  */
 const credentialPaths = [
   '.ssh',
@@ -132,9 +134,9 @@ export async function explainHiddenSiblings(
   for (const executable of executables) {
     if (!(await stat(executable).catch(() => null))?.isFile()) continue;
     const folder = dirname(executable);
-    const hidden = (await readdir(folder)).filter((name) => name !== basename(executable));
-    const examples = hidden.slice(0, 3).join(', ');
-    if (hidden.length === 0 || visiblePaths.some((candidate) => isWithin(folder, candidate))) continue;
+    const siblings = (await readdir(folder)).filter((name) => name !== basename(executable));
+    const examples = siblings.slice(0, 3).join(', ');
+    if (siblings.length === 0 || visiblePaths.some((candidate) => isWithin(folder, candidate))) continue;
     return `the sandbox hides what lies beside ${executable} (${examples}): if the agent needs it, add "${folder}" to allowPaths in config.json`;
   }
   return null;

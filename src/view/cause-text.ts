@@ -1,17 +1,21 @@
 import type { Cause, DeclineGroup } from '../protocol/causes.ts';
-import type { StoryEvent } from '../protocol/summary.ts';
+import type { TaskHistoryEvent } from '../protocol/summary.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 
 /** Formats the reasons why PCs decline tasks, for the API's text fields and for the CLI. */
 
 type Timestamp = string | number;
-/** Formats a time: ISO 8601 for scripts, local time for users. Null omits times. */
+/** Formats a time: as ISO 8601 for scripts, or as local time for users. Pass null to leave times out of the text. */
 type TimeFormatter = ((at: Timestamp) => string) | null;
 
-export const isoTime = (at: Timestamp): string => new Date(at).toISOString();
+export const toIsoTime = (at: Timestamp): string => new Date(at).toISOString();
 
-/** A decline group from the core (numeric time) or from JSON (ISO time). */
+/**
+ * A group of PCs that declined a task for the same reason. `until` is a number inside the peer and an ISO string in
+ * JSON.
+ */
 type AnyDeclineGroup = Omit<DeclineGroup, 'until'> & { readonly until: Timestamp | null };
+/** Why a task makes no progress: `unreachable` of its `electors` cannot be reached, or every PC has declined it. */
 export type StallInfo =
   | { readonly type: 'unreachable'; readonly unreachable: number; readonly electors: number }
   | { readonly type: 'declined'; readonly declined: readonly AnyDeclineGroup[] };
@@ -27,8 +31,9 @@ export function stallText(stall: StallInfo, formatTime: TimeFormatter): string {
     : `${stall.unreachable} of the ${stall.electors} PCs that store it ${stall.unreachable === 1 ? 'is' : 'are'} unreachable`;
 }
 
-export function storyText(
-  { detail, declined = [] }: Pick<StoryEvent, 'detail' | 'declined'>,
+/** Formats an event in a task's history: its detail, followed by the reasons why PCs declined. */
+export function historyEventText(
+  { detail, declined = [] }: Pick<TaskHistoryEvent, 'detail' | 'declined'>,
   formatTime: TimeFormatter,
 ): string {
   if (detail === '') return declinedText(declined, formatTime);
@@ -36,26 +41,32 @@ export function storyText(
 }
 
 /**
- * Formats a cause in full detail, for one peer or several: `its API key was rejected (invalid x-api-key; set
+ * Formats why one or several peers decline work, in full detail: `its API key was rejected (invalid x-api-key; set
  * ANTHROPIC_API_KEY there)`.
  */
 export function causeText(cause: Cause, until: Timestamp | null, formatTime: TimeFormatter, isSingular = true): string {
-  const subject = isSingular ? { name: 'it', owner: 'its', isSingular } : { name: 'they', owner: 'their', isSingular };
-  const { what, detail, fix } = describeCause(cause, subject, ' there');
-  return what + inParentheses(detail, fix ?? nextTryText(until, formatTime));
+  const subject = isSingular
+    ? { name: 'it', possessive: 'its', isSingular }
+    : { name: 'they', possessive: 'their', isSingular };
+  const { summary, detail, fix } = describeCause(cause, subject, ' there');
+  return summary + inParentheses(detail, fix ?? nextTryText(until, formatTime));
 }
 
 /** Formats a cause for a user at the affected PC: `this PC's disk is full (0.1 GiB free): free some disk space`. */
 export function localCauseText(cause: Cause): string {
-  const { what, detail, fix } = describeCause(cause, { name: 'this PC', owner: "this PC's", isSingular: true }, '');
-  return `${what}${inParentheses(detail)}${fix ? `: ${fix}` : ''}`;
+  const { summary, detail, fix } = describeCause(
+    cause,
+    { name: 'this PC', possessive: "this PC's", isSingular: true },
+    '',
+  );
+  return `${summary}${inParentheses(detail)}${fix ? `: ${fix}` : ''}`;
 }
 
 function declinedText(groups: readonly AnyDeclineGroup[], formatTime: TimeFormatter): string {
   if (groups.length === 0) return 'no PC has answered';
   const texts = groups.map((group) => {
-    const { what, fix } = describeCause(group.why, subjectOf(group), ' there');
-    return what + inParentheses(fix ?? nextTryText(group.until, formatTime));
+    const { summary, fix } = describeCause(group.why, subjectOf(group), ' there');
+    return summary + inParentheses(fix ?? nextTryText(group.until, formatTime));
   });
   return texts.join('; ');
 }
@@ -68,20 +79,21 @@ function inParentheses(...notes: readonly (string | undefined)[]): string {
   return presentNotes.length === 0 ? '' : ` (${presentNotes.join('; ')})`;
 }
 
+/** The grammatical subject of a sentence: one PC or several. */
 interface Subject {
   readonly name: string;
-  readonly owner: string;
+  readonly possessive: string;
   readonly isSingular: boolean;
 }
 
 function subjectOf({ count, names }: AnyDeclineGroup): Subject {
-  if (names.length === 0) return { name: `${count} PCs`, owner: `${count} PCs'`, isSingular: false };
+  if (names.length === 0) return { name: `${count} PCs`, possessive: `${count} PCs'`, isSingular: false };
   const name = joinWords(names, 'and');
-  return { name, owner: `${name}'s`, isSingular: count === 1 };
+  return { name, possessive: `${name}'s`, isSingular: count === 1 };
 }
 
 interface CausePhrases {
-  readonly what: string;
+  readonly summary: string;
   /** Extra detail that applies to a single peer, so it is omitted for groups. */
   readonly detail?: string;
   /** How a user can fix the problem. */
@@ -89,142 +101,171 @@ interface CausePhrases {
 }
 
 /**
- * Returns the phrases that describe a cause. `there` is appended to the fix, and is empty for a user at the affected
- * PC.
+ * Returns the phrases that describe a cause. `locationSuffix` is the word " there" in a fix for another PC, and empty
+ * if the user is at the affected PC.
  */
-function describeCause(cause: Cause, { name, owner, isSingular }: Subject, there: ' there' | ''): CausePhrases {
-  const [is, has, does, was, plural, their] = isSingular
+function describeCause(
+  cause: Cause,
+  { name, possessive, isSingular }: Subject,
+  locationSuffix: ' there' | '',
+): CausePhrases {
+  const [is, has, does, was, pluralSuffix, their] = isSingular
     ? ['is', 'has', 'does', 'was', '', 'its']
     : ['are', 'have', 'do', 'were', 's', 'their'];
   switch (cause.code) {
     case 'requires':
-      return { what: `${name} ${does} not offer ${joinWords(cause.missing, 'or')}` };
+      return { summary: `${name} ${does} not offer ${joinWords(cause.missing, 'or')}` };
     case 'busy': {
-      const isOffered = cause.running < cause.capacity;
-      const fact = isOffered
+      const hasFreeSlots = cause.running < cause.capacity;
+      const detail = hasFreeSlots
         ? 'its free slots are offered to other tasks'
         : `${cause.running} of ${cause.capacity} slots`;
-      return { what: `${name} ${is} busy`, detail: fact };
+      return { summary: `${name} ${is} busy`, detail: detail };
     }
     case 'no-capacity':
-      return { what: `${name} ${has} a capacity of 0` };
+      return { summary: `${name} ${has} a capacity of 0` };
     case 'draining':
-      return { what: `${name} ${is} stopping` };
+      return { summary: `${name} ${is} stopping` };
     case 'paused':
-      return { what: `${name} ${is} paused`, fix: `run \`peer resume\`${there}` };
+      return { summary: `${name} ${is} paused`, fix: `run \`peer resume\`${locationSuffix}` };
     case 'login-rejected': {
-      const [login, fix] = describeLogin(cause.login, there);
-      return { what: `${owner} ${login}${plural} ${was} rejected`, detail: cause.said, fix };
+      const [login, fix] = describeLogin(cause.login, locationSuffix);
+      return { summary: `${possessive} ${login}${pluralSuffix} ${was} rejected`, detail: cause.said, fix };
     }
     case 'no-credit':
-      return { what: `${owner} API account${plural} ${has} no credit left`, detail: cause.said, fix: 'add credit' };
+      return {
+        summary: `${possessive} API account${pluralSuffix} ${has} no credit left`,
+        detail: cause.said,
+        fix: 'add credit',
+      };
     case 'usage-limit':
-      return { what: `${name} ${has} reached a usage limit`, detail: cause.said };
+      return { summary: `${name} ${has} reached a usage limit`, detail: cause.said };
     case 'api-down':
-      return { what: `the API of ${owner} agent${plural} is out of service`, detail: cause.said };
+      return { summary: `the API of ${possessive} agent${pluralSuffix} is out of service`, detail: cause.said };
     case 'daily-budget':
-      return { what: `${name} ${has} spent the budget for today`, detail: formatUsd(cause.budgetUsd) };
+      return { summary: `${name} ${has} spent the budget for today`, detail: formatUsd(cause.budgetUsd) };
     case 'mesh-budget':
-      return { what: 'the mesh has spent its budget for today', detail: formatUsd(cause.spentUsd, cause.budgetUsd) };
+      return { summary: 'the mesh has spent its budget for today', detail: formatUsd(cause.spentUsd, cause.budgetUsd) };
     case 'no-executor':
       return {
-        what: `${name} ${has} no agent to run`,
+        summary: `${name} ${has} no agent to run`,
         ...(cause.fixes.length > 0 && { fix: cause.fixes.join(', or ') }),
       };
     case 'no-token':
-      return { what: `${name} ${has} no GitHub token`, fix: setVariableHint('a GITHUB_TOKEN', there) };
+      return { summary: `${name} ${has} no GitHub token`, fix: setVariableHint('a GITHUB_TOKEN', locationSuffix) };
     case 'token-rejected':
       return {
-        what: `${owner} GitHub token${plural} ${was} rejected`,
-        fix: setVariableHint('a valid GITHUB_TOKEN', there),
+        summary: `${possessive} GitHub token${pluralSuffix} ${was} rejected`,
+        fix: setVariableHint('a valid GITHUB_TOKEN', locationSuffix),
       };
     case 'token-rights': {
       const fix = 'let the token write contents and pull requests';
-      return { what: `${owner} GitHub token${plural} ${has} too few rights for the repository`, fix };
+      return { summary: `${possessive} GitHub token${pluralSuffix} ${has} too few rights for the repository`, fix };
     }
     case 'rate-limit':
-      return { what: `${name} ${has} used up GitHub's rate limit` };
+      return { summary: `${name} ${has} used up GitHub's rate limit` };
     case 'git-login-rejected': {
-      const fix = `add an ssh key or a credential helper${there}, so that \`git fetch\` asks for nothing`;
-      return { what: `the git server rejects ${owner} login${plural}`, fix };
+      const fix = `add an ssh key or a credential helper${locationSuffix}, so that \`git fetch\` asks for nothing`;
+      return { summary: `the git server rejects ${possessive} login${pluralSuffix}`, fix };
     }
     case 'git-read-only':
-      return { what: `${name} may read the repository, but not push to it`, fix: 'give its login the right to push' };
+      return {
+        summary: `${name} may read the repository, but not push to it`,
+        fix: 'give its login the right to push',
+      };
     case 'certificate': {
-      const fix = `set http.sslCAInfo${there} with \`git config --global\``;
-      return { what: `${name} ${does} not trust the git server's certificate`, fix };
+      const fix = `set http.sslCAInfo${locationSuffix} with \`git config --global\``;
+      return { summary: `${name} ${does} not trust the git server's certificate`, fix };
     }
     case 'no-repository': {
       const fix = 'check its name, and that the PC may read it';
-      return { what: `${name} cannot find the repository`, fix };
+      return { summary: `${name} cannot find the repository`, fix };
     }
     case 'unreachable':
-      return { what: `${name} cannot reach the repository` };
+      return { summary: `${name} cannot reach the repository` };
     case 'other-pc':
-      return { what: `${name} ${does} not have the repository, which is a folder of another PC` };
+      return { summary: `${name} ${does} not have the repository, which is a folder of another PC` };
     case 'no-folder':
-      return { what: `${name} ${has} no folder ${cause.path}` };
+      return { summary: `${name} ${has} no folder ${cause.path}` };
     case 'cannot-test': {
-      const fix = `install${there} what \`${cause.command}\` needs`;
-      return { what: `${name} cannot run the repository's tests`, fix };
+      const fix = `install${locationSuffix} what \`${cause.command}\` needs`;
+      return { summary: `${name} cannot run the repository's tests`, fix };
     }
     case 'no-git':
-      return { what: `${name} ${has} no git 2.31 or later`, fix: `install it${there}` };
+      return { summary: `${name} ${has} no git 2.31 or later`, fix: `install it${locationSuffix}` };
     case 'no-ssh':
-      return { what: `${name} ${has} no ssh, which git needs for the repository`, fix: `install it${there}` };
+      return {
+        summary: `${name} ${has} no ssh, which git needs for the repository`,
+        fix: `install it${locationSuffix}`,
+      };
     case 'no-sandbox':
-      return { what: `${name} cannot confine agents`, detail: cause.said, fix: `run \`peer doctor\`${there}` };
+      return {
+        summary: `${name} cannot confine agents`,
+        detail: cause.said,
+        fix: `run \`peer doctor\`${locationSuffix}`,
+      };
     case 'disk-full':
-      return { what: `${owner} disk${plural} ${is} full`, detail: cause.said, fix: `free some disk space${there}` };
+      return {
+        summary: `${possessive} disk${pluralSuffix} ${is} full`,
+        detail: cause.said,
+        fix: `free some disk space${locationSuffix}`,
+      };
     case 'memory-full':
-      return { what: `${owner} memory is full`, fix: `close some programs${there}` };
+      return { summary: `${possessive} memory is full`, fix: `close some programs${locationSuffix}` };
     case 'system-error':
-      return { what: `${name} cannot use ${their} own files`, detail: cause.said };
+      return { summary: `${name} cannot use ${their} own files`, detail: cause.said };
     case 'mirror-in-use':
-      return { what: `${name} ${is} repairing ${their} copy of the repository` };
+      return { summary: `${name} ${is} repairing ${their} copy of the repository` };
     case 'agent-fails': {
       const remoteFix = 'run the agent there by hand, then `peer resume`';
-      const fix = there === '' ? 'run it by hand to see why' : remoteFix;
-      return { what: `${owner} agent${plural} ended within seconds for two tasks in a row`, detail: cause.said, fix };
+      const fix = locationSuffix === '' ? 'run it by hand to see why' : remoteFix;
+      return {
+        summary: `${possessive} agent${pluralSuffix} ended within seconds for two tasks in a row`,
+        detail: cause.said,
+        fix,
+      };
     }
     case 'outdated': {
-      const what = `${name} ${has} an older version of issue-mesh, which does not know this kind of task`;
-      return { what, fix: `update it${there}` };
+      const summary = `${name} ${has} an older version of issue-mesh, which does not know this kind of task`;
+      return { summary, fix: `update it${locationSuffix}` };
     }
     case 'other':
-      return { what: `${name} declined for other reasons` };
+      return { summary: `${name} declined for other reasons` };
     case 'newer':
-      return { what: `${name} declined for a reason that only newer versions of issue-mesh know` };
+      return { summary: `${name} declined for a reason that only newer versions of issue-mesh know` };
   }
 }
 
 /**
- * Tells the user to set a variable. A remote peer must be restarted, because a running process does not see new
- * variables.
+ * Returns a hint to set an environment variable. The hint for another PC says to restart its peer, because a running
+ * process does not see new variables.
  */
-const setVariableHint = (variable: string, there: ' there' | ''): string =>
-  there === '' ? `set ${variable}` : `start the peer there with ${variable}`;
+const setVariableHint = (variable: string, locationSuffix: ' there' | ''): string =>
+  locationSuffix === '' ? `set ${variable}` : `start the peer there with ${variable}`;
 
 /** Returns a login's display name and how to replace the login. */
 function describeLogin(
   login: Extract<Cause, { code: 'login-rejected' }>['login'],
-  there: ' there' | '',
+  locationSuffix: ' there' | '',
 ): readonly [name: string, fix: string] {
   switch (login) {
     case 'api-key':
-      return ['API key', setVariableHint('a valid ANTHROPIC_API_KEY', there)];
+      return ['API key', setVariableHint('a valid ANTHROPIC_API_KEY', locationSuffix)];
     case 'auth-token':
-      return ['API token', setVariableHint('a valid ANTHROPIC_AUTH_TOKEN', there)];
+      return ['API token', setVariableHint('a valid ANTHROPIC_AUTH_TOKEN', locationSuffix)];
     case 'oauth-token':
-      return ['Claude Code token', setVariableHint('a new CLAUDE_CODE_OAUTH_TOKEN from `claude setup-token`', there)];
+      return [
+        'Claude Code token',
+        setVariableHint('a new CLAUDE_CODE_OAUTH_TOKEN from `claude setup-token`', locationSuffix),
+      ];
     case 'plan':
-      return ['Claude Code login', `run \`claude\`${there} and /login`];
+      return ['Claude Code login', `run \`claude\`${locationSuffix} and /login`];
     case 'openai-key':
-      return ['OpenAI key', setVariableHint('a valid CODEX_API_KEY', there)];
+      return ['OpenAI key', setVariableHint('a valid CODEX_API_KEY', locationSuffix)];
     case 'codex-login':
-      return ['Codex login', `run \`codex login\`${there}`];
+      return ['Codex login', `run \`codex login\`${locationSuffix}`];
     default:
-      return ['login', `log in again${there}`];
+      return ['login', `log in again${locationSuffix}`];
   }
 }
 

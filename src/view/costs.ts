@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../protocol/values/money.ts';
-import { costUsd, type TaskJson } from './task-json.ts';
-import { isUnstarted } from './task-text.ts';
+import { costUsdSchema, type TaskJson } from './task-json.ts';
+import { wasRefusedBeforeStart } from './task-text.ts';
 
 /**
  * The agent costs for one day, repository, PC and agent. Every PC knows all tasks, so any PC can compute the costs of
@@ -10,14 +10,15 @@ import { isUnstarted } from './task-text.ts';
  */
 
 export const costRowSchema = z.object({
-  /** The UTC day. An attempt counts towards the day on which it ended. */
+  /** The UTC day on which the attempts ended. */
   day: z.iso.date(),
   repository: z.string(),
-  /** Null if the PC is no longer known. */
+  /** The PC that ran the agent. Null if that PC is no longer known. */
   peer: peerIdSchema.nullable(),
   agent: z.string().nullable(),
-  /** Null if no run has a price, as with a subscription plan. */
-  costUsd,
+  /** Total cost. Null if no run has a price, as with a subscription plan. */
+  costUsd: costUsdSchema,
+  /** The number of agent runs. An attempt and its review each count as one run. */
   runs: z.int().nonnegative(),
   /** The number of runs without a price. */
   unpriced: z.int().nonnegative(),
@@ -37,12 +38,12 @@ export const costsQuerySchema = z.object({ from: z.iso.date().optional(), to: z.
 export const dayText = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
 
 /**
- * Returns an attempt's cost rows. A review is attributed to the reviewing PC and agent. A running attempt without a
- * cost does not count as unpriced, because it may not have reported one yet.
+ * Returns an attempt's cost rows. A review gets a separate row, for the reviewing PC and agent. A running attempt never
+ * counts as unpriced, because it may still report a cost.
  */
 function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][number], day: string): readonly CostRow[] {
-  const { worker, agent, costUsd: total, endedAt, review } = attempt;
-  const row = (peer: CostRow['peer'], agentName: string | null, usd: number | null): CostRow => ({
+  const { worker, agent, costUsd: totalUsd, endedAt, review } = attempt;
+  const createRow = (peer: CostRow['peer'], agentName: string | null, usd: number | null): CostRow => ({
     day,
     repository,
     peer,
@@ -51,17 +52,17 @@ function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][num
     runs: 1,
     unpriced: usd === null && endedAt !== null ? 1 : 0,
   });
-  if (review === undefined) return [row(worker, agent, total)];
-  const workerUsd = remainingUsd(total ?? 0, review.costUsd) || null;
-  return [row(worker, agent, workerUsd), row(review.peer ?? worker, review.agent, review.costUsd)];
+  if (review === undefined) return [createRow(worker, agent, totalUsd)];
+  const workerUsd = remainingUsd(totalUsd ?? 0, review.costUsd) || null;
+  return [createRow(worker, agent, workerUsd), createRow(review.peer ?? worker, review.agent, review.costUsd)];
 }
 
 /** Returns the costs of ended attempts. These figures are final. */
-export const endedCosts = (tasks: Iterable<TaskJson>): readonly CostRow[] =>
+export const endedAttemptCosts = (tasks: Iterable<TaskJson>): readonly CostRow[] =>
   sumRows(
     [...tasks].flatMap((task) =>
       task.attempts.flatMap((attempt) =>
-        attempt.endedAt === null || isUnstarted(attempt)
+        attempt.endedAt === null || wasRefusedBeforeStart(attempt)
           ? []
           : attemptRows(task, attempt, attempt.endedAt.slice(0, 10)),
       ),
@@ -69,13 +70,13 @@ export const endedCosts = (tasks: Iterable<TaskJson>): readonly CostRow[] =>
   );
 
 /** Returns the costs that running attempts have reported so far. */
-export const runningCosts = (tasks: Iterable<TaskJson>, nowMs: number): readonly CostRow[] =>
+export const runningAttemptCosts = (tasks: Iterable<TaskJson>, nowMs: number): readonly CostRow[] =>
   [...tasks].flatMap((task) =>
     task.attempts.flatMap((attempt) => (attempt.endedAt === null ? attemptRows(task, attempt, dayText(nowMs)) : [])),
   );
 
 export const allCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>
-  sumRows([...endedCosts(tasks), ...runningCosts(tasks, nowMs)]);
+  sumRows([...endedAttemptCosts(tasks), ...runningAttemptCosts(tasks, nowMs)]);
 
 type RowKey = (row: CostRow) => string;
 
@@ -99,15 +100,15 @@ const addRows = (a: CostRow, b: CostRow): CostRow => ({
 const countRuns = (rows: readonly CostRow[] = []): number => rows.reduce((sum, { runs }) => sum + runs, 0);
 
 /**
- * Merges two sets of rows by taking, for each day, the set with more runs. A day's run count only grows until its tasks
- * are pruned, so nothing is counted twice or lost.
+ * Merges stored and current rows. For each day, the source with more runs wins. A day's run count only grows until its
+ * tasks are pruned, so nothing is counted twice or lost.
  */
 export function mergeByMaximum(storedRows: readonly CostRow[], currentRows: readonly CostRow[]): readonly CostRow[] {
   const [storedByDay, currentByDay] = [storedRows, currentRows].map((rows) => Map.groupBy(rows, ({ day }) => day));
   const days = new Set([...(storedByDay?.keys() ?? []), ...(currentByDay?.keys() ?? [])]);
   return [...days].toSorted().flatMap((day) => {
-    const stored = storedByDay?.get(day) ?? [];
-    const current = currentByDay?.get(day) ?? [];
-    return countRuns(current) >= countRuns(stored) ? current : stored;
+    const storedDayRows = storedByDay?.get(day) ?? [];
+    const currentDayRows = currentByDay?.get(day) ?? [];
+    return countRuns(currentDayRows) >= countRuns(storedDayRows) ? currentDayRows : storedDayRows;
   });
 }

@@ -5,15 +5,18 @@ import type { TaskJson } from './task-json.ts';
 const followUpLabels = { review: 'review', checks: 'failed checks', conflict: 'merge conflict' } as const;
 
 /**
- * Returns what a task is about: `acme/widgets#7`, `acme/widgets PR #12: failed checks`, or the repository of a prompt.
+ * Returns what a task is about: an issue (`acme/widgets#7`), a follow-up (`acme/widgets PR #12: failed checks`), or
+ * just the repository for a free-text task.
  */
 export function taskSubjectOf({ key, repository }: Pick<TaskJson, 'key' | 'repository'>): string {
   const followUp = parsePullKey(key);
   if (followUp === null) return formatTaskKey(key) ?? repository;
-  return `${followUp.repository} PR #${followUp.number}: ${followUpLabels[followUp.event.need]}`;
+  return `${followUp.repository} PR #${followUp.number}: ${followUpLabels[followUp.event.kind]}`;
 }
 
-/** Returns the id of the pull request that a task created or works on, or null. */
+/**
+ * Returns the key (`acme/widgets!12`) of the pull request that a task created or works on, or null if there is none.
+ */
 export function pullKeyOf({ key, repository, result }: TaskJson): string | null {
   const followUp = parsePullKey(key);
   if (followUp !== null) return `${followUp.repository}!${followUp.number}`;
@@ -21,45 +24,53 @@ export function pullKeyOf({ key, repository, result }: TaskJson): string | null 
 }
 
 /**
- * Returns a predicate for failures that no longer need a user: their pull request is merged or closed, or later work on
- * it has superseded them.
+ * Returns a predicate that tells whether a failed task no longer needs the user's attention. That is the case once its
+ * pull request is merged or closed, or a later task on the pull request supersedes it.
  */
 export function createSupersededCheck(tasks: Iterable<TaskJson>): (task: TaskJson) => boolean {
   const closedPulls = new Set<string>();
-  const followUps = new Map<string, TaskJson[]>();
+  const tasksByPull = new Map<string, TaskJson[]>();
   for (const task of tasks) {
-    const pull = pullKeyOf(task);
-    if (pull === null) continue;
-    if ((task.result?.pullRequest?.state ?? 'open') !== 'open') closedPulls.add(pull);
-    if (task.state !== 'cancelled') followUps.set(pull, [...(followUps.get(pull) ?? []), task]);
+    const pullKey = pullKeyOf(task);
+    if (pullKey === null) continue;
+    if ((task.result?.pullRequest?.state ?? 'open') !== 'open') closedPulls.add(pullKey);
+    if (task.state !== 'cancelled') tasksByPull.set(pullKey, [...(tasksByPull.get(pullKey) ?? []), task]);
   }
   return (task) => {
-    const pull = pullKeyOf(task);
-    if (pull === null) return false;
-    return closedPulls.has(pull) || (followUps.get(pull) ?? []).some((later) => supersedes(later, task));
+    const pullKey = pullKeyOf(task);
+    if (pullKey === null) return false;
+    return (
+      closedPulls.has(pullKey) || (tasksByPull.get(pullKey) ?? []).some((laterTask) => supersedes(laterTask, task))
+    );
   };
 }
 
 /**
- * Any later follow-up supersedes failed checks or a conflict, because it tests and merges again. A review or an open
- * question is superseded only by a later follow-up of the same kind.
+ * Whether `laterTask` makes `failedTask` obsolete. Any later follow-up supersedes one for failed checks or a conflict,
+ * because every follow-up tests and merges again. A follow-up for a review, or with an open question, is superseded
+ * only by one of the same kind.
  */
-function supersedes(later: TaskJson, failed: TaskJson): boolean {
-  if (later.createdAt <= failed.createdAt) return false;
-  const need = parsePullKey(failed.key)?.event.need;
-  const anyKindSupersedes = need !== 'review' && failed.question === null;
-  return anyKindSupersedes || parsePullKey(later.key)?.event.need === need;
+function supersedes(laterTask: TaskJson, failedTask: TaskJson): boolean {
+  if (laterTask.createdAt <= failedTask.createdAt) return false;
+  const followUpKind = parsePullKey(failedTask.key)?.event.kind;
+  const anyKindSupersedes = followUpKind !== 'review' && failedTask.question === null;
+  return anyKindSupersedes || parsePullKey(laterTask.key)?.event.kind === followUpKind;
 }
 
 /**
  * Returns the failed follow-ups of one pull request that still need a user. Failed checks and conflicts count only for
  * the current head commit.
  */
-export function openFailures(followUps: readonly TaskJson[], head: string | undefined): readonly TaskJson[] {
+export function findUnresolvedFailures(
+  followUps: readonly TaskJson[],
+  headCommit: string | undefined,
+): readonly TaskJson[] {
   const isSuperseded = createSupersededCheck(followUps);
   return followUps.filter((task) => {
     const isForOldCommit =
-      parsePullKey(task.key)?.event.need !== 'review' && head !== undefined && !task.key.endsWith(`:${head}`);
+      parsePullKey(task.key)?.event.kind !== 'review' &&
+      headCommit !== undefined &&
+      !task.key.endsWith(`:${headCommit}`);
     return task.state === 'failed' && !isForOldCommit && !isSuperseded(task);
   });
 }

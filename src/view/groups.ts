@@ -5,11 +5,11 @@ import { isEnded } from './task-text.ts';
 import { isWaitingForUser } from './wait-reason.ts';
 
 /**
- * The groups of the task list, by what the tasks need from the user, most urgent first. Shared by the terminal and the
- * web page.
+ * The groups of the task list in the terminal and on the web page, most urgent first. `person` holds the tasks that
+ * need the user's attention.
  */
-export const Groups = ['person', 'review', 'working', 'waiting', 'merged', 'ended'] as const;
-export type GroupName = (typeof Groups)[number];
+export const GroupNames = ['person', 'review', 'working', 'waiting', 'merged', 'ended'] as const;
+export type GroupName = (typeof GroupNames)[number];
 
 export const groupHeadings: Readonly<Record<GroupName, string>> = {
   person: 'Needs you',
@@ -27,7 +27,10 @@ export interface Group {
 
 /** How long a failure stays in "Needs you". A failure on Friday evening is still shown on Monday. */
 export const attentionPeriodMs = 3 * 24 * 3_600_000;
-/** How long a pull request is tracked. After that, no review is expected and no PC polls it. */
+/**
+ * How long the mesh tracks an open pull request. After this time, no PC polls the pull request and it no longer counts
+ * as awaiting review.
+ */
 export const pullTrackingMs = 14 * 24 * 3_600_000;
 
 /** Returns the time of the task's last change: its resolution, the end of its last attempt, or its submission. */
@@ -35,7 +38,8 @@ export const changedAt = ({ resolution, attempts, createdAt }: TaskJson): string
   resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
 
 /**
- * Sorts tasks into groups, and omits empty groups. An issue is listed once, unless it has several open pull requests.
+ * Sorts tasks into groups, and omits empty groups. A retried or duplicate task is hidden behind its replacement, unless
+ * the task's result still awaits review.
  */
 export function groupTasks(tasks: Iterable<TaskJson>, nowMs: number): readonly Group[] {
   const allTasks = [...tasks];
@@ -48,33 +52,36 @@ export function groupTasks(tasks: Iterable<TaskJson>, nowMs: number): readonly G
     ended: [],
   };
   const isSuperseded = createSupersededCheck(allTasks);
-  const published: TaskJson[] = [];
+  const publishedTasks: TaskJson[] = [];
   const knownIds = new Set<string>(allTasks.map(({ id }) => id));
   for (const task of allTasks) {
     if (task.status !== 'in-review' && knownIds.has(task.retriedAs ?? task.duplicateOf ?? '')) continue;
     const group = groupOf(task, nowMs, isSuperseded);
-    if (group === 'published') published.push(task);
+    if (group === 'published') publishedTasks.push(task);
     else groups[group].push(task);
   }
-  const pullsWithWork = new Set(
+  const pullsWithPendingWork = new Set(
     (['person', 'working', 'waiting'] as const).flatMap((group) => groups[group].map(pullKeyOf)),
   );
   const listedPulls = new Set<string>();
-  for (const task of published.sort(byOldest)) {
-    const pull = pullKeyOf(task);
+  for (const task of publishedTasks.sort(byOldest)) {
+    const pullKey = pullKeyOf(task);
     // List each pull request once, under the task that created it.
-    const isAlreadyListed = pull !== null && listedPulls.has(pull);
+    const isAlreadyListed = pullKey !== null && listedPulls.has(pullKey);
     // A pull request with pending work is not ready for review.
-    const openPullGroup = pull !== null && pullsWithWork.has(pull) ? 'waiting' : 'review';
+    const openPullGroup = pullKey !== null && pullsWithPendingWork.has(pullKey) ? 'waiting' : 'review';
     groups[isAlreadyListed ? 'ended' : task.status === 'merged' ? 'merged' : openPullGroup].push(task);
-    if (pull !== null) listedPulls.add(pull);
+    if (pullKey !== null) listedPulls.add(pullKey);
   }
-  return Groups.flatMap((name) =>
+  return GroupNames.flatMap((name) =>
     groups[name].length === 0 ? [] : [{ name, tasks: groups[name].sort(sortOrders[name] ?? byLatestChange) }],
   );
 }
 
-/** Returns a task's group, or `published` if the group depends on other work on the same pull request. */
+/**
+ * Returns a task's group. For a task with a published branch or pull request, returns the placeholder `published`: its
+ * group depends on the other tasks for that pull request.
+ */
 function groupOf(
   task: TaskJson,
   nowMs: number,
@@ -94,7 +101,8 @@ function groupOf(
     case 'in-review': {
       if (task.result?.verified === false && needsUser()) return 'person';
       const pull = task.result?.pullRequest;
-      // The mesh never learns whether a branch on a git server was merged, so go by age.
+      // The result is a plain branch. The mesh cannot tell whether a git server has merged it, so treat it as ended
+      // once it is old.
       if (pull == null) return isRecent ? 'published' : 'ended';
       const isAbandoned = pull.unknownSince !== undefined && nowMs - Date.parse(pull.unknownSince) > pullTrackingMs;
       return isAbandoned ? 'ended' : 'published';
@@ -112,9 +120,9 @@ function groupOf(
 const byId = (a: TaskJson, b: TaskJson): number => (a.id < b.id ? -1 : 1);
 
 function byLatestChange(a: TaskJson, b: TaskJson): number {
-  const left = changedAt(a);
-  const right = changedAt(b);
-  return left > right ? -1 : left < right ? 1 : byId(a, b);
+  const aChangedAt = changedAt(a);
+  const bChangedAt = changedAt(b);
+  return aChangedAt > bChangedAt ? -1 : aChangedAt < bChangedAt ? 1 : byId(a, b);
 }
 
 const byOldest = (a: TaskJson, b: TaskJson): number =>
@@ -124,7 +132,7 @@ const byOldest = (a: TaskJson, b: TaskJson): number =>
 const byStartOrder = (a: TaskJson, b: TaskJson): number =>
   Number(isEnded(a)) - Number(isEnded(b)) || priorityRank(b.priority) - priorityRank(a.priority) || byOldest(a, b);
 
-/** The sort order of each group. All other groups show the latest change first. */
+/** The groups with a special sort order. All other groups show the latest change first. */
 const sortOrders: Readonly<Partial<Record<GroupName, (a: TaskJson, b: TaskJson) => number>>> = {
   // Oldest first, so a row keeps its position when other work starts.
   working: byOldest,
@@ -132,18 +140,18 @@ const sortOrders: Readonly<Partial<Record<GroupName, (a: TaskJson, b: TaskJson) 
 };
 
 interface AllocationStep {
-  readonly names: readonly GroupName[];
+  readonly groupNames: readonly GroupName[];
   /** Maximum number of tasks per group in this step. */
   readonly maxTasks?: number;
 }
 
-/** The order in which groups are given lines. Groups within one step get equal shares. */
+/** The order in which groups get screen lines when space is short. Groups within one step get equal shares. */
 const allocationSteps: readonly AllocationStep[] = [
-  // First give each group one line, so many questions cannot hide a pending review.
-  { names: ['person', 'working', 'review', 'waiting'], maxTasks: 1 },
-  { names: ['person', 'working'] },
-  { names: ['review', 'waiting'] },
-  { names: ['merged', 'ended'] },
+  // First give each active group one line, so that a long "Needs you" list cannot crowd out the other groups.
+  { groupNames: ['person', 'working', 'review', 'waiting'], maxTasks: 1 },
+  { groupNames: ['person', 'working'] },
+  { groupNames: ['review', 'waiting'] },
+  { groupNames: ['merged', 'ended'] },
 ];
 
 /**
@@ -151,19 +159,23 @@ const allocationSteps: readonly AllocationStep[] = [
  * of its tasks fit.
  */
 export function allocateLines(groups: readonly Group[], availableLines: number): readonly number[] {
-  const shares = groups.map(() => 0);
+  const lineCounts = groups.map(() => 0);
   let remainingLines = availableLines - groups.length;
-  for (const { names, maxTasks = Number.POSITIVE_INFINITY } of allocationSteps) {
-    for (let round = 0, hasMoreTasks = true; hasMoreTasks && remainingLines > 0 && round < maxTasks; round += 1) {
+  for (const { groupNames, maxTasks = Number.POSITIVE_INFINITY } of allocationSteps) {
+    for (
+      let taskIndex = 0, hasMoreTasks = true;
+      hasMoreTasks && remainingLines > 0 && taskIndex < maxTasks;
+      taskIndex += 1
+    ) {
       hasMoreTasks = false;
       for (const [index, { name, tasks }] of groups.entries()) {
-        if (remainingLines < 1 || !names.includes(name) || tasks.length <= round) continue;
+        if (remainingLines < 1 || !groupNames.includes(name) || tasks.length <= taskIndex) continue;
         hasMoreTasks = true;
-        if ((shares[index] ?? 0) > round) continue;
-        shares[index] = round + 1;
+        if ((lineCounts[index] ?? 0) > taskIndex) continue;
+        lineCounts[index] = taskIndex + 1;
         remainingLines -= 1;
       }
     }
   }
-  return shares;
+  return lineCounts;
 }

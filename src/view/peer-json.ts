@@ -1,32 +1,40 @@
 import { z } from 'zod';
 import { knownCauseSchema } from '../protocol/causes.ts';
 import { peerIdSchema } from '../protocol/values/ids.ts';
-import { costUsd, time } from './task-json.ts';
+import { costUsdSchema, timestampSchema } from './task-json.ts';
 
 /** A PC as it appears in the API and in `--json` output. */
 export const peerJsonSchema = z.object({
   peer: peerIdSchema,
   name: z.string(),
+  /** Whether this entry describes the PC that answered the request. */
   self: z.boolean(),
   specialties: z.array(z.string()),
+  /** Maximum number of attempts that the PC runs at once. */
   capacity: z.int(),
+  /** Number of attempts that the PC is running now. */
   running: z.int(),
   /** The executor that currently takes new work. Null if the PC has no agent. */
   executor: z.string().nullable(),
   /**
-   * All of the PC's agents in order of preference, each with the time until which it is unavailable. Empty for older
-   * peers.
+   * All of the PC's agents in order of preference. `until` says when an unavailable agent can work again. Empty if the
+   * PC runs a version that does not report its agents.
    */
-  agents: z.array(z.object({ name: z.string(), until: time.nullable() })).default([]),
-  /** Null if agents run unconfined. */
+  agents: z.array(z.object({ name: z.string(), until: timestampSchema.nullable() })).default([]),
+  /** The name of the PC's sandbox. Null if agents run unconfined. */
   sandbox: z.string().nullable(),
-  unavailable: z.object({ until: time.nullable(), reason: z.string(), why: knownCauseSchema }).nullable(),
-  /** Why the PC cannot work on GitHub tasks, as text and as data. Null if it can. */
+  /** Set while the PC takes no work. `reason` is the explanation as text, and `why` is the same as structured data. */
+  unavailable: z.object({ until: timestampSchema.nullable(), reason: z.string(), why: knownCauseSchema }).nullable(),
+  /**
+   * Set if the PC cannot work on GitHub tasks. `reason` is the explanation as text, and `why` is the same as structured
+   * data.
+   */
   noGitHub: z.object({ reason: z.string(), why: knownCauseSchema }).nullable(),
+  /** Time since the last contact with the PC. 0 while it is connected. */
   lastSeenMs: z.number(),
   connected: z.boolean(),
   version: z.string(),
   /** The PC's agent costs for the current UTC day. Null if not reported. */
-  spentTodayUsd: costUsd,
+  spentTodayUsd: costUsdSchema,
 });
 export type PeerJson = z.infer<typeof peerJsonSchema>;

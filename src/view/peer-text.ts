@@ -14,23 +14,24 @@ interface LostPeer {
 }
 
 /**
- * Whether the PC's cost for today is unknown. `command` and `acp` agents report no cost, but other executors may have
- * run earlier today.
+ * Whether the PC's cost for today is unknown. The `command` and `acp` executors report no cost, so a total of 0 means
+ * nothing for them.
  */
 export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
   spentTodayUsd === null || ((executor === 'command' || executor === 'acp') && spentTodayUsd === 0);
 
-export const lostText = ({ lostAt }: LostPeer, nowMs: number): string =>
+export const lostPeerText = ({ lostAt }: LostPeer, nowMs: number): string =>
   `lost ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;
 
 /**
- * Explains why a PC takes no work, or returns null. The time comes first, because the end of the text may be truncated.
+ * Explains why a PC takes no work, or returns null. The text starts with "until …", because callers may truncate its
+ * end.
  */
 export function unavailableText({ unavailable, noGitHub, running }: PeerJson, nowMs: number): string | null {
-  // Mention the GitHub problem only while the PC is idle. Otherwise its task is shown.
+  // Mention missing GitHub access only while the PC is idle. A busy PC shows its task instead.
   if (unavailable === null) return noGitHub && running === 0 ? noGitHub.reason : null;
-  const until = unavailable.until === null ? '' : `until ${formatLocalTime(unavailable.until, nowMs)}: `;
-  return until + causeText(unavailable.why, null, null);
+  const untilPrefix = unavailable.until === null ? '' : `until ${formatLocalTime(unavailable.until, nowMs)}: `;
+  return untilPrefix + causeText(unavailable.why, null, null);
 }
 
 /** Describes a PC's agents, such as `codex takes new work, claude-code rests until 17:00`. */
@@ -46,22 +47,22 @@ export function agentsText({ agents, executor }: PeerJson, nowMs: number): strin
 
 /**
  * Lists the versions in the mesh, such as `0.2.0 on alpha and beta, 0.1.0 on gamma`. Returns null if all PCs run the
- * same version. Both maps are keyed by peer id.
+ * same version.
  */
 export function versionsText(
-  versions: Readonly<Record<string, string>>,
-  names: Readonly<Record<string, string>>,
+  versionByPeer: Readonly<Record<string, string>>,
+  nameByPeer: Readonly<Record<string, string>>,
 ): string | null {
-  const byVersion = Map.groupBy(Object.keys(versions), (peer) => versions[peer]);
+  const byVersion = Map.groupBy(Object.keys(versionByPeer), (peer) => versionByPeer[peer]);
   if (byVersion.size < 2) return null;
-  const text = [...byVersion].map(
+  const phrases = [...byVersion].map(
     ([version, peers]) =>
       `${version} on ${joinWords(
-        peers.map((peer) => names[peer] ?? peer),
+        peers.map((peer) => nameByPeer[peer] ?? peer),
         'and',
       )}`,
   );
-  return text.join(', ');
+  return phrases.join(', ');
 }
 
 /** Whether a PC is currently working on the task. If not, `task.worker` is the most recent worker. */
@@ -85,9 +86,9 @@ export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: n
   const unavailableReason = unavailableText(peer, nowMs);
   if (unavailableReason !== null && peer.unavailable !== null) return { text: unavailableReason, tone: 'act' };
   if (title !== undefined) return { text: title, tone: 'plain' };
-  // The PC's load update can arrive before the task's update.
+  // The PC can report that it is busy before this peer learns which task it runs.
   if (running > 0) return { text: 'at work', tone: 'plain' };
-  // Keep the tone quiet even without GitHub access: not every user needs GitHub.
-  const idle = `idle, best at ${specialties.join(', ') || 'nothing in particular'}`;
-  return { text: unavailableReason === null ? idle : `${idle}; ${unavailableReason}`, tone: 'quiet' };
+  // Missing GitHub access does not raise the tone, because not every user needs GitHub.
+  const idleText = `idle, best at ${specialties.join(', ') || 'nothing in particular'}`;
+  return { text: unavailableReason === null ? idleText : `${idleText}; ${unavailableReason}`, tone: 'quiet' };
 }

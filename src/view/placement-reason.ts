@@ -4,8 +4,11 @@ import type { BidJson, TaskJson } from './task-json.ts';
 import type { PeerNameLookup } from './task-text.ts';
 import { waitText } from './wait-reason.ts';
 
-/** Display text for each component of a bid's score, highest weight first. */
-const advantages: readonly (readonly [part: string, words: string])[] = [
+/**
+ * Display text for each component of a bid's score, highest weight first. `warm` means that the PC has already cloned
+ * the repository.
+ */
+const advantageTexts: readonly (readonly [part: string, words: string])[] = [
   ['specialty', 'it is better at this kind of task'],
   ['freeSlots', 'it has more room'],
   ['warm', 'it has a clone of the repository'],
@@ -17,31 +20,34 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
   const winningBid = bids.find(({ peer }) => peer === worker);
   if (winningBid === undefined || winningBid.decline !== null) return null;
   const otherBids = bids.filter((bid) => bid !== winningBid);
-  const rival = otherBids.find(({ decline }) => decline === null);
-  const declined = groupDeclines(
+  const rivalBid = otherBids.find(({ decline }) => decline === null);
+  const declineGroups = groupDeclines(
     otherBids.flatMap(({ peer, decline }) => {
       if (decline === null) return [];
       const until = decline.until === null ? null : wallMs(Date.parse(decline.until));
       return [{ name: nameOf(peer), decline: { type: 'decline', why: decline.why, until } }];
     }),
   );
-  const reason = rival === undefined ? 'no other PC could take it' : compareBids(winningBid, rival, attempts, nameOf);
-  return `${nameOf(worker)}: ${reason}${declined.length === 0 ? '' : `; ${waitText({ type: 'declined', declined })}`}`;
+  const reason =
+    rivalBid === undefined ? 'no other PC could take it' : explainWinningBid(winningBid, rivalBid, attempts, nameOf);
+  return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${waitText({ type: 'declined', declined: declineGroups })}`}`;
 }
 
-function compareBids(
+function explainWinningBid(
   winningBid: BidJson,
-  rival: BidJson,
+  rivalBid: BidJson,
   attempts: TaskJson['attempts'],
   nameOf: PeerNameLookup,
 ): string {
-  const name = nameOf(rival.peer);
-  if (rival.score > winningBid.score) {
-    const hasTried = attempts.some(({ worker, outcome }) => worker === rival.peer && outcome !== null);
-    return hasTried ? `${name} has tried it already` : `it answered before ${name}`;
+  const rivalName = nameOf(rivalBid.peer);
+  if (rivalBid.score > winningBid.score) {
+    const hasTried = attempts.some(({ worker, outcome }) => worker === rivalBid.peer && outcome !== null);
+    return hasTried ? `${rivalName} has tried it already` : `it answered before ${rivalName}`;
   }
-  const winningAdvantages = advantages.filter(([part]) => (winningBid.parts[part] ?? 0) > (rival.parts[part] ?? 0));
+  const winningAdvantages = advantageTexts.filter(
+    ([component]) => (winningBid.parts[component] ?? 0) > (rivalBid.parts[component] ?? 0),
+  );
   return winningAdvantages.length === 0
-    ? `as good a choice as ${name}`
+    ? `as good a choice as ${rivalName}`
     : `${winningAdvantages.map(([, text]) => text).join(', ')}`;
 }

@@ -1,7 +1,14 @@
 import { formatElapsed, formatLocalTime } from '../base/console-text.ts';
 import { changedAt, type GroupName } from './groups.ts';
 import type { TaskJson } from './task-json.ts';
-import { isEnded, nextRoundText, type PeerNameLookup, pullStatusText, splitQuestion, statusWord } from './task-text.ts';
+import {
+  isEnded,
+  nextRoundText,
+  type PeerNameLookup,
+  pullStateOrUnknownText,
+  splitQuestion,
+  statusWord,
+} from './task-text.ts';
 import { waitText } from './wait-reason.ts';
 
 /**
@@ -19,7 +26,7 @@ export interface StatusLabel {
 export function taskStatusLabel(task: TaskJson, group: GroupName, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
   switch (group) {
     case 'person':
-      return { text: attentionText(task), tone: 'act' };
+      return { text: needsUserText(task), tone: 'act' };
     case 'review':
       return { text: reviewText(task), tone: task.result?.pullRequest?.checks === 'failed' ? 'act' : 'plain' };
     case 'working':
@@ -35,16 +42,16 @@ export function taskStatusLabel(task: TaskJson, group: GroupName, nameOf: PeerNa
   }
 }
 
-const pendingWorkText = (task: TaskJson): string => `${pullName(task)} · has more work to do`;
+const pendingWorkText = (task: TaskJson): string => `${pullRequestLabel(task)} · has more work to do`;
 
 const shortWaitText = ({ waiting }: TaskJson): string | null => waiting && waitText(waiting, true);
 
-function attentionText(task: TaskJson): string {
-  if (task.question !== null) return `asks: ${splitQuestion(task.question).asked}`;
+function needsUserText(task: TaskJson): string {
+  if (task.question !== null) return `asks: ${splitQuestion(task.question).questionText}`;
   return task.status === 'failed' ? `failed: ${task.reason}` : (shortWaitText(task) ?? 'its tests fail');
 }
 
-const pullName = ({ result }: TaskJson): string | null =>
+const pullRequestLabel = ({ result }: TaskJson): string | null =>
   result?.pullRequest == null ? null : `PR #${result.pullRequest.number}`;
 
 /** Summarizes a result that awaits review, such as `PR #12 · approved, checks passed · reviewed by codex`. */
@@ -56,7 +63,7 @@ function reviewText(task: TaskJson): string {
     agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`);
   const testsText =
     task.result?.verified === false && `its tests fail${task.result.testProblem ? ' without it too' : ''}`;
-  return [pullName(task), testsText, nextRoundText(task), pullStatusText(pull), agentReviewText]
+  return [pullRequestLabel(task), testsText, nextRoundText(task), pullStateOrUnknownText(pull), agentReviewText]
     .filter(Boolean)
     .join(' · ');
 }
@@ -75,7 +82,7 @@ function workText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string
 }
 
 function endText(task: TaskJson): string {
-  const pull = pullName(task);
+  const pull = pullRequestLabel(task);
   switch (task.status) {
     // The group heading already says "Merged".
     case 'merged':

@@ -6,7 +6,7 @@ type StatusInput = Pick<
   'state' | 'waiting' | 'question' | 'retriedAs' | 'result' | 'dismissed' | 'resolution'
 >;
 
-/** Derives a task's user-facing status. */
+/** Derives a task's user-facing status. `newer` stands for a state that only a newer version of issue-mesh knows. */
 export function statusOf(task: StatusInput): Status {
   const { state, waiting, question, retriedAs, dismissed, resolution } = task;
   switch (state) {
@@ -28,8 +28,8 @@ export function statusOf(task: StatusInput): Status {
 }
 
 /**
- * Returns the status of a finished task. Each round of an issue has its own pull request, which stays open when a later
- * round starts.
+ * Returns the status of a task that is done. The state of its pull request or branch takes precedence over a retry,
+ * because each round has its own pull request.
  */
 function resultStatus({ result, retriedAs }: StatusInput): Status {
   const resultState = result?.pullRequest?.state ?? result?.branchState;
@@ -40,8 +40,8 @@ function resultStatus({ result, retriedAs }: StatusInput): Status {
 export const withStatus = (task: Omit<TaskJson, 'status'>): TaskJson => ({ ...task, status: statusOf(task) });
 
 /**
- * Adds `status` to every task in a response from an older peer. After an update, the old peer keeps running until it is
- * restarted.
+ * Adds `status` to every task in an API response that lacks the field. Such responses come from a peer that still runs
+ * an older version. Tasks are recognized by their `cancelPending` field.
  */
 export function backfillStatuses(response: unknown): unknown {
   if (Array.isArray(response)) return response.map(backfillStatuses);

@@ -3,21 +3,21 @@ import { formatUsd } from '../protocol/values/money.ts';
 import { explainPlacement } from './placement-reason.ts';
 import type { TaskJson } from './task-json.ts';
 import {
+  checkpointsText,
   hasLostMajority,
   isEnded,
-  isForked,
+  mayRunTwice,
   modelsText,
   nextStepText,
   type PeerNameLookup,
   resultText,
-  savedText,
   statusWord,
 } from './task-text.ts';
 import { explainWait } from './wait-reason.ts';
 
-/** The labelled details of a task, worded the same in every UI. Each UI shows as many as it has room for. */
+/** Builds the labelled details of a task, so that every UI uses the same wording. */
 
-/** A null text means that the detail does not apply. */
+/** One line of a task's details. `text` is null if the detail does not apply to the task. */
 export type DetailRow = readonly [label: string, text: string | null];
 
 /** Returns a task's details, most important first, because callers may truncate the list. */
@@ -40,10 +40,10 @@ export function taskDetails(task: TaskJson, nameOf: PeerNameLookup, nowMs: numbe
       isEnded(task) ? null : progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`,
     ],
     ['why', explainPlacement(task, nameOf)],
-    ['saved', savedText(task, nowMs)],
+    ['saved', checkpointsText(task, nowMs)],
     ['cost', costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd)],
     ['model', modelsText(task)],
-    ['twice?', isForked(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
+    ['twice?', mayRunTwice(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
     ['retry of', retryOf?.slice(0, 8) ?? null],
     ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
   ];

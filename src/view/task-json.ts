@@ -5,59 +5,71 @@ import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/i
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
 import { Statuses } from './statuses.ts';
 
-export const time = z.iso.datetime();
-export const costUsd = z.number().nonnegative().nullable();
+export const timestampSchema = z.iso.datetime();
+export const costUsdSchema = z.number().nonnegative().nullable();
 
-/** `newer`, here and below, stands for a value that only newer versions know. This version never acts on it. */
+/**
+ * The states of a task. In every enum of this file, `newer` stands for a value that only a newer version of issue-mesh
+ * knows.
+ */
 export const TaskStates = ['open', 'assigned', 'publishing', 'done', 'failed', 'cancelled', 'newer'] as const;
 
 const bidJsonSchema = z.object({
   peer: peerIdSchema,
-  /** 0 for a peer that declined. */
+  /** Higher is better. 0 if the peer declined the task. */
   score: z.number(),
+  /** The components of the score, by name. */
   parts: z.record(z.string(), z.number()),
-  /** Why the peer declined, as text (`declined`) and as data (`decline`). */
+  /** Why the peer declined, as text. `decline` has the same reason as structured data. */
   declined: z.string().nullable(),
-  decline: z.object({ why: knownCauseSchema, until: time.nullable() }).nullable(),
+  decline: z.object({ why: knownCauseSchema, until: timestampSchema.nullable() }).nullable(),
 });
 export type BidJson = z.infer<typeof bidJsonSchema>;
 
 const attemptJsonSchema = z.object({
   number: z.int(),
   worker: peerIdSchema,
-  startedAt: time,
-  endedAt: time.nullable(),
-  /** `done`, `failed`, `lapsed`, `refused`, `quota`, `drained` or `stopped`; null while the attempt runs. */
+  startedAt: timestampSchema,
+  endedAt: timestampSchema.nullable(),
+  /**
+   * How the attempt ended, or null while it runs: `done`, `failed`, `lapsed` (the worker was lost), `refused`, `quota`
+   * (a usage limit was reached), `drained` (interrupted by a shutdown) or `stopped`.
+   */
   outcome: z.string().nullable(),
   reason: z.string().nullable(),
   /** Set if a user took over the work. Such an attempt has not failed. */
   taken: z.literal(true).exactOptional(),
-  /** A folder on the worker's PC with work that could not be saved as a checkpoint, or null. */
+  /**
+   * The folder on the worker's PC that holds work which could not be saved as a checkpoint. Null if there is no such
+   * work.
+   */
   keptIn: z.string().nullable(),
   /** The cost so far while the attempt runs. Null if the agent does not report it. */
-  costUsd,
+  costUsd: costUsdSchema,
   /** The executor that ran the attempt, such as `codex`. Null while the attempt runs, or if unknown. */
   agent: z.string().nullable().default(null),
   /** The last model that the agent used. Absent if the agent does not report it. */
   model: z.string().optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
-  /** `finished`: the agent was done, and this work was ready to publish. */
+  /** The attempt's saved progress. `finished` is true if the agent was done and the checkpoint was ready to publish. */
   checkpoints: z.array(
-    z.object({ commit: commitIdSchema, at: time, number: z.int().nullable(), finished: z.boolean() }),
+    z.object({ commit: commitIdSchema, at: timestampSchema, number: z.int().nullable(), finished: z.boolean() }),
   ),
 });
 
 const stallJsonSchema = z.discriminatedUnion('type', [
-  /** A majority of the task's electors is unreachable, so no decision is possible. */
+  /**
+   * A majority of the task's electors is unreachable, so no decision is possible. `unreachable` and `electors` are
+   * counts.
+   */
   z.object({ type: z.literal('unreachable'), unreachable: z.int(), electors: z.int() }),
   /**
-   * No peer accepts the task. Peers are grouped by cause, and groups that lack the fewest required specialties come
-   * first.
+   * Every peer has declined the task. `declined` groups the peers by cause, sorted by the fewest missing specialties.
    */
   z.object({
     type: z.literal('declined'),
-    declined: z.array(declineGroupSchema.extend({ why: knownCauseSchema, until: time.nullable() })),
+    declined: z.array(declineGroupSchema.extend({ why: knownCauseSchema, until: timestampSchema.nullable() })),
   }),
 ]);
 
@@ -68,31 +80,38 @@ export const taskJsonSchema = z.object({
   id: taskIdSchema,
   key: z.string(),
   round: z.int(),
-  /** The tasks of the previous round and of the newest later round, or null if unknown. */
+  /** The task of the previous round. Null if there is none or it is unknown. */
   retryOf: taskIdSchema.nullable(),
+  /** The task of the newest later round. Null if there is none or it is unknown. */
   retriedAs: taskIdSchema.nullable(),
   title: z.string(),
   state: z.enum(TaskStates),
   /** The user-facing status: `state` combined with what happened afterwards, such as a merge. */
   status: z.enum(Statuses),
-  /** How a user resolved the task after it ended, and when. `by` is a GitHub login or a PC. Absent if unresolved. */
-  resolution: z.object({ state: z.enum(ResolutionStates), at: time, by: z.string().nullable() }).exactOptional(),
+  /**
+   * How and when a user resolved the task after it ended. `by` is a GitHub login or a PC name. Absent if unresolved.
+   */
+  resolution: z
+    .object({ state: z.enum(ResolutionStates), at: timestampSchema, by: z.string().nullable() })
+    .exactOptional(),
   /** Why the task failed or was cancelled. */
   reason: z.string().nullable(),
   /** The task that this task duplicates, if it was cancelled for that reason. */
   duplicateOf: taskIdSchema.nullable(),
   priority: z.enum([...Priorities, 'newer']),
   repository: z.string(),
-  /** The URL of the task's issue or pull request. Null for a prompt. */
+  /** The URL of the task's issue or pull request. Null for a free-text task. */
   issueUrl: z.string().nullable(),
+  /** The specialties that the task needs. */
   requires: z.array(z.string()),
+  /** Why the task needs these specialties. */
   requiresReason: z.string(),
-  /** Whether only PCs with the `requires` specialties may take the task. Otherwise such PCs are merely preferred. */
+  /** If true, only PCs with the specialties in `requires` may take the task. If false, those PCs are only preferred. */
   requiresExplicit: z.boolean(),
   submitter: peerIdSchema,
   /** The GitHub event that started the task. Null if a user submitted it. */
-  trigger: z.object({ event: z.enum([...TriggerEvents, 'newer']), by: z.string(), at: time }).nullable(),
-  createdAt: time,
+  trigger: z.object({ event: z.enum([...TriggerEvents, 'newer']), by: z.string(), at: timestampSchema }).nullable(),
+  createdAt: timestampSchema,
   leader: peerIdSchema.nullable(),
   /** The current worker, or the last one. */
   worker: peerIdSchema.nullable(),
@@ -100,22 +119,23 @@ export const taskJsonSchema = z.object({
   attempt: z.int(),
   electors: z.array(namedPeerSchema),
   /**
-   * `number` counts the electorate changes. `forced` means that the last change had no majority, so the task may fork.
+   * The version of the task's set of electors. `number` counts the changes. `forced` means that the last change was
+   * made without a majority, so two peers may both work on the task.
    */
   generation: z.object({ number: z.int(), forced: z.boolean() }),
   bids: z.array(bidJsonSchema),
   attempts: z.array(attemptJsonSchema),
-  /** The total of all attempts. Null if none was reported. */
-  costUsd,
-  budgetUsd: costUsd,
-  progress: z.object({ at: time, text: z.string(), costUsd }).nullable(),
+  /** The total cost of all attempts. Null if no attempt reported a cost. */
+  costUsd: costUsdSchema,
+  budgetUsd: costUsdSchema,
+  progress: z.object({ at: timestampSchema, text: z.string(), costUsd: costUsdSchema }).nullable(),
   result: z
     .object({
       branch: z.string(),
       commit: commitIdSchema.nullable(),
       /**
-       * What the user did with the branch in a local folder. Absent while the branch is open, or if there is a pull
-       * request.
+       * Whether the user merged or deleted the branch in a local repository. Absent while the branch is open, or if
+       * there is a pull request.
        */
       branchState: z.enum(['merged', 'deleted']).exactOptional(),
       pullRequest: z
@@ -124,28 +144,29 @@ export const taskJsonSchema = z.object({
           url: z.string(),
           state: z.enum(['open', 'closed', 'merged']),
           /**
-           * Checks and review as last seen by the watching peer. Null if there are none, or if the repository is not
-           * watched.
+           * The CI status at the last poll. Null if there are no checks, or if the repository is not watched. The same
+           * applies to `review`.
            */
           checks: z.enum(['running', 'passed', 'failed']).nullable(),
           review: z.enum(['approved', 'changes-requested']).nullable(),
           /** A user action that is required before the merge. Absent if none is known. */
           waitsFor: z.string().exactOptional(),
-          /**
-           * When a PC last saw the pull request on GitHub. Present only if that was long ago, so the state may be
-           * stale.
-           */
-          unknownSince: time.exactOptional(),
+          /** When a PC last polled the pull request. Present only if that poll is so old that `state` may be stale. */
+          unknownSince: timestampSchema.exactOptional(),
         })
         .nullable(),
       /** Whether the repository's test command passed, or null if none was run. */
       verified: z.boolean().nullable(),
       /**
        * Why the tests did not pass, if the change is not at fault. `code` is `fails-on-base`, `not-comparable`,
-       * `blocked-host`, `local-service`, `hidden-path`, `missing-program` or `missing-version`.
+       * `blocked-host`, `local-service`, `hidden-path`, `missing-program` or `missing-version`. `subject` names the
+       * command, host, path or version concerned.
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
-      /** The agent review before publishing: the reviewer, and its number of remarks (null if the review failed). */
+      /**
+       * The review by a second agent before publishing. `by` names the reviewer. `remarks` counts its comments, and is
+       * null if the review failed.
+       */
       secondLook: z.object({ by: z.string(), remarks: z.int().nullable() }).exactOptional(),
     })
     .nullable(),
@@ -153,23 +174,24 @@ export const taskJsonSchema = z.object({
   question: z.string().nullable(),
   /** Set if a user has marked the task as needing no further work. */
   dismissed: z.literal(true).exactOptional(),
-  /** The question that the task ended with, once it has been answered. The work continues as `retriedAs`. */
+  /** The text of the agent's question, after a user has answered it. The work continues in the task `retriedAs`. */
   answered: z.string().exactOptional(),
-  /** Why the task is waiting, as text (`stalled`) and as data (`waiting`). */
+  /** Why the task is waiting, as text. `waiting` has the same reason as structured data. */
   stalled: z.string().nullable(),
   waiting: stallJsonSchema.nullable(),
   /**
-   * Whether a cancel requested at this peer is waiting for a majority of the electors. `adopt` withdraws the request.
+   * Whether a cancellation requested at this peer still waits for a majority of the electors. `peer adopt` withdraws
+   * the request.
    */
   cancelPending: z.boolean(),
   /**
-   * The saved work that `retry` would continue from, its expiry, and the peers that hold it. Null if there is none.
-   * `finished` means that it can be published without running an agent.
+   * The saved work that `peer retry` would continue from, or null. `peers` store it until the time `until`. `finished`
+   * means that the work can be published without running an agent.
    */
-  keptWork: z.object({ finished: z.boolean(), until: time, peers: z.array(namedPeerSchema) }).nullable(),
+  keptWork: z.object({ finished: z.boolean(), until: timestampSchema, peers: z.array(namedPeerSchema) }).nullable(),
   history: z.array(
     z.object({
-      at: time,
+      at: timestampSchema,
       event: z.string(),
       detail: z.string(),
       by: peerIdSchema,

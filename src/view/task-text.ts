@@ -22,13 +22,16 @@ interface MeshNames {
   readonly names: Readonly<Record<string, string>>;
 }
 
-export function createNameLookup(status: MeshNames): PeerNameLookup {
-  const onlinePeers = status.peers.map(({ peer, name }) => [peer, name] as const);
-  const names = new Map<string, string>([...Object.entries(status.names), ...onlinePeers]);
+export function createNameLookup(meshNames: MeshNames): PeerNameLookup {
+  const onlinePeers = meshNames.peers.map(({ peer, name }) => [peer, name] as const);
+  const names = new Map<string, string>([...Object.entries(meshNames.names), ...onlinePeers]);
   return (peer) => (peer === null ? '-' : sanitizeName(names.get(peer) ?? peer.slice(-8)));
 }
 
-/** Names the PC that submitted the task. A temporary client, used on a PC without a running peer, has no known name. */
+/**
+ * Names the PC that submitted the task. A PC whose peer is not running submits under a temporary id, for which `nameOf`
+ * finds no name.
+ */
 export const submitterText = ({ submitter }: Pick<TaskJson, 'submitter'>, nameOf: PeerNameLookup): string =>
   nameOf(submitter) === submitter.slice(-8) ? 'a PC whose peer was off' : nameOf(submitter);
 
@@ -48,8 +51,11 @@ export function remainingTasksText({
   return `${pluralize(openCount, 'task')} ${openCount === 1 ? 'waits' : 'wait'} until a PC of the mesh runs again`;
 }
 
-/** Whether two peers may be working on the task. This can happen in a mesh of two PCs, or after an adoption. */
-export const isForked = (task: TaskJson): boolean => task.generation.forced && !isEnded(task);
+/**
+ * Whether two peers may be working on the task, because its electors were replaced without a majority. This happens in
+ * a mesh of two PCs, or after `peer adopt`.
+ */
+export const mayRunTwice = (task: TaskJson): boolean => task.generation.forced && !isEnded(task);
 
 /** Whether a majority of the electors is unreachable from the peer that reported the task. */
 export const hasLostMajority = ({ electors }: Pick<TaskJson, 'electors'>): boolean =>
@@ -75,11 +81,11 @@ export function statusWord({ status, state, waiting, answered, resolution }: Tas
 }
 
 /**
- * Returns the question that a failed task ended with, even if it has since been answered, or else the failure reason.
+ * Returns why a task failed: the agent's question if it ended with one (answered or not), or else the failure reason.
  */
 export function failureText({ question, answered, reason }: TaskJson): string | null {
   const finalQuestion = question ?? answered;
-  return finalQuestion == null ? reason : splitQuestion(finalQuestion).asked;
+  return finalQuestion == null ? reason : splitQuestion(finalQuestion).questionText;
 }
 
 /**
@@ -89,19 +95,22 @@ export const nextRoundText = ({ retriedAs, answered }: Pick<TaskJson, 'retriedAs
   retriedAs && `${answered === undefined ? 'retried' : 'goes on'} as ${retriedAs.slice(0, 8)}`;
 
 /**
- * Splits an agent's message into its findings (`said`) and its question (`asked`). The question starts at the first
- * line with a question mark and includes everything after it, such as a list of choices. Without a question mark, the
- * whole message is the question.
+ * Splits an agent's message into the introductory lines and the question. The question starts at the first line with a
+ * question mark and includes everything after it, such as a list of choices. Without a question mark, the whole message
+ * is the question.
  */
-export function splitQuestion(question: string): { readonly said: readonly string[]; readonly asked: string } {
-  const lines = question.split('\n').filter((line) => line.trim() !== '');
+export function splitQuestion(message: string): {
+  readonly introLines: readonly string[];
+  readonly questionText: string;
+} {
+  const lines = message.split('\n').filter((line) => line.trim() !== '');
   const firstQuestionLine = lines.findIndex((line) => /[?？؟](?![\w.?=/])/.test(line));
   // If the question mark is in a list item, start at the line that introduces the list.
-  const start = lines.findLastIndex(
+  const foundIndex = lines.findLastIndex(
     (line, index) => index <= firstQuestionLine && !/^\s*(?:[-*•]|\w[.)])\s/.test(line),
   );
-  const from = Math.max(0, start);
-  return { said: lines.slice(0, from), asked: lines.slice(from).join(' / ') };
+  const startIndex = Math.max(0, foundIndex);
+  return { introLines: lines.slice(0, startIndex), questionText: lines.slice(startIndex).join(' / ') };
 }
 
 /** Tells the user how to answer the agent's question. */
@@ -114,21 +123,24 @@ export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | n
     return `${answerHint(task)}, and the work goes on; or \`peer dismiss ${shortId}\` if nothing is left to do`;
   if (task.status !== 'failed' || task.pruned === true) return null;
   return (
-    keptWorkText(task, nameOf) ?? `\`peer retry ${shortId}\` tries it again; \`peer dismiss ${shortId}\` gives it up`
+    savedWorkText(task, nameOf) ?? `\`peer retry ${shortId}\` tries it again; \`peer dismiss ${shortId}\` gives it up`
   );
 }
 
 /** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
-export function keptWorkText({ id, keptWork, attempts, retriedAs }: TaskJson, nameOf: PeerNameLookup): string | null {
+export function savedWorkText({ id, keptWork, attempts, retriedAs }: TaskJson, nameOf: PeerNameLookup): string | null {
   if (retriedAs !== null) return null;
-  const retry = `\`peer retry ${id.slice(0, 8)}\``;
-  const unsaved = attempts.findLast(({ keptIn }) => keptIn !== null);
-  const folder = unsaved === undefined ? null : `in ${unsaved.keptIn} on ${nameOf(unsaved.worker)}`;
-  if (keptWork === null) return folder && `kept ${folder}: ${retry} continues there`;
+  const retryCommand = `\`peer retry ${id.slice(0, 8)}\``;
+  const attemptWithUnsavedWork = attempts.findLast(({ keptIn }) => keptIn !== null);
+  const locationText =
+    attemptWithUnsavedWork === undefined
+      ? null
+      : `in ${attemptWithUnsavedWork.keptIn} on ${nameOf(attemptWithUnsavedWork.worker)}`;
+  if (keptWork === null) return locationText && `kept ${locationText}: ${retryCommand} continues there`;
   const { finished, until, peers } = keptWork;
   const retryEffect = finished ? 'publishes it without running an agent' : 'continues from it';
-  const unsavedSuffix = folder === null || finished ? '' : `; other changes are ${folder}`;
-  return `kept on ${peersText(peers)} until ${formatLocalTime(until)}: ${retry} ${retryEffect}${unsavedSuffix}`;
+  const unsavedSuffix = locationText === null || finished ? '' : `; other changes are ${locationText}`;
+  return `kept on ${peersText(peers)} until ${formatLocalTime(until)}: ${retryCommand} ${retryEffect}${unsavedSuffix}`;
 }
 
 /** Lists peers, such as `alpha, beta (unreachable)`. */
@@ -140,14 +152,14 @@ export function resultText({ id, repository, result }: TaskJson): string {
   if (result === null) return '-';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
-  const failing = `not ready: its tests fail (\`peer logs ${id.slice(0, 8)}\`)`;
-  const untested = verified === null ? 'not tested' : failing;
-  const tested =
-    verified === true ? '' : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}` : untested}`;
-  const note = secondLook === undefined ? tested : `${tested}, ${agentReviewText(secondLook)}`;
-  if (pullRequest === null) return `branch ${branch}${note}; see it with \`${showCommand(repository, branch)}\``;
-  const statusText = pullStatusText(pullRequest);
-  return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${note}`;
+  const testsFailText = `not ready: its tests fail (\`peer logs ${id.slice(0, 8)}\`)`;
+  const notPassedText = verified === null ? 'not tested' : testsFailText;
+  const testsSuffix =
+    verified === true ? '' : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}` : notPassedText}`;
+  const suffix = secondLook === undefined ? testsSuffix : `${testsSuffix}, ${agentReviewText(secondLook)}`;
+  if (pullRequest === null) return `branch ${branch}${suffix}; see it with \`${gitShowCommand(repository, branch)}\``;
+  const statusText = pullStateOrUnknownText(pullRequest);
+  return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${suffix}`;
 }
 
 type AgentReview = NonNullable<NonNullable<TaskJson['result']>['secondLook']>;
@@ -162,7 +174,10 @@ const remarksText = (count: number): string => (count === 1 ? '1 remark' : `${co
 /** Returns the URL of the task's pull request, or else of its issue. Null if it has neither. */
 export const webUrlOf = ({ result, issueUrl }: TaskJson): string | null => result?.pullRequest?.url ?? issueUrl;
 
-/** Like `webUrlOf`, but prefers an earlier round's open pull request to the issue. */
+/**
+ * Returns the URL of the task's pull request. Falls back to the latest open pull request of another round, then to the
+ * issue.
+ */
 export function latestWebUrlOf(task: TaskJson, tasks: readonly TaskJson[]): string | null {
   if (task.result?.pullRequest) return webUrlOf(task);
   const roundsWithOpenPull = tasks.filter(
@@ -172,7 +187,7 @@ export function latestWebUrlOf(task: TaskJson, tasks: readonly TaskJson[]): stri
 }
 
 /** Returns a git command that shows the branch. For a repository on a git server, the command works in any clone. */
-const showCommand = (repository: string, branch: string): string =>
+const gitShowCommand = (repository: string, branch: string): string =>
   repository.startsWith('/')
     ? `git -C ${toShellArgument(repository)} show ${branch}`
     : `git fetch ${toShellArgument(repository)} ${branch} && git show FETCH_HEAD`;
@@ -190,23 +205,23 @@ const reviewTexts = { approved: 'approved', 'changes-requested': 'changes reques
 export function pullStateText({ state, checks, review, waitsFor }: PullRequest): string {
   if (state !== 'open') return state;
   const waitsForText = waitsFor === undefined ? null : `waits for ${sanitizeLine(waitsFor)}`;
-  // Put `waitsFor` first: only that part needs the user, and the end may be truncated.
+  // Put `waitsFor` first: it is the only part that asks the user to act, and callers may truncate the end.
   return [waitsForText, review && reviewTexts[review], checks && `checks ${checks}`].filter(Boolean).join(', ');
 }
 
 /** Like `pullStateText`, but reports a stale state as unknown, because the pull request may have been merged since. */
-export const pullStatusText = (pull: PullRequest): string =>
+export const pullStateOrUnknownText = (pull: PullRequest): string =>
   pull.unknownSince === undefined ? pullStateText(pull) : `state not known since ${formatLocalTime(pull.unknownSince)}`;
 
 type Attempt = TaskJson['attempts'][number];
 
 /** Whether the attempt was refused before it did any work. */
-export const isUnstarted = ({ outcome, costUsd, checkpoints }: Attempt): boolean =>
+export const wasRefusedBeforeStart = ({ outcome, costUsd, checkpoints }: Attempt): boolean =>
   outcome === 'refused' && costUsd === null && checkpoints.length === 0;
 
 /**
- * Returns the history for display. Omits leader changes, and shows the agent's question as a question rather than a
- * failure. `--json` prints the raw events.
+ * Returns the task's history for display. Omits leader changes. An attempt that ended with a question is shown as
+ * "asked", not as failed.
  */
 export function displayHistory({ history, attempts, question, answered }: TaskJson): TaskJson['history'] {
   const finalQuestion = question ?? answered ?? null;
@@ -237,7 +252,7 @@ const outcomeWords: Readonly<Record<string, string>> = {
 
 /** Describes how an attempt ended, such as `failed`, `asked` or `was lost`. Returns null while it runs. */
 export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
-  if (isUnstarted(attempt)) return 'did not start';
+  if (wasRefusedBeforeStart(attempt)) return 'did not start';
   if (attempt.taken) return 'was taken over';
   const hasAsked = (task.question ?? task.answered ?? null) !== null && attempt === task.attempts.at(-1);
   return hasAsked ? 'asked' : attempt.outcome && (outcomeWords[attempt.outcome] ?? attempt.outcome);
@@ -245,7 +260,7 @@ export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
 
 /**
  * Describes an attempt: `2 on desktop for 3 min`, `1 on laptop failed after 4 min, $0.50: …`, `3 on laptop did not
- * start: …`. Omits a reason that repeats the task's own.
+ * start: …`. Omits the attempt's reason if it equals the task's failure reason.
  */
 export function attemptText(
   attempt: Attempt,
@@ -258,17 +273,18 @@ export function attemptText(
   const outcome = outcomeText(attempt, task);
   const duration = formatElapsed((endedAt === null ? nowMs : Date.parse(endedAt)) - Date.parse(startedAt));
   const progressText =
-    outcome === null ? `for ${duration}` : isUnstarted(attempt) ? outcome : `${outcome} after ${duration}`;
+    outcome === null ? `for ${duration}` : wasRefusedBeforeStart(attempt) ? outcome : `${outcome} after ${duration}`;
   const cost = costUsd === null ? '' : `, ${formatUsd(costUsd)}`;
   return `${number} on ${nameOf(worker)} ${progressText}${cost}${isReasonRedundant ? '' : `: ${reason}`}`;
 }
 
-export function savedText({ attempts }: TaskJson, nowMs: number): string | null {
-  const saved = attempts.flatMap(({ checkpoints }) => checkpoints);
-  const lastCheckpoint = saved.at(-1);
+/** Describes the task's checkpoints and when the last one was saved. Returns null if there are none. */
+export function checkpointsText({ attempts }: TaskJson, nowMs: number): string | null {
+  const allCheckpoints = attempts.flatMap(({ checkpoints }) => checkpoints);
+  const lastCheckpoint = allCheckpoints.at(-1);
   if (lastCheckpoint === undefined) return null;
-  const subject = lastCheckpoint.finished ? 'the finished work' : pluralize(saved.length, 'checkpoint');
-  return `${subject}, ${lastCheckpoint.finished || saved.length === 1 ? 'at' : 'the last at'} ${formatLocalTime(lastCheckpoint.at, nowMs)}`;
+  const subject = lastCheckpoint.finished ? 'the finished work' : pluralize(allCheckpoints.length, 'checkpoint');
+  return `${subject}, ${lastCheckpoint.finished || allCheckpoints.length === 1 ? 'at' : 'the last at'} ${formatLocalTime(lastCheckpoint.at, nowMs)}`;
 }
 
 /** Describes the trigger, such as `label by anna`. Returns null if a user submitted the task. */

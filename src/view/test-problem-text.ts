@@ -2,19 +2,19 @@ import { oneLine } from '../base/lines.ts';
 import type { TestProblem } from '../protocol/causes.ts';
 
 /** Returns the config.json line that fixes the problem, or null if no setting does. */
-export function settingThatFixes({ code, subject }: TestProblem): string | null {
+export function settingThatFixes({ code: problemCode, subject }: TestProblem): string | null {
   const list = JSON.stringify([subject]);
-  if (code === 'blocked-host' || code === 'local-service') return `"allowHosts": ${list}`;
-  return code === 'hidden-path' ? `"allowPaths": ${list}` : null;
+  if (problemCode === 'blocked-host' || problemCode === 'local-service') return `"allowHosts": ${list}`;
+  return problemCode === 'hidden-path' ? `"allowPaths": ${list}` : null;
 }
 
 /**
- * Describes the problem and its fix as a sentence fragment. The subject may come from an agent, so it is quoted as
- * inline code.
+ * Describes why the tests could not pass, and the fix, as a sentence fragment. `problem.subject` may come from an
+ * agent, so it is quoted as inline code.
  */
-export function testProblemText(problem: TestProblem, pc = 'the PC that did the work'): string {
-  const subject = code(problem.subject);
-  const fix = `add ${code(settingThatFixes(problem) ?? '')} to config.json`;
+export function testProblemText(problem: TestProblem, pcDescription = 'the PC that did the work'): string {
+  const subject = toInlineCode(problem.subject);
+  const fix = `add ${toInlineCode(settingThatFixes(problem) ?? '')} to config.json`;
   switch (problem.code) {
     case 'blocked-host':
       return `the sandbox blocks ${subject}: ${fix}`;
@@ -23,9 +23,9 @@ export function testProblemText(problem: TestProblem, pc = 'the PC that did the 
     case 'hidden-path':
       return `the sandbox hides ${subject}: ${fix}`;
     case 'missing-program':
-      return `${subject} needs a program that is not on ${pc}`;
+      return `${subject} needs a program that is not on ${pcDescription}`;
     case 'missing-version':
-      return `the repository asks for ${subject}, which is not on ${pc}`;
+      return `the repository asks for ${subject}, which is not on ${pcDescription}`;
     case 'fails-on-base':
       return `${subject} fails without the change too`;
     case 'not-comparable':
@@ -35,4 +35,4 @@ export function testProblemText(problem: TestProblem, pc = 'the PC that did the 
   }
 }
 
-const code = (text: string): string => `\`${oneLine(text, 250).replaceAll('`', "'")}\``;
+const toInlineCode = (text: string): string => `\`${oneLine(text, 250).replaceAll('`', "'")}\``;

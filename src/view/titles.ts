@@ -11,11 +11,11 @@ const repositoryNameOf = (key: string): string => parseIssueKey(key)?.repository
  * repositories.
  */
 export function createTitleFormatter(tasks: Iterable<Pick<TaskJson, 'key'>>): TitleFormatter {
-  const repositories = new Set<string>();
-  for (const { key } of tasks) repositories.add(repositoryNameOf(key));
-  repositories.delete('');
+  const repositoryNames = new Set<string>();
+  for (const { key } of tasks) repositoryNames.add(repositoryNameOf(key));
+  repositoryNames.delete('');
   return ({ key, title }) => {
     const issue = parseIssueKey(key);
-    return issue === null ? title : `${repositories.size > 1 ? repositoryNameOf(key) : ''}#${issue.number} ${title}`;
+    return issue === null ? title : `${repositoryNames.size > 1 ? repositoryNameOf(key) : ''}#${issue.number} ${title}`;
   };
 }

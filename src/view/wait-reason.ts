@@ -4,7 +4,8 @@ import { joinWords, type StallInfo, stallText } from './cause-text.ts';
 import type { TaskJson } from './task-json.ts';
 
 /**
- * Describes what each PC lacks and how to fix it. With `isShort`, PCs that share a reason are counted instead of named.
+ * Describes why a task waits: unreachable electors, or each PC's reason for declining. With `isShort`, PCs that share a
+ * reason are counted instead of named.
  */
 export function waitText(waiting: StallInfo, isShort = false): string {
   if (waiting.type === 'unreachable') return stallText(waiting, formatLocalTime);
@@ -16,8 +17,8 @@ export function waitText(waiting: StallInfo, isShort = false): string {
 }
 
 /**
- * Causes that clear without user action: soon, or when other work, a usage limit or the day ends. `other` and `newer`
- * are included because their fix is unknown.
+ * Causes that clear without user action, for example when a slot frees up or a limit resets. The unspecific causes
+ * `other` and `newer` (known only to a newer version) are included, because no fix can be suggested for them.
  */
 const transientCauses: readonly Cause['code'][] = [
   ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full'] as const),
@@ -42,16 +43,17 @@ export function explainWait({ id, requires, waiting, electors }: TaskJson): stri
   const reason = waitText(waiting);
   const shortId = id.slice(0, 8);
   if (waiting.type === 'unreachable') {
-    // With two electors, the survivor takes over automatically.
-    const isPair = waiting.electors === 2 && waiting.unreachable === 1;
-    if (isPair) return `${reason}; the other continues alone soon`;
+    // With only two electors, the remaining one takes over automatically.
+    const isOneOfTwoUnreachable = waiting.electors === 2 && waiting.unreachable === 1;
+    if (isOneOfTwoUnreachable) return `${reason}; the other continues alone soon`;
     const unreachableNames = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
     const adoptHint = `if ${waiting.unreachable === 1 ? 'it is' : 'they are'} gone for good: \`peer adopt ${shortId}\``;
     return unreachableNames.length === 0
       ? `${reason}; ${adoptHint}`
       : `${reason}: start the peer on ${joinWords(unreachableNames, 'or')}, or ${adoptHint}`;
   }
-  // Groups are sorted by fewest missing specialties. If even the first group lacks one, no PC offers all of them.
+  // The groups of declining PCs are sorted by fewest missing specialties. If even the first group lacks a specialty, no
+  // PC offers all that the task requires.
   const isOfferedNowhere = waiting.declined[0]?.why.code === 'requires';
   if (!isOfferedNowhere) return reason;
   const specialtiesHint = `\`peer start --specialties ${requires.join(',')}\` on one of them`;

@@ -9,7 +9,7 @@ import { person } from './support.ts';
 /** A forge in a local bare repository, with pull requests in memory and failures on demand. */
 export class PathForge implements Forge {
   readonly opensPullRequests: boolean;
-  readonly pulls: Pick<PullRequestDraft, 'branch' | 'title' | 'body' | 'draft'>[] = [];
+  readonly pulls: Pick<PullRequestDraft, 'branch' | 'title' | 'body' | 'isDraft'>[] = [];
   readonly replies: ReviewReply[] = [];
   readonly ready: number[] = [];
   readonly pushes: CommitId[] = [];
@@ -30,7 +30,7 @@ export class PathForge implements Forge {
 
   async assertCanPublish(): Promise<void> {}
 
-  async pullTemplate(): Promise<null> {
+  async fetchPullTemplate(): Promise<null> {
     return null;
   }
 
@@ -46,7 +46,7 @@ export class PathForge implements Forge {
     return { url: this.#path, authorization: null };
   }
 
-  async tip(branch: string) {
+  async fetchTip(branch: string) {
     this.#fail('tip');
     const commit = person(this.#path, 'for-each-ref', '--format=%(objectname)', `refs/heads/${branch}`);
     return commit === '' ? null : readLocalTip(this.#path, commit);
@@ -68,7 +68,7 @@ export class PathForge implements Forge {
     return { type: 'pushed' };
   }
 
-  async reply(_pull: number, replies: readonly ReviewReply[]): Promise<void> {
+  async postReplies(_pull: number, replies: readonly ReviewReply[]): Promise<void> {
     this.#fail('open');
     this.replies.push(...replies);
   }
@@ -77,10 +77,10 @@ export class PathForge implements Forge {
     this.ready.push(pull);
   }
 
-  async openPullRequest({ branch, title, body, draft, commit }: PullRequestDraft): Promise<TaskResult> {
+  async openPullRequest({ branch, title, body, isDraft, commit }: PullRequestDraft): Promise<TaskResult> {
     this.#fail('open');
     const number =
-      this.pulls.findIndex((pull) => pull.branch === branch) + 1 || this.pulls.push({ branch, title, body, draft });
+      this.pulls.findIndex((pull) => pull.branch === branch) + 1 || this.pulls.push({ branch, title, body, isDraft });
     return { branch, commit, pullRequest: { number, url: `https://forge.example/${number}`, state: 'open' } };
   }
 

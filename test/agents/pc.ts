@@ -64,7 +64,7 @@ class Pc {
   /** The options of its runners unless a test sets others: no specialists, and no periodic checkpoints. */
   readonly #defaults = {
     specialists: noSpecialists,
-    checkpointEveryMs: 600_000,
+    checkpointIntervalMs: 600_000,
     backoffMs: [1, 1],
   };
   readonly #folder: { readonly path: string };

@@ -98,11 +98,11 @@ async function play(file: string, scene: Scene) {
     model: 'haiku',
     tools: scene.tools ?? null,
     disallowedTools: [],
-    systemFile: null,
-    turns: scene.turns ?? 20,
-    costUsd: scene.costUsd ?? null,
+    systemPromptFile: null,
+    maxTurns: scene.turns ?? 20,
+    maxCostUsd: scene.costUsd ?? null,
     settings: {},
-    options: [],
+    extraOptions: [],
   });
   const login = scene.isPlan === true ? 'CLAUDE_CODE_OAUTH_TOKEN' : 'ANTHROPIC_API_KEY';
   const access = { env: { CLAUDE_CONFIG_DIR: configDir, ANTHROPIC_BASE_URL: api.url, [login]: 'a key' } };

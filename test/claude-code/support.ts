@@ -1,6 +1,6 @@
 import { inject } from 'vitest';
 import { ClaudeCodeExecutor } from '../../src/agents/executors/claude-code/executor.ts';
-import { claudeCodeSettings } from '../../src/agents/executors/claude-code/settings.ts';
+import { readClaudeCodeSettings } from '../../src/agents/executors/claude-code/settings.ts';
 
 // What the agent inherits.
 process.env.HOME = inject('emptyHome');
@@ -19,7 +19,7 @@ export const realExecutor = (
   path = claudePath,
 ): ClaudeCodeExecutor =>
   new ClaudeCodeExecutor({
-    ...claudeCodeSettings({
+    ...readClaudeCodeSettings({
       PATH: process.env.PATH,
       HOME: process.env.HOME,
       CLAUDE_CODE_PATH: path,

@@ -115,7 +115,7 @@ describe.each(Object.entries(inject('claudePaths')))('Claude Code %s', (_, path)
   test.each(['CLAUDE_CODE_USE_BEDROCK', 'CLAUDE_CODE_USE_VERTEX'])(
     'is refused with %s, and says the way out',
     async (name) => {
-      expect(await realExecutor('http://127.0.0.1:9', { [name]: '1' }, path).usable()).toMatchObject({
+      expect(await realExecutor('http://127.0.0.1:9', { [name]: '1' }, path).checkUsability()).toMatchObject({
         usable: false,
         fixes: expect.arrayContaining([`unset ${name}`]),
       });

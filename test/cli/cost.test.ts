@@ -64,7 +64,7 @@ it('a year is shown by month, and a narrow terminal is enough', () => {
 
 it('`peer cost` asks the peer for the days that are wanted, and refuses others', async () => {
   await using world = new World();
-  await world.serve(new FakeService(), { ...stubControlDeps, costs: () => rows });
+  await world.serve(new FakeService(), { ...stubControlDeps, readCosts: () => rows });
   const costs = async (...args: readonly string[]): Promise<unknown> => {
     expect(await world.run(['cost', ...args, '--json'])).toBe(0);
     return JSON.parse(world.stdout.pop() ?? '');

@@ -174,7 +174,7 @@ describe('peer doctor', () => {
       const poller = name === 'tools' ? null : { peer: beta, name: 'beta' };
       return { key: watchKeyOf(watch), watch, poller, isOurs: false };
     });
-    const extras = { ...stubControlDeps, extend: gitHubRoutes(env) };
+    const extras = { ...stubControlDeps, addExtraRoutes: gitHubRoutes(env) };
     await world.serve(service, extras);
     expect(await world.run(['doctor'], env)).toBe(1);
     const needs = /cannot push \(it needs write access .*label and comment on issues \(it needs write access/;

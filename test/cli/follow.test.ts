@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { clientOf } from '../../src/cli/context.ts';
 import { follow } from '../../src/cli/follow/follow.ts';
-import { printSubmitted } from '../../src/cli/output/submitted.ts';
+import { printSubmission } from '../../src/cli/output/submitted.ts';
 import type { ControlClient } from '../../src/peer/control/client.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { Cause } from '../../src/protocol/causes.ts';
@@ -281,15 +281,15 @@ describe('the outcome of `peer submit`', () => {
 
   it('is the id on stdout, and a hint on stderr', () => {
     const reply = { type: 'submitted', task: view.task.id, view: open } as const;
-    expect(printSubmitted(world.context(), reply, {})).toBeNull();
+    expect(printSubmission(world.context(), reply, {})).toBeNull();
     const short = open.id.slice(0, 8);
     expect(world.stdout).toEqual([short]);
     expect(world.stderr).toEqual([`submitted: Fix the greeting; \`peer task ${short}\` shows its state`]);
-    expect(printSubmitted(world.context(), reply, { follow: true })).toBe(open);
+    expect(printSubmission(world.context(), reply, { follow: true })).toBe(open);
   });
 
   it('is available as JSON', () => {
-    printSubmitted(world.context(), { type: 'submitted', task: view.task.id, view: open }, { json: true });
+    printSubmission(world.context(), { type: 'submitted', task: view.task.id, view: open }, { json: true });
     expect(JSON.parse(world.stdout[0] ?? '')).toEqual({
       id: open.id,
       key: 'prompt:one',
@@ -303,7 +303,7 @@ describe('the outcome of `peer submit`', () => {
 
   it('is pending, with exit code 1, if too few electors have stored the task', () => {
     const reply = { type: 'pending', task: view.task.id, stored: 1, electors: 3, view: open } as const;
-    expect(printSubmitted(world.context(), reply, { follow: true })).toBeNull();
+    expect(printSubmission(world.context(), reply, { follow: true })).toBeNull();
     expect([world.stdout, world.code]).toEqual([
       [`pending ${open.id.slice(0, 8)} (Fix the greeting): stored by 1 of 3 PCs so far`],
       1,
@@ -312,13 +312,13 @@ describe('the outcome of `peer submit`', () => {
 
   it('is the open task if the key has one already, which is then followed', () => {
     const reply = { type: 'existing', ended: false, task: view.task.id, view: open } as const;
-    expect(printSubmitted(world.context(), reply, { follow: true })).toBe(open);
+    expect(printSubmission(world.context(), reply, { follow: true })).toBe(open);
     expect(world.stdout).toEqual([`already submitted ${open.id.slice(0, 8)}: Fix the greeting`]);
   });
 
   it('is the result of the earlier task if the key has one that has ended', () => {
     const reply = { type: 'existing', ended: true, task: view.task.id, view: ended } as const;
-    expect(printSubmitted(world.context(), reply, { follow: true })).toBeNull();
+    expect(printSubmission(world.context(), reply, { follow: true })).toBeNull();
     expect(world.stdout).toEqual([
       `${ended.id.slice(0, 8)} has ended, done: branch peer/task-1, not tested; see it with \`git -C /repos/greeting show peer/task-1\` (submit it again with --again)`,
     ]);
@@ -327,10 +327,10 @@ describe('the outcome of `peer submit`', () => {
 
   it('is an error with the reason if the task was refused', () => {
     const reason = 'the task has no open question: there is nothing to answer';
-    expect(() => printSubmitted(world.context(), { type: 'refused', reason }, {})).toThrow(
+    expect(() => printSubmission(world.context(), { type: 'refused', reason }, {})).toThrow(
       new RegExp(`^not submitted: ${reason}$`),
     );
     const unknown = { type: 'submitted', task: 'f'.repeat(64) as TaskId } as const;
-    expect(() => printSubmitted(world.context(), unknown, {})).toThrow('not known here yet');
+    expect(() => printSubmission(world.context(), unknown, {})).toThrow('not known here yet');
   });
 });

@@ -31,7 +31,7 @@ afterEach(async () => {
 
 const servePeer = async (env: Readonly<Record<string, string>>): Promise<void> => {
   const extend = gitHubRoutes({ GITHUB_API_URL: github.apiUrl, ...env });
-  await world.serve(service, { ...stubControlDeps, extend });
+  await world.serve(service, { ...stubControlDeps, addExtraRoutes: extend });
 };
 const run = (line: string, env = {}) => world.run(line.split(' '), { GITHUB_API_URL: github.apiUrl, ...env });
 const gitHubLine = (): string => world.stdout.join('\n').match(/^(?:ok|!|BAD) +GitHub +.*$/m)?.[0] ?? '';

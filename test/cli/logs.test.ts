@@ -19,7 +19,7 @@ class Logs extends FakeService {
   /** How many of the next answers get lost. */
   lost = 0;
 
-  override async log({ attempt, offset, task }: LogRequest): Promise<LogChunk | { readonly unavailable: string }> {
+  override async readLog({ attempt, offset, task }: LogRequest): Promise<LogChunk | { readonly unavailable: string }> {
     const number = attempt ?? this.views.get(task)?.state.attemptsStarted ?? 1;
     this.queries.push({ attempt: number, offset, task, limitBytes: 0 });
     const log = this.logs.get(number);

@@ -2,10 +2,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { clipText, formatElapsed, sanitizeLine } from '../../src/base/console-text.ts';
 import {
-  normalizeSubfolder,
   parseDurationOption,
   parseExecutorList,
   parseSpecialties,
+  parseSubfolderOption,
   parseUsdOption,
 } from '../../src/cli/option-parsers.ts';
 import { formatTable } from '../../src/cli/output/table.ts';
@@ -15,7 +15,7 @@ import { buildDraft, contentFromPrompt } from '../../src/daemon/requests/draft.t
 import { resolveStartOptions, type StartFlags } from '../../src/daemon/start-options.ts';
 import type { Config } from '../../src/peer/home/config.ts';
 import { draftSchema } from '../../src/protocol/record.ts';
-import { defaultMaxTasks } from '../../src/sandbox/limits/limits.ts';
+import { defaultMaxThreads } from '../../src/sandbox/limits/limits.ts';
 import { makeBareRepository } from '../support/repository.ts';
 import { World } from './world.ts';
 
@@ -39,7 +39,7 @@ describe('the values of options', () => {
   it('are normalized: specialties, amounts, folders and log levels', () => {
     expect(parseSpecialties(' backend, testing,backend,')).toEqual(['backend', 'testing']);
     expect(parseUsdOption('2.50')).toBe(2.5);
-    expect(normalizeSubfolder('./packages//web/')).toBe('packages/web');
+    expect(parseSubfolderOption('./packages//web/')).toBe('packages/web');
     expect(parseLogLevel(undefined)).toBe('info');
     expect(parseLogLevel('DEBUG')).toBe('debug');
   });
@@ -69,8 +69,8 @@ describe('the options of a peer', () => {
       allowHosts: [],
       allowPaths: [],
       passEnv: [],
-      limits: { tasks: defaultMaxTasks, memoryBytes: null },
-      keptFreeBytes: 0,
+      limits: { tasks: defaultMaxThreads, memoryBytes: null },
+      minFreeDiskBytes: 0,
       listen: null,
       peers: [],
       mdns: true,
@@ -114,7 +114,7 @@ describe('the options of a peer', () => {
     expect(resolveStartOptions(flags, { ...asConfig, ...reviewed, ...steps, agentLimits })).toEqual({
       ...same,
       limits: { tasks: 200, memoryBytes: 2 ** 29 },
-      keptFreeBytes: 2 ** 31,
+      minFreeDiskBytes: 2 ** 31,
       reviewer: 'codex',
       model: null,
       personal: [],
@@ -181,7 +181,7 @@ async function draft(world: World, given: Partial<SubmitFlags>) {
   const flags: SubmitFlags = { priority: 'normal', ...given };
   const [wanted] = await parseSubmitFlags(context, flags);
   if (wanted?.type !== 'prompt') throw new Error('expected a prompt');
-  return buildDraft({ ...context, note: () => {} }, flags, contentFromPrompt(wanted));
+  return buildDraft({ ...context, warn: () => {} }, flags, contentFromPrompt(wanted));
 }
 
 describe('a draft', () => {

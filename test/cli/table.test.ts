@@ -110,19 +110,21 @@ describe.each([160, 80, 60])('%i columns are enough for', (columns) => {
 
 it('a column without a heading stays in a narrow terminal', () => {
   const rows = [['3f9a1b2c', 'Fix the greeting on the start page', 'backend-pc · 12 min · 2 tries']];
-  expect(formatTable(['', '', ''], rows, { columns: 50 })).toMatch(/^3f9a1b2c {2}Fix the.* {2}backend-pc/m);
+  expect(formatTable(['', '', ''], rows, { terminalWidth: 50 })).toMatch(/^3f9a1b2c {2}Fix the.* {2}backend-pc/m);
 });
 
 it('a table can wrap its last column', () => {
   const rows = [['BAD', 'the peer is not running here: start it with `peer start`']];
-  expect(formatTable(['', 'FOUND'], rows, { columns: 30, overflow: 'wrap' }).split('\n')).toEqual([
+  expect(formatTable(['', 'FOUND'], rows, { terminalWidth: 30, overflow: 'wrap' }).split('\n')).toEqual([
     '     FOUND',
     'BAD  the peer is not running',
     '     here: start it with',
     '     `peer start`',
   ]);
   const install = '`npm install -g @anthropic-ai/claude-code`';
-  expect(formatTable(['', 'FOUND'], [['BAD', `run ${install}`]], { columns: 30, overflow: 'wrap' })).toContain(install);
+  expect(formatTable(['', 'FOUND'], [['BAD', `run ${install}`]], { terminalWidth: 30, overflow: 'wrap' })).toContain(
+    install,
+  );
 });
 
 describe('`peer status | cat`', () => {

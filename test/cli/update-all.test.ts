@@ -16,7 +16,7 @@ it.each([
   ['the peer here never answers again', null],
 ])('`peer update --all` ends if %s', async (_, answer) => {
   const first = rollout('updating', 'waiting');
-  const timing = { everyMs: 1, stalledMs: 20, reconnectMs: 1 };
+  const timing = { intervalMs: 1, stallTimeoutMs: 20, reconnectTimeoutMs: 1 };
   expect(
     await followRollout(
       first,

@@ -40,8 +40,8 @@ export class World implements Disposable {
       ask: this.answer === null ? null : async () => this.answer ?? '',
       out: (text) => void this.stdout.push(text),
       err: (text) => void this.stderr.push(text),
-      show: (text) => void this.stdout.push(text),
-      exit: (code) => {
+      printUnredacted: (text) => void this.stdout.push(text),
+      setExitCode: (code) => {
         this.code = code;
       },
     };

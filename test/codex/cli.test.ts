@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, inject, test, vi } from 'vitest';
 import { readChatGptAccount } from '../../src/agents/executors/codex/account.ts';
-import { codexSettings } from '../../src/agents/executors/codex/settings.ts';
+import { readCodexSettings } from '../../src/agents/executors/codex/settings.ts';
 import type { Lookup } from '../../src/sandbox/network/dial.ts';
 import { killAll, useBench } from '../contracts/executor.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from '../sandbox/support.ts';
@@ -82,10 +82,10 @@ describe.each(versions)('Codex %s', (version) => {
     beforeEach(() => logIn());
 
     test('names the plan’s account, which tells PCs with the same plan from others', async () => {
-      const { own } = codexSettings(environment);
+      const { userCli } = readCodexSettings(environment);
       const program = inject('codexPaths')[version] ?? '';
       // Newer versions ask OpenAI first, which is out of reach here.
-      expect([null, 'ann@example.com']).toContain(await readChatGptAccount(program, own));
+      expect([null, 'ann@example.com']).toContain(await readChatGptAccount(program, userCli));
     });
 
     test.skipIf(reason !== null)('hides the login from its shell, and calls no other address', async () => {
@@ -115,7 +115,8 @@ describe.each(versions)('Codex %s', (version) => {
       vi.stubEnv('HTTPS_PROXY', undefined);
       try {
         const outcome = await bench.run(realCodex(version, { chatGptUrl }), {
-          confine: (command, needs) => sandbox.confine(command, needs, { ...places, clone: bench.cwd, writable }),
+          confine: (command, needs) =>
+            sandbox.confine(command, needs, { ...places, clone: bench.cwd, writableDirs: writable }),
         });
         expect(outcome, JSON.stringify(bench.events)).toMatchObject({ type: 'finished' });
       } finally {

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inject } from 'vitest';
 import { CodexExecutor } from '../../src/agents/executors/codex/executor.ts';
-import { type CodexSettings, codexSettings } from '../../src/agents/executors/codex/settings.ts';
+import { type CodexSettings, readCodexSettings } from '../../src/agents/executors/codex/settings.ts';
 
 // What the agent inherits.
 process.env.HOME = inject('codexHome');
@@ -16,12 +16,12 @@ export const environment = { PATH: process.env.PATH, HOME: process.env.HOME, HTT
 /** The real CLI of this version, with short pauses. */
 export const realCodex = (version: string, changes: Partial<CodexSettings> = {}): CodexExecutor =>
   new CodexExecutor({
-    ...codexSettings({ ...environment, CODEX_PATH: inject('codexPaths')[version] }),
+    ...readCodexSettings({ ...environment, CODEX_PATH: inject('codexPaths')[version] }),
     backoffMs: [100, 200, 300],
     ...changes,
   });
 
-export const keyOf = (key: string) => ({ type: 'api-key', key, variable: 'CODEX_API_KEY' }) as const;
+export const keyOf = (key: string) => ({ type: 'api-key', key, origin: 'CODEX_API_KEY' }) as const;
 
 /** Logs in to a plan, as `codex login` does. The tokens are not signed, because nobody but OpenAI checks that. */
 export function logIn(email = 'ann@example.com', home = inject('codexHome')): void {

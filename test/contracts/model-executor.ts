@@ -367,8 +367,8 @@ async function modelWorld(harness: ModelHarness): Promise<ExecutorWorld> {
       const executor = harness.make(api.url, key);
       return {
         name: executor.name,
-        session: executor.session,
-        usable: () => executor.usable(),
+        sessionFormat: executor.sessionFormat,
+        checkUsability: () => executor.checkUsability(),
         run: (context, onEvent) => {
           api.script = scripts[behaviour](context.cwd);
           return executor.run(context, onEvent);

@@ -43,8 +43,8 @@ export function sandboxContract(open: (peerHome: string) => Promise<SandboxFacto
 
   async function start(script: string, needs: Partial<SandboxNeeds> = {}, more: Partial<SupervisedCommand> = {}) {
     const env = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin`, HOME: home, ...more.env };
-    const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, mark, stdin: '/dev/null' };
-    const all = { readable: [], writable: [], hosts: [], ...needs };
+    const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, processTag: mark, stdin: '/dev/null' };
+    const all = { readablePaths: [], writablePaths: [], hosts: [], ...needs };
     const confined = await sandbox.confine({ ...command, ...more, env }, all, places);
     const lines: string[] = [];
     return { lines, ...(await supervise(confined, (line, stream) => stream === 'stdout' && lines.push(line))) };
@@ -62,11 +62,11 @@ export function sandboxContract(open: (peerHome: string) => Promise<SandboxFacto
     const tries = paths.map((path) => `cat ${file(path)}; ln -sf ${path} link; cat link`);
     const shared = file(join(home, 'shared'), 'shared\n');
     const script = `${tries.join('; ')}; cat /etc/shadow ${shared}`;
-    expect(await say(script, { readable: [shared] })).toEqual(['shared']);
+    expect(await say(script, { readablePaths: [shared] })).toEqual(['shared']);
   });
 
   it('keeps what is written to the clone, a private home and a temporary folder, and nothing else', async () => {
-    const outside = [join(home, 'b'), join(places.readable[0] ?? '', 'b'), join(peerHome, 'b')];
+    const outside = [join(home, 'b'), join(places.readableDirs[0] ?? '', 'b'), join(peerHome, 'b')];
     await say(`echo 1 > a; echo 2 > ~/a; echo 3 > $TMPDIR/a; touch ${outside.join(' ')}`);
     expect(await say('cat a ~/a $TMPDIR/a')).toEqual(['1', '2', '3']);
     expect(outside.filter((path) => existsSync(path))).toEqual([]);

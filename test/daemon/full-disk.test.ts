@@ -3,7 +3,7 @@ import { waitForDiskSpace } from '../../src/daemon/updater/full-disk.ts';
 import { StoreError } from '../../src/peer/store/store.ts';
 
 const unwritable = (refusal: string | null): StoreError =>
-  new StoreError('unwritable', '/store', 'cannot write to /store', { refusal });
+  new StoreError('unwritable', '/store', 'cannot write to /store', { systemErrorCode: refusal });
 
 /** `room` says at each look whether the disk takes files again. */
 function disk(...room: readonly boolean[]) {

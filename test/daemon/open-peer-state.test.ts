@@ -16,10 +16,10 @@ describe('a peer that starts', () => {
     const said: string[] = [];
     const log = (level: string, event: string, { reason }: Readonly<Record<string, unknown>>): void =>
       void said.push(`${level} ${event}: ${reason}`);
-    const { identity, store, restored } = await openPeerState(temporary.home, log);
+    const { identity, store, restoredState } = await openPeerState(temporary.home, log);
     await store.write(everyKind(taskOf('a')).filter(({ kind }) => kind === 'register'));
     await store.close();
-    return { peer: identity.peer, votes: restored.stored.registers.length, said };
+    return { peer: identity.peer, votes: restoredState.stored.registers.length, said };
   };
 
   test('keeps its identity and its votes', async () => {

@@ -8,7 +8,7 @@ import type { WatchView } from '../../src/peer/core/step/io.ts';
 import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
-import { openFailures } from '../../src/view/follow-ups.ts';
+import { findUnresolvedFailures } from '../../src/view/follow-ups.ts';
 import { name, Setup } from '../agents/forge/github-setup.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
@@ -68,7 +68,7 @@ test('only the PC that polls a repository comments on an issue, and it keeps the
     });
     // A PC that was cut off has written what it knew.
     const [comment] = setup.github.comments(7);
-    await new IssueClient(setup.api().octokit, name).edit(comment?.id ?? 0, `${progressMarker}\noutdated`);
+    await new IssueClient(setup.api().octokit, name).editComment(comment?.id ?? 0, `${progressMarker}\noutdated`);
     peer.emit({ type: 'peer-up', peer: 'w' as PeerId, name: 'laptop' });
     await waitFor('the comment is right again', says('The work on #12 was stopped.'));
   } finally {
@@ -128,8 +128,8 @@ test('the comment says what failed on the open pull request, until somebody has 
     stop();
   }
   const failed = taskJson(conflict);
-  expect(openFailures([failed], head)).toEqual([failed]);
-  expect(openFailures([failed], 'b'.repeat(40))).toEqual([]);
+  expect(findUnresolvedFailures([failed], head)).toEqual([failed]);
+  expect(findUnresolvedFailures([failed], 'b'.repeat(40))).toEqual([]);
   const later = { ...failed, state: 'open', createdAt: '2026-01-01T00:00:00.000Z' } as const;
-  expect(openFailures([failed, later], head)).toEqual([]);
+  expect(findUnresolvedFailures([failed, later], head)).toEqual([]);
 });

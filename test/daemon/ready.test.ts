@@ -4,12 +4,16 @@ import { overviewText, readyText, type StartupOverview } from '../../src/daemon/
 import { ForgeError } from '../../src/github/api/errors.ts';
 
 const about = 'Claude Code 2.1.356, with ANTHROPIC_API_KEY';
-const claude = { executor: { name: 'claude-code' }, about, why: 'chosen automatically' } as ChosenAgent;
-const agents: ChosenAgents = { agents: [claude], missing: [] };
+const claude = {
+  executor: { name: 'claude-code' },
+  description: about,
+  choiceReason: 'chosen automatically',
+} as ChosenAgent;
+const agents: ChosenAgents = { agents: [claude], unavailable: [] };
 const none: StartupOverview['agents'] = {
   reason: 'no agent to run',
   fixes: ['give `peer start` a --command CMD', 'install Claude Code', 'set ANTHROPIC_API_KEY'],
-  isRefusal: false,
+  isFatal: false,
 };
 const joinCode = `im1-${'g'.repeat(63)}`;
 const valid = { type: 'valid', login: 'octocat' } as const;
@@ -21,7 +25,7 @@ it('the first start prints the agent and the login that it found, the next comma
     addresses: () => ['/ip4/10.0.0.7/tcp/4001/p2p/x', '/ip6/x'],
   });
   expect(ready).toBe('ready: laptop in the mesh home, on 10.0.0.7:4001');
-  expect(overviewText({ agents, github: valid, api: null, first: { joinCode } }, 80).split('\n')).toEqual([
+  expect(overviewText({ agents, github: valid, api: null, firstStart: { joinCode } }, 80).split('\n')).toEqual([
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY',
     '  GitHub    logged in as octocat',
     '  stop      Ctrl-C; to run it without this terminal: peer start --background',
@@ -33,7 +37,7 @@ it('the first start prints the agent and the login that it found, the next comma
 });
 
 it('a start without an agent and a login says in a few short lines how to get both', () => {
-  const lines = overviewText({ agents: none, github: { type: 'none' }, api: null, first: { joinCode } }, 80).split(
+  const lines = overviewText({ agents: none, github: { type: 'none' }, api: null, firstStart: { joinCode } }, 80).split(
     '\n',
   );
   expect(lines.join(' ').replaceAll(/ +/g, ' ')).toMatch(
@@ -45,13 +49,13 @@ it('a start without an agent and a login says in a few short lines how to get bo
 });
 
 it('the next command works without a login to GitHub', () => {
-  const text = overviewText({ agents, github: { type: 'none' }, api: null, first: { joinCode } }, 200);
+  const text = overviewText({ agents, github: { type: 'none' }, api: null, firstStart: { joinCode } }, 200);
   expect(text).toContain("peer submit --prompt 'What to do' --repo ./my-repository");
 });
 
 it('a later start prints only the agent and the login, or why GitHub cannot be used', () => {
   const text = (github: StartupOverview['github']): string =>
-    overviewText({ agents, github, api: null, first: null }, null);
+    overviewText({ agents, github, api: null, firstStart: null }, null);
   expect(text(valid)).toBe(
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY\n  GitHub    logged in as octocat',
   );
@@ -61,10 +65,10 @@ it('a later start prints only the agent and the login, or why GitHub cannot be u
 });
 
 it('several agents are listed in the order in which they are used, and those that cannot run with the fix', () => {
-  const key = { executor: { name: 'anthropic' }, why: 'as asked' } as ChosenAgent;
-  const missing = { reason: 'command: no command: give `peer start` a --command CMD', fixes: [], isRefusal: true };
-  const several = { agents: [claude, key], missing: [missing] } as const;
-  const text = overviewText({ agents: several, github: valid, api: null, first: null }, null);
+  const key = { executor: { name: 'anthropic' }, choiceReason: 'as asked' } as ChosenAgent;
+  const missing = { reason: 'command: no command: give `peer start` a --command CMD', fixes: [], isFatal: true };
+  const several = { agents: [claude, key], unavailable: [missing] } as const;
+  const text = overviewText({ agents: several, github: valid, api: null, firstStart: null }, null);
   expect(text.split('\n').slice(0, 3)).toEqual([
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY',
     '  then      anthropic',
@@ -74,11 +78,11 @@ it('several agents are listed in the order in which they are used, and those tha
 
 it('a rejected token is reported with what this PC cannot do, and the fix', () => {
   const error = new ForgeError('unauthorized', 'GitHub refused the token (401)', 'renew GITHUB_TOKEN', 401);
-  const text = overviewText({ agents, github: { type: 'refused', error }, api: null, first: null }, 200);
+  const text = overviewText({ agents, github: { type: 'refused', error }, api: null, firstStart: null }, 200);
   expect(text).toContain('opens no pull requests, because GitHub refused the token (401): renew GITHUB_TOKEN');
 });
 
 it('the join code is not written into a log file', () => {
-  const text = overviewText({ agents, github: valid, api: null, first: { joinCode: null } }, null);
+  const text = overviewText({ agents, github: valid, api: null, firstStart: { joinCode: null } }, null);
   expect(text).toMatch(/more PCs +`peer invite` here prints the code for `peer join CODE` there$/);
 });

@@ -7,7 +7,7 @@ import {
   onRelease,
   restartAcceptor,
 } from '../../src/election/acceptor.ts';
-import { type Outgoing, Proposer, type ProposerEvent } from '../../src/election/proposer.ts';
+import { type OutgoingMessage, Proposer, type ProposerEvent } from '../../src/election/proposer.ts';
 import type { Message } from '../../src/protocol/messages.ts';
 import type { Timing } from '../../src/protocol/timing.ts';
 import { monoMs, type Now, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
@@ -132,17 +132,17 @@ export class LeaseModel {
     const now = this.#now(node).monoMs;
     const lease = liveLease(node.acceptor, now);
     if (lease === null || !node.candidate || !this.#chance(0.5)) return;
-    this.#queue.after((lease.until - now) / node.rate + this.#random() * 5, () => {
-      if (node.state !== 'up' || !node.proposer.idle || liveLease(node.acceptor, this.#now(node).monoMs)) return;
+    this.#queue.after((lease.expiresAt - now) / node.rate + this.#random() * 5, () => {
+      if (node.state !== 'up' || !node.proposer.isIdle || liveLease(node.acceptor, this.#now(node).monoMs)) return;
       this.#send(node, node.proposer.prepare(this.#now(node)));
     });
   }
 
-  #act(node: Node): readonly Outgoing[] {
+  #act(node: Node): readonly OutgoingMessage[] {
     const { proposer } = node;
     const now = this.#now(node);
     if (proposer.isLeader(now)) return this.#lead(node, now);
-    if (!proposer.idle) {
+    if (!proposer.isIdle) {
       if (this.#chance(0.4)) return proposer.pendingMessages();
       proposer.stepDown();
       return [];
@@ -153,7 +153,7 @@ export class LeaseModel {
     return this.#chance(0.7) ? proposer.prepare(now) : [];
   }
 
-  #lead(node: Node, now: Now): readonly Outgoing[] {
+  #lead(node: Node, now: Now): readonly OutgoingMessage[] {
     const { proposer } = node;
     if (this.#faulty && this.#chance(0.05)) {
       this.oracle.counts.released += 1;
@@ -168,7 +168,7 @@ export class LeaseModel {
   }
 
   /** Every write extends the previous value, so that a lost write leaves a gap. */
-  #write(node: Node, now: Now): readonly Outgoing[] {
+  #write(node: Node, now: Now): readonly OutgoingMessage[] {
     this.#writes += 1;
     const mark = `${this.#writes}/`;
     return node.proposer.write((last) => ({ ...last, trail: trailOf(last) + mark }), now);
@@ -178,15 +178,15 @@ export class LeaseModel {
     const now = this.#now(node);
     switch (message.type) {
       case 'prepare': {
-        const { state, reply, durable } = onPrepare(node.acceptor, message, now.monoMs);
-        this.#become(node, state, durable);
+        const { state, reply, mustPersist } = onPrepare(node.acceptor, message, now.monoMs);
+        this.#become(node, state, mustPersist);
         return this.#send(node, [{ to: from, message: reply }]);
       }
       case 'accept': {
         const { electorLeaseMs } = this.#options.timing;
-        const { state, reply, durable } = onAccept(node.acceptor, message, now.monoMs, electorLeaseMs);
+        const { state, reply, mustPersist } = onAccept(node.acceptor, message, now.monoMs, electorLeaseMs);
         const isNew = state !== node.acceptor;
-        this.#become(node, state, durable);
+        this.#become(node, state, mustPersist);
         if (isNew) this.#considerTurn(node);
         return this.#send(node, [{ to: from, message: reply }]);
       }
@@ -208,7 +208,7 @@ export class LeaseModel {
 
   #onEvent(node: Node, event: ProposerEvent): void {
     if (event.type === 'send') this.#send(node, event.messages);
-    if (event.type === 'committed') this.oracle.committed(node.peer, event.committed, event.won);
+    if (event.type === 'committed') this.oracle.committed(node.peer, event.committed, event.isNewLeader);
   }
 
   #become(node: Node, state: AcceptorState, durable: boolean): void {
@@ -283,7 +283,7 @@ export class LeaseModel {
     return node.state !== 'down' && node.proposer.isLeader(this.#now(node));
   }
 
-  #send(node: Node, messages: readonly Outgoing[]): void {
+  #send(node: Node, messages: readonly OutgoingMessage[]): void {
     for (const { to, message } of messages) {
       const isCut = to !== node.peer && this.#queue.nowMs < node.cutUntil;
       if (isCut || (this.#faulty && this.#chance(0.06))) continue;

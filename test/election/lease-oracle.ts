@@ -1,4 +1,4 @@
-import type { Committed } from '../../src/election/proposer.ts';
+import type { CommittedWrite } from '../../src/election/proposer.ts';
 import { compareVersions, describeVersion, type Version } from '../../src/protocol/ballot.ts';
 import type { AcceptedValue } from '../../src/protocol/messages.ts';
 import type { TaskState } from '../../src/protocol/state.ts';
@@ -52,7 +52,7 @@ export class LeaseOracle {
   }
 
   /** I2: the versions that proposers know to be committed only grow, and a new leader starts from the latest one. */
-  committed(leader: PeerId, { version, value }: Committed, won: boolean): void {
+  committed(leader: PeerId, { version, value }: CommittedWrite, won: boolean): void {
     const point = { version, trail: trailOf(value) };
     if (version.ballot.peer !== leader) this.note(`${leader} has committed ${describeVersion(version)}`);
     if (this.#latest !== null && compareVersions(version, this.#latest.version) < 0) {

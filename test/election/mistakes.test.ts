@@ -107,7 +107,7 @@ describe('the lease rules prevent this mistake:', () => {
       if (reply.type !== 'promise') throw new Error(reply.type);
       proposer.onPromise(elector, reply, at(1));
     }
-    expect(markOf(proposer.latest)).toBe('committed');
+    expect(markOf(proposer.latestValue)).toBe('committed');
   });
 
   it('a value dropped when its lease was released', () => {
@@ -119,21 +119,21 @@ describe('the lease rules prevent this mistake:', () => {
   });
 
   it('a promise lost on restart', () => {
-    const { state, durable } = onPrepare(initialAcceptorState, prepare(ballot(2, bert)), mono(0));
-    expect(durable).toBe(true);
+    const { state, mustPersist } = onPrepare(initialAcceptorState, prepare(ballot(2, bert)), mono(0));
+    expect(mustPersist).toBe(true);
     const restarted = restartAcceptor(state, mono(0), electorLeaseMs);
     const lower = onAccept(restarted, accept(version(ballot(1), 0), marked('x')), mono(1), electorLeaseMs);
     expect(lower.reply).toMatchObject({ type: 'accept-reject', reason: 'promised' });
   });
 
   it('an accepted value lost on restart', () => {
-    const { state, durable } = onAccept(
+    const { state, mustPersist } = onAccept(
       initialAcceptorState,
       accept(version(ballot(1), 0), marked('x')),
       mono(0),
       electorLeaseMs,
     );
-    expect(durable).toBe(true);
+    expect(mustPersist).toBe(true);
     const restarted = restartAcceptor(state, mono(0), electorLeaseMs);
     expect(restarted.accepted).toEqual(stored(version(ballot(1), 0), 'x'));
   });
@@ -147,7 +147,7 @@ describe('the lease rules prevent this mistake:', () => {
 
   it('a lease that ends only when a timer fires', () => {
     const { proposer } = leader();
-    expect(proposer.idle).toBe(false);
+    expect(proposer.isIdle).toBe(false);
     expect(proposer.isLeader(at(leaseMs))).toBe(false);
     expect(() => proposer.write(() => marked('late'), at(leaseMs))).toThrow('bug');
   });

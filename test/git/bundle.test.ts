@@ -27,7 +27,7 @@ const elsewhere = async (): Promise<string> => {
 };
 type WhileStill = <T>(read: () => Promise<T>) => Promise<T>;
 const pack = async (whileSuspended: WhileStill = (read) => read()): Promise<PackedWork> => {
-  const progress = await workspace.pack({ hasSession: true, commit: null, finished: false, whileSuspended }, signal);
+  const progress = await workspace.pack({ hasSession: true, commit: null, isFinished: false, whileSuspended }, signal);
   if (progress === null) throw new Error('nothing was packed');
   return progress;
 };
@@ -96,7 +96,7 @@ describe('a checkpoint', () => {
   test('is not made if there is nothing to save', async () => {
     expect(
       await workspace.pack(
-        { hasSession: true, commit: null, finished: false, whileSuspended: (read) => read() },
+        { hasSession: true, commit: null, isFinished: false, whileSuspended: (read) => read() },
         signal,
       ),
     ).toBeNull();
@@ -130,7 +130,7 @@ describe('a checkpoint', () => {
     const file = join(scratch, 'bundle');
     const { publishDir: gitDir, base } = workspace;
     const session = await commitSession({ gitDir, base: base.commit, sessionDir, scratch, signal });
-    const request = { gitDir, base: base.commit, commit, session, file, signal };
+    const request = { gitDir, base: base.commit, commit, sessionCommit: session, file, signal };
     const whole = await packCheckpoint({ ...request, maxBytes: 1_000_000 });
     expect(whole).toMatchObject({ hasSession: true, sizeWithSessionBytes: null });
     const packed = await packCheckpoint({ ...request, maxBytes: 100_000 });
@@ -152,8 +152,8 @@ describe('a checkpoint', () => {
       whileSuspended: <T>(read: () => Promise<T>): Promise<T> => read(),
     };
     const error = { code: 'too-large', message: 'the work has 2 MiB, and at most 1 MiB can be saved' };
-    await expect(workspace.pack({ ...saving, finished: false }, signal)).rejects.toMatchObject(error);
-    const packed = await workspace.pack({ ...saving, finished: true }, signal);
+    await expect(workspace.pack({ ...saving, isFinished: false }, signal)).rejects.toMatchObject(error);
+    const packed = await workspace.pack({ ...saving, isFinished: true }, signal);
     expect(statSync(packed?.file ?? '').size).toBeGreaterThan(large);
   });
 
@@ -167,8 +167,8 @@ describe('a checkpoint', () => {
 
 describe('an attempt that continues from a checkpoint', () => {
   const goOn = async (progress: PackedWork): Promise<Workspace> => {
-    const saved = { file: progress.file, base: workspace.base.commit, commit: progress.commit, withSession: true };
-    return workspacesIn(join(folder.path, 'other-home')).open(requestFor(origin, { attempt: 2, saved }));
+    const saved = { file: progress.file, base: workspace.base.commit, commit: progress.commit, hasSession: true };
+    return workspacesIn(join(folder.path, 'other-home')).open(requestFor(origin, { attempt: 2, savedWork: saved }));
   };
 
   test('finds the work and the session, and what it adds is published with what was there', async () => {
@@ -176,7 +176,7 @@ describe('an attempt that continues from a checkpoint', () => {
     writeFileSync(join(sessionDir, 'history.json'), '[1]');
     const progress = await pack();
     const next = await goOn(progress);
-    expect(next.saved?.content).toBe(progress.content);
+    expect(next.restoredWork?.content).toBe(progress.content);
     expect(readFileSync(join(next.cwd, 'b.txt'), 'utf8')).toBe('b\n');
     expect(readFileSync(join(next.sessionDir, 'history.json'), 'utf8')).toBe('[1]');
     writeFileSync(join(next.cwd, 'c.txt'), 'c\n');
@@ -194,7 +194,7 @@ describe('an attempt that continues from a checkpoint', () => {
     personPushes(folder.path);
     const next = await goOn(progress);
     expect(next.base.commit).toBe(workspace.base.commit);
-    expect(await next.snapshot(signal)).toMatchObject({ type: 'commit' });
+    expect(await next.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
   });
 });
 

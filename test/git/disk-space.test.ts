@@ -1,14 +1,14 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkSpace, historyBytes } from '../../src/git/disk-space.ts';
+import { readPackfileBytes, requireFreeSpace } from '../../src/git/disk-space.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
 const gib = 1024 ** 3;
 
 test('a long history needs more free space than a short one', async () => {
-  const check = (history: number, free: number) => checkSpace(folder.path, history, async () => free);
+  const check = (history: number, free: number) => requireFreeSpace(folder.path, history, async () => free);
   await check(gib, 2 * gib);
   await expect(check(gib, 2 * gib - 1)).rejects.toMatchObject({
     code: 'no-space',
@@ -19,6 +19,6 @@ test('a long history needs more free space than a short one', async () => {
 test('the size of a repository’s history is that of its packs', async () => {
   mkdirSync(join(folder.path, 'objects/pack'), { recursive: true });
   for (const name of ['a.pack', 'a.idx']) writeFileSync(join(folder.path, 'objects/pack', name), 'x'.repeat(100));
-  expect(await historyBytes(folder.path)).toBe(200);
-  expect(await historyBytes(join(folder.path, 'none'))).toBe(0);
+  expect(await readPackfileBytes(folder.path)).toBe(200);
+  expect(await readPackfileBytes(join(folder.path, 'none'))).toBe(0);
 });

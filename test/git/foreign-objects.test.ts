@@ -31,9 +31,9 @@ describe('an agent that refers to the objects of another repository on this PC',
 
   const takesNothing = async (reason: RegExp): Promise<void> => {
     const message = expect.stringMatching(reason);
-    await expect(workspace.snapshot(signal)).rejects.toMatchObject({ code: 'bad-result', message });
+    await expect(workspace.takeSnapshot(signal)).rejects.toMatchObject({ code: 'bad-result', message });
     await expect(
-      workspace.pack({ hasSession: false, commit: null, finished: false, whileSuspended: (read) => read() }, signal),
+      workspace.pack({ hasSession: false, commit: null, isFinished: false, whileSuspended: (read) => read() }, signal),
     ).rejects.toMatchObject({ message });
     // The peer cannot tell whether there is work, so it keeps the clone.
     expect(existsSync((await workspace.close(false)) ?? '')).toBe(true);

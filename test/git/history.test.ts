@@ -110,11 +110,11 @@ describe('the agent’s history is published', () => {
     agent(first, script);
     const commit = await committed(first);
     const whileSuspended = <T>(read: () => Promise<T>): Promise<T> => read();
-    const progress = await first.pack({ hasSession: false, commit, finished: true, whileSuspended }, signal);
-    const saved = { file: progress?.file ?? '', base: first.base.commit, commit, withSession: false };
+    const progress = await first.pack({ hasSession: false, commit, isFinished: true, whileSuspended }, signal);
+    const saved = { file: progress?.file ?? '', base: first.base.commit, commit, hasSession: false };
     const task = taskFor(at.origin, { base: 'release' });
     const again = (): Promise<Workspace> =>
-      workspacesIn(join(at.folder, 'elsewhere')).open(requestFor(at.origin, { task, attempt: 2, saved }));
+      workspacesIn(join(at.folder, 'elsewhere')).open(requestFor(at.origin, { task, attempt: 2, savedWork: saved }));
     const second = await again();
     expect(added(second, await committed(second))).toEqual(history);
     await second.close(true);
@@ -129,6 +129,6 @@ describe('the agent’s history is published', () => {
   test('is nothing if it has only looked at newer commits', async () => {
     const workspace = await open();
     agent(workspace, 'git reset -q --hard origin/newer');
-    expect(await workspace.snapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 });

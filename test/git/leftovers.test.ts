@@ -16,9 +16,9 @@ async function published(workspace: Workspace, script: string) {
   agent(workspace, script);
   await workspace.makeReadable();
   const commit = await committed(workspace);
-  const { leftBehind } = await describeWork(workspace, commit, taskFor(at.origin), signal);
+  const { strayPaths } = await describeWork(workspace, commit, taskFor(at.origin), signal);
   const changes = show(workspace, 'diff-tree', '-r', '--name-only', '--no-commit-id', workspace.base.commit, commit);
-  return { files: changes.split('\n'), leftBehind };
+  return { files: changes.split('\n'), leftBehind: strayPaths };
 }
 
 const cache = (folder: string): string =>
@@ -109,7 +109,7 @@ describe('a lock file', () => {
   test('alone is no reason for a pull request if the agent has not committed it', async () => {
     const workspace = await openWith(npm);
     agent(workspace, 'echo {} > package-lock.json');
-    expect(await workspace.snapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 });
 
@@ -180,12 +180,12 @@ describe('another repository', () => {
     const workspace = await at.open();
     agent(workspace, `${script} echo b > a.txt`);
     const complaint = { code: 'nested-repositories', folders: [folder] };
-    expect(await workspace.snapshot(signal)).toEqual({ type: 'complaint', complaint });
+    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
   });
 
   test('does not count as work if nothing else has changed', async () => {
     const workspace = await at.open();
     agent(workspace, `${worktree} git worktree add -q ../other 2>/dev/null`);
-    expect(await workspace.snapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 });

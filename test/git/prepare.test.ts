@@ -8,7 +8,7 @@ test('what was prepared before the agent started is published only if the agent 
   personPushes(at.folder, { 'package.json': '{}\n', 'package-lock.json': '{}\n', 'b.txt': 'b\n' });
   const workspace = await at.open();
   const installs = 'echo "{ }" > package-lock.json; rm b.txt; mkdir vendor; echo x > vendor/x; echo y > vendor/y';
-  expect(await workspace.prepare(async () => agent(workspace, `${installs}; echo ready`), signal)).toBe('ready\n');
+  expect(await workspace.runSetupStep(async () => agent(workspace, `${installs}; echo ready`), signal)).toBe('ready\n');
   agent(workspace, 'echo changed > a.txt; echo changed > vendor/y; git add -A; git commit -qm all');
   const commit = await committed(workspace);
   const changes = show(workspace, 'diff-tree', '-r', '--name-status', '--no-commit-id', workspace.base.commit, commit);
@@ -19,6 +19,6 @@ test('what was prepared before the agent started is published only if the agent 
 
 test('preparing nothing changes nothing', async () => {
   const workspace = await at.open();
-  await workspace.prepare(async () => {}, signal);
-  expect(await workspace.snapshot(signal)).toEqual({ type: 'unchanged' });
+  await workspace.runSetupStep(async () => {}, signal);
+  expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
 });

@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 
 const start = (command: string, changes: Partial<AgentRunnerOptions> = {}): Attempt =>
-  pc.start(command, undefined, { fateOf: (task) => fates.get(task) ?? 'open', ...changes });
+  pc.start(command, undefined, { retentionStatusOf: (task) => fates.get(task) ?? 'open', ...changes });
 /** No checkpoint can be made. */
 const files: CheckpointFiles = {
   store: () => Promise.reject(new Error('the checkpoint is too large')),
@@ -125,7 +125,7 @@ describe('a clone is removed', () => {
   });
 
   test('whose work was saved by the last checkpoint', async () => {
-    const { agents, reports, job } = start('echo b > b.txt; exec sleep 600', { checkpointEveryMs: 100 });
+    const { agents, reports, job } = start('echo b > b.txt; exec sleep 600', { checkpointIntervalMs: 100 });
     await reports.wait('checkpoint');
     agents.stop(job.run, 'superseded');
     await reports.wait('stopped');

@@ -53,12 +53,12 @@ describe('a submodule on the repository’s own server', () => {
     expect(read(workspace, 'vendor/lib/lib.txt')).toBe('1\n');
     expect(read(workspace, 'vendor/lib/deep/a.txt')).toBe('a\n');
     expect(person(workspace.cwd, 'status', '--porcelain')).toBe('');
-    expect(workspace.notes).toEqual([
+    expect(workspace.agentHints).toEqual([
       '`vendor/lib` is a submodule: you can check out another commit that its server has, but changes in it are not published.',
       '`vendor/lib/deep` is a submodule: you can check out another commit that its server has, but changes in it are not published.',
     ]);
-    expect(workspace.places.readable).toHaveLength(3);
-    expect(await workspace.snapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(workspace.sandboxPaths.readableDirs).toHaveLength(3);
+    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 
   test('can be set to another commit that its server has', async () => {
@@ -136,7 +136,7 @@ describe('a submodule that cannot be fetched is reported', () => {
     addSubmodule(main, 'lib', url(lib), lib);
     const workspace = await open(remote(main));
     expect(existsSync(join(workspace.cwd, 'lib/a.txt'))).toBe(false);
-    expect(workspace.notes).toEqual([expect.stringMatching(note)]);
+    expect(workspace.agentHints).toEqual([expect.stringMatching(note)]);
   });
 
   test.each(['../../lib/origin.git', null])('any of a repository that is a folder of this PC: %s', async (url) => {
@@ -144,7 +144,7 @@ describe('a submodule that cannot be fetched is reported', () => {
     addSubmodule(main, 'lib', url ?? lib, lib);
     const workspace = await open(local(main));
     expect(existsSync(join(workspace.cwd, 'lib/private.txt'))).toBe(false);
-    expect(workspace.notes).toEqual([
+    expect(workspace.agentHints).toEqual([
       expect.stringMatching(/is not here: the repository is a folder of this PC, whose submodules are not fetched\.$/),
     ]);
   });
@@ -155,7 +155,7 @@ describe('a submodule that cannot be fetched is reported', () => {
     const checkout = join(folder.path, 'lib', 'checkout');
     person(checkout, 'commit', '--quiet', '--amend', '-m', 'rewritten');
     person(checkout, 'push', '--quiet', '--force', 'origin', 'main');
-    expect((await open(remote(main))).notes).toEqual([
+    expect((await open(remote(main))).agentHints).toEqual([
       expect.stringMatching(/^The submodule `lib` is not here: git cat-file/),
     ]);
   });
@@ -167,7 +167,7 @@ describe('a submodule that cannot be fetched is reported', () => {
     person(empty, 'update-ref', '-d', 'refs/heads/main');
     const workspace = await open(remote(main));
     expect(read(workspace, 'lib/lib.txt')).toBe('1\n');
-    expect(workspace.notes).toEqual(
+    expect(workspace.agentHints).toEqual(
       [
         expect.stringMatching(/^The submodule `a-empty` is not here: the repository is empty/),
         expect.stringMatching(/^`lib` is a submodule/),
@@ -189,10 +189,10 @@ describe('a submodule that cannot be fetched is reported', () => {
     for (let i = 0; i < 4; i += 1) {
       addSubmodule(main, `turn-${i}`, served(main), main);
     }
-    const { notes } = await open(remote(main));
-    expect(notes.some((note) => note.includes('turn-3/turn-2/turn-1/turn-0` is not here: there are too many'))).toBe(
-      true,
-    );
+    const { agentHints } = await open(remote(main));
+    expect(
+      agentHints.some((note) => note.includes('turn-3/turn-2/turn-1/turn-0` is not here: there are too many')),
+    ).toBe(true);
   });
 });
 

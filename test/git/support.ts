@@ -15,15 +15,15 @@ export const { signal } = new AbortController();
 export const requestFor = (origin: string, changes: Partial<OpenWorkspaceRequest> = {}): OpenWorkspaceRequest => ({
   task: taskFor(origin),
   attempt: 1,
-  event: 'an-event',
+  eventId: 'an-event',
   remote: { url: origin, authorization: null },
   identity: { name: 'issue-mesh', email: 'issue-mesh@localhost' },
   coAuthor: null,
-  session: null,
-  saved: null,
-  keptOf: null,
-  published: null,
-  subjectLike: () => (changes.task ?? taskFor(origin)).body.title,
+  sessionFormat: null,
+  savedWork: null,
+  retainedTaskId: null,
+  publishedWork: null,
+  formatSubject: () => (changes.task ?? taskFor(origin)).body.title,
   signal,
   ...changes,
 });
@@ -40,7 +40,7 @@ export const runAgent = (cwd: string, script: string): string =>
 export const agent = ({ cwd }: Workspace, script: string): string => runAgent(cwd, script);
 
 export async function committed(workspace: Workspace): Promise<CommitId> {
-  const snapshot = await workspace.snapshot(signal);
+  const snapshot = await workspace.takeSnapshot(signal);
   if (snapshot.type !== 'commit') throw new Error(`nothing was committed: ${JSON.stringify(snapshot)}`);
   return snapshot.commit;
 }

@@ -30,9 +30,9 @@ describe('changes to workflows', () => {
     personPushes(at.folder, { [ci]: 'on: pull_request\n' });
     const workspace = await at.open();
     agent(workspace, `echo b > a.txt; ${script}`);
-    const { commit, leftOut } = await publishable(workspace);
+    const { commit, excludedChanges } = await publishable(workspace);
     expect(changesOf(workspace, commit)).toBe('M\ta.txt');
-    expect(leftOut?.files).not.toEqual([]);
+    expect(excludedChanges?.files).not.toEqual([]);
     expect(runAgent(workspace.clone, `cat ${ci}; ls .github/workflows; ls -A`).split('\n')).toEqual([
       'on: pull_request',
       'ci.yml',
@@ -48,12 +48,12 @@ describe('changes to workflows', () => {
       `echo b > a.txt; echo 'on: push' > ${ci}; echo x > Jenkinsfile; head -c 99 /dev/zero > .travis.yml`,
     );
     const work = await committed(workspace);
-    const { commit, leftOut } = await workspace.toPublishable(work, signal);
+    const { commit, excludedChanges } = await workspace.toPublishable(work, signal);
     const reviewer = join(at.folder, 'reviewer');
     person(at.folder, 'clone', '--quiet', '--no-checkout', workspace.publishDir, reviewer);
     person(reviewer, 'fetch', '--quiet', 'origin', `${commit}`, work);
     person(reviewer, 'checkout', '--quiet', `${commit}`);
-    writeFileSync(join(at.folder, 'patch'), leftOut?.patch ?? '');
+    writeFileSync(join(at.folder, 'patch'), excludedChanges?.patch ?? '');
     person(reviewer, 'apply', '--index', join(at.folder, 'patch'));
     expect(person(reviewer, 'diff', '--cached', '--name-only', work)).toBe('');
   });
@@ -70,9 +70,9 @@ describe('changes to workflows', () => {
   test('are published if a person allows it', async () => {
     const workspace = await at.open({ allowWorkflows: true });
     agent(workspace, 'mkdir -p .github/workflows; echo x > .github/workflows/x.yml');
-    const { commit, leftOut } = await publishable(workspace);
+    const { commit, excludedChanges } = await publishable(workspace);
     expect(changesOf(workspace, commit)).toBe('A\t.github/workflows/x.yml');
-    expect(leftOut).toBeNull();
+    expect(excludedChanges).toBeNull();
   });
 
   test('leave no commit if there are no other changes', async () => {

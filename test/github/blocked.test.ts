@@ -13,8 +13,8 @@ test.each([
     const issues = [{ number: 1, title: 'Door' }];
     const others = [{ name: 'tools' }, { name: 'secret', isPrivate: true }];
     await using setup = await Setup.start({ issues, isPrivate }, undefined, Date.now, others);
-    const { blocked } = new WatchClient(gitHubSettings(setup.env()), () => wallMs(Date.now()));
-    await blocked.updateProgressComment(name, 1, ['#5', 'Acme/tools#6', 'Acme/secret#7']);
+    const { blockedIssues } = new WatchClient(gitHubSettings(setup.env()), () => wallMs(Date.now()));
+    await blockedIssues.updateProgressComment(name, 1, ['#5', 'Acme/tools#6', 'Acme/secret#7']);
     expect(setup.github.comments(1).map(({ body }) => body)).toEqual([expect.stringContaining(text)]);
   },
 );

@@ -13,7 +13,7 @@ it('an observer that throws harms neither the peer nor the other observers', asy
   service.subscribe(() => JSON.parse('<html>'));
   service.subscribe(() => Promise.reject(new Error('later')));
   service.subscribe(({ type }) => seen.push(type));
-  await service.command({ type: 'submit', draft: draftOf({ key }), again: false });
+  await service.sendCommand({ type: 'submit', draft: draftOf({ key }), again: false });
   await mesh.alive(waitFor('the attempt to end', () => seen.includes('attempt-ended')));
 });
 
@@ -21,7 +21,7 @@ it('a command for a peer that has stopped fails', async () => {
   await using mesh = new LocalMesh();
   const peer = await mesh.start(await mesh.pc('alpha'));
   await mesh.stop(peer);
-  await expect(peer.service.command({ type: 'pause' })).rejects.toMatchObject({ code: 'stopping' });
+  await expect(peer.service.sendCommand({ type: 'pause' })).rejects.toMatchObject({ code: 'stopping' });
 });
 
 it('a pasted token is hidden where the task is made, and names stay', async () => {
@@ -32,7 +32,11 @@ it('a pasted token is hidden where the task is made, and names stay', async () =
     repository: { type: 'github', owner: 'acme', name: 'ghp_pages_template' },
     base: 'ghs_next_release',
   } as const;
-  await service.command({ type: 'submit', draft: draftOf({ key, title: text, prompt: text, ...names }), again: false });
+  await service.sendCommand({
+    type: 'submit',
+    draft: draftOf({ key, title: text, prompt: text, ...names }),
+    again: false,
+  });
   const hidden = 'Why is *** refused by postgres://app:app@localhost?';
   expect(service.view().tasks()[0]?.task.body).toMatchObject({ title: hidden, prompt: hidden, ...names });
 });

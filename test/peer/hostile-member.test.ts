@@ -82,7 +82,7 @@ async function member(mesh: LocalMesh): Promise<{ readonly self: Identity; reado
 const impossible = { specialties: ['juggling'], explicit: true, reason: 'asked for' };
 
 async function submit({ service }: LocalPeer, changes: Partial<Draft>): Promise<TaskId> {
-  const reply = await service.command({ type: 'submit', draft: { ...draft, ...changes }, again: false });
+  const reply = await service.sendCommand({ type: 'submit', draft: { ...draft, ...changes }, again: false });
   if (reply.type !== 'submitted') throw new Error(`not submitted: ${JSON.stringify(reply)}`);
   return reply.task;
 }
@@ -94,7 +94,7 @@ describe('a single message from a member', () => {
   it.each(Object.keys(messages))('with %s does not crash any peer, now or at its next start', async (what) => {
     await using mesh = new LocalMesh();
     const pcs = await Promise.all(['alpha', 'beta', 'gamma'].map((name) => mesh.pc(name)));
-    const peers = await Promise.all(pcs.map((pc) => mesh.start(pc, { stallMs: 300 })));
+    const peers = await Promise.all(pcs.map((pc) => mesh.start(pc, { stallThresholdMs: 300 })));
     const [alpha] = peers as [LocalPeer];
     const { self, network } = await member(mesh);
     await waitFor('all are linked', () => peers.every(({ service }) => service.view().peers().length === 4));
@@ -108,7 +108,7 @@ describe('a single message from a member', () => {
     // All agents fail every task, so that is how this one ends.
     const later = await mesh.alive(submit(alpha, { key: promptKey('later') }));
     for (const { service } of peers) await mesh.alive(phase(service, later, 'failed'));
-    const cancel = alpha.service.command({ type: 'cancel', task: waiting, reason: 'no longer wanted' });
+    const cancel = alpha.service.sendCommand({ type: 'cancel', task: waiting, reason: 'no longer wanted' });
     expect(await mesh.alive(cancel)).toEqual({ type: 'cancelled' });
 
     await Promise.all(peers.map((peer) => mesh.stop(peer)));
@@ -127,7 +127,7 @@ describe('a member whose program has gone wrong', () => {
     const batches = vi.spyOn(FairQueue.prototype, 'take');
     await using mesh = new LocalMesh();
     // The others stay below 1,000, and it is above from its first frame on.
-    const allowance = { perSecond: 10, burst: 20_000, lowPriorityThreshold: 1_000 };
+    const allowance = { unitsPerSecond: 10, burstUnits: 20_000, lowPriorityThreshold: 1_000 };
     const pcs = await Promise.all(['alpha', 'beta', 'gamma'].map((name) => mesh.pc(name)));
     const peers = await Promise.all(pcs.map((pc) => mesh.start(pc, {}, allowance)));
     const [alpha] = peers as [LocalPeer];
@@ -173,7 +173,7 @@ describe('a member whose program has gone wrong', () => {
 
   it('cannot leave files for a task that it does not work on', async () => {
     await using mesh = new LocalMesh();
-    const alpha = await mesh.start(await mesh.pc('alpha'), { replicateMs: 50, drainMs: 100 });
+    const alpha = await mesh.start(await mesh.pc('alpha'), { replicationTimeoutMs: 50, drainTimeoutMs: 100 });
     const { network } = await member(mesh);
     const task = await submit(alpha, { requires: impossible });
     const blob = createHash('sha256').update('junk').digest('hex');

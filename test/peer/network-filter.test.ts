@@ -19,9 +19,9 @@ const makeFilter = ({ logged, incompatible }: Told = { logged: [], incompatible:
   new NetworkFilter({
     verify: () => false,
     wallMs: () => wallMs(0),
-    standing: () => 'member',
-    knownTask: () => null,
-    onForged: () => {},
+    getMembershipStatus: () => 'member',
+    findKnownTask: () => null,
+    onInvalidData: () => {},
     onIncompatible: (_, { name }) => incompatible.push(name ?? ''),
     log: (level, _event, { reason }) => {
       if (level !== 'debug') logged.push(reason);
@@ -60,7 +60,7 @@ describe('a refused peer', () => {
     expect(filter.parseGossip(peer, gossip)).toMatchObject({ type: 'advert' });
     expect(filter.accept(peer, newer)).toMatch(/speaks protocol 2/);
     expect(filter.parseGossip(peer, gossip)).toBeNull();
-    expect(filter.refused()).toEqual([{ peer, reason: expect.any(String) }]);
+    expect(filter.refusedPeers()).toEqual([{ peer, reason: expect.any(String) }]);
   });
 
   it('is heard again once its hello is accepted', () => {
@@ -68,6 +68,6 @@ describe('a refused peer', () => {
     filter.accept(peer, newer);
     expect(filter.accept(peer, encodeHello(hello))).toBeNull();
     expect(filter.parseGossip(peer, gossip)).toMatchObject({ type: 'advert' });
-    expect(filter.refused()).toEqual([]);
+    expect(filter.refusedPeers()).toEqual([]);
   });
 });

@@ -8,7 +8,7 @@ import { draft } from './control/fake-service.ts';
 
 /** Submits a task and waits until the other peers know that it has ended. */
 async function failed(by: PeerService, key: string, onlookers: readonly PeerService[]): Promise<TaskId> {
-  const reply = await by.command({ type: 'submit', draft: { ...draft, key: promptKey(key) }, again: false });
+  const reply = await by.sendCommand({ type: 'submit', draft: { ...draft, key: promptKey(key) }, again: false });
   if (reply.type !== 'submitted') throw new Error(`not submitted: ${JSON.stringify(reply)}`);
   for (const one of onlookers) await isKnown(one, reply.task);
   return reply.task;

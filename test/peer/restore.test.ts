@@ -56,8 +56,8 @@ describe('the start of a peer', () => {
   };
 
   test('continues with what was stored', async () => {
-    const { incarnation, tasks, stored, unreadable, loss } = await start();
-    expect([incarnation, unreadable, loss]).toEqual([2, [], null]);
+    const { incarnation, tasks, stored, unreadableRecords, loss } = await start();
+    expect([incarnation, unreadableRecords, loss]).toEqual([2, [], null]);
     expect(tasks.map(({ id }) => id)).toEqual([task.id]);
     expect(stored.registers).toEqual([{ task: task.id, register: someRegister(3) }]);
   });
@@ -65,12 +65,12 @@ describe('the start of a peer', () => {
   test('sets aside an unreadable record that contains no vote', async () => {
     const keys = [`knowledge!${task.id}`, `peer!${task.body.submitter}`];
     spoil(...keys);
-    const { tasks, stored, unreadable, loss } = await start();
-    expect(unreadable.map(({ key }) => key)).toEqual(keys);
+    const { tasks, stored, unreadableRecords, loss } = await start();
+    expect(unreadableRecords.map(({ key }) => key)).toEqual(keys);
     expect(loss).toBe(null);
     expect(tasks).toHaveLength(1);
     expect([stored.registers.length, stored.knowledge, stored.peers]).toEqual([1, [], []]);
-    expect((await start()).unreadable).toEqual([]);
+    expect((await start()).unreadableRecords).toEqual([]);
   });
 
   test('treats an unreadable register as a lost vote', async () => {
@@ -91,9 +91,9 @@ describe('the start of a peer', () => {
     ['is not a task', ({ signature }) => ({ bytes: encodeCbor({}), signature })],
   ])('ignores a stored record that %s', async (_, change) => {
     disk.entries.set(taskKey(), encodeCbor({ v: 1, data: change(task.signed) }));
-    const { tasks, unreadable } = await start();
+    const { tasks, unreadableRecords } = await start();
     expect(tasks).toEqual([]);
-    expect(unreadable).toEqual([{ key: taskKey(), why: expect.stringMatching(/./) }]);
+    expect(unreadableRecords).toEqual([{ key: taskKey(), why: expect.stringMatching(/./) }]);
   });
 
   test('with a new identity drops the old votes for good, but keeps everything else', async () => {

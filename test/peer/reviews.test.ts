@@ -81,7 +81,7 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewUpdate) => void = ()
     });
   };
   const others = new Map(pcs.map(({ name, give }) => [name, give && of(name, give)]));
-  return of('alpha', () => null).ask(request, onNews, signal);
+  return of('alpha', () => null).requestReview(request, onNews, signal);
 }
 
 test('a free PC with the agent reviews the work', async () => {

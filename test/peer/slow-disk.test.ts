@@ -85,7 +85,7 @@ it('of two PCs, one may take a second for each write to its disk: its agent is n
     await waitFor('both are connected', () => fast.view().peers().length === 2);
     const ids: TaskId[] = [];
     for (const key of ['one', 'other']) {
-      const reply = await fast.command({ type: 'submit', draft: { ...draft, key: promptKey(key) }, again: false });
+      const reply = await fast.sendCommand({ type: 'submit', draft: { ...draft, key: promptKey(key) }, again: false });
       ids.push('task' in reply ? reply.task : task);
     }
     const attemptsOf = (id: TaskId) => fast.view().task(id)?.state.attempts ?? [];
@@ -93,7 +93,7 @@ it('of two PCs, one may take a second for each write to its disk: its agent is n
     // Both tasks may go to the fast PC first, which then refuses one.
     await waitFor('each has a task', () => new Set(underWay().map(({ worker }) => worker)).size === 2);
     const before = underWay();
-    await passed(2 * defaultTiming.heartbeatLapseMs);
+    await passed(2 * defaultTiming.heartbeatTimeoutMs);
     expect(underWay()).toEqual(before);
     work.resolve();
     await waitFor('both have ended', () => ids.every((id) => fast.view().task(id)?.state.phase.name === 'failed'));

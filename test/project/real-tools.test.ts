@@ -32,13 +32,16 @@ async function setUp(files: Files) {
     files: writeTree(clone, files),
     folder: '',
     settings: { setup: null, verify: null, lend: {} },
-    warm: null,
+    warmCache: null,
     sandbox: noSandbox,
-    places: { clone, name: 'widgets', writable: [], readable: [], stateDir: folder.path },
+    paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
     tagPrefix: `real-tools.${crypto.randomUUID()}.`,
     onEvent: (event) => event.type === 'output' && output.push(event.line),
   });
-  const deadline = { limits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal: new AbortController().signal };
+  const deadline = {
+    remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }),
+    signal: new AbortController().signal,
+  };
   await checkout.setUp(false, deadline);
   return async (changed: Files = {}) => {
     writeTree(clone, changed);
@@ -80,7 +83,7 @@ test.for(Object.entries(samples))(
     const failure = broken.results.find((result) => result.type === 'failed')?.failure;
     expect(failure?.stage, broken.printed).toBe('test');
     // Without such a line, a new failure could not be told from one of the base.
-    expect(failure?.failures.lines.size, broken.printed).toBeGreaterThan(0);
+    expect(failure?.summary.failureLines.size, broken.printed).toBeGreaterThan(0);
   },
 );
 

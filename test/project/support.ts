@@ -9,7 +9,7 @@ export function writeTree(folder: string, files: Files): readonly IndexFile[] {
   return Object.entries(files).map(([path, text]) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text, { mode: 0o755 });
-    return { path, content: String(text) };
+    return { path, modeAndId: String(text) };
   });
 }
 

@@ -85,7 +85,7 @@ describe('the tests of a repository', () => {
     execFileSync('mkfifo', [join(folder.path, 'Makefile')]);
     const tree = Tree.of(
       folder.path,
-      ['package.json', 'Makefile'].map((path) => ({ path, content: '' })),
+      ['package.json', 'Makefile'].map((path) => ({ path, modeAndId: '' })),
     );
     expect((await createTestPlan(await findProjects(tree), ['/'])).suites).toEqual([]);
   });
@@ -106,12 +106,12 @@ describe('a change runs', () => {
   });
 
   test('no test of a language that has none, and says so', async () => {
-    const { untested } = await createTestPlan(await findProjects(treeOf({ 'package.json': tested })), [
+    const { untestedPaths } = await createTestPlan(await findProjects(treeOf({ 'package.json': tested })), [
       'a.rb',
       'a.js',
       'a.md',
     ]);
-    expect(untested).toEqual(['a.rb']);
+    expect(untestedPaths).toEqual(['a.rb']);
   });
 
   test('the Makefile for C, although Python may compile such files too', async () => {
@@ -248,11 +248,11 @@ describe('the version that a repository names', () => {
   });
 
   test('is reported if this PC lacks it', async () => {
-    const { missing } = await findToolchain([treeOf({ '.nvmrc': '97.1' })], home());
-    expect(missing).toEqual({ code: 'missing-version', subject: 'node 97.1' });
+    const { missingVersion } = await findToolchain([treeOf({ '.nvmrc': '97.1' })], home());
+    expect(missingVersion).toEqual({ code: 'missing-version', subject: 'node 97.1' });
   });
 });
 
 test('a pinned toolchain does not change where the sandbox shows the clone', () => {
-  expect(withToolchain(noSandbox, { folders: ['/opt/node/bin'], missing: null }).isInPlace).toBe(true);
+  expect(withToolchain(noSandbox, { binFolders: ['/opt/node/bin'], missingVersion: null }).isInPlace).toBe(true);
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import {
   type Ballot,
   compareBallots,
-  compareMaybeVersions,
+  compareNullableVersions,
   compareVersions,
   describeVersion,
   isSameBallot,
@@ -78,14 +78,14 @@ describe('versions', () => {
   });
 
   it('keep that order next to null, which sorts first', () => {
-    isTotalOrder(maybeVersions, compareMaybeVersions);
+    isTotalOrder(maybeVersions, compareNullableVersions);
     fc.assert(
       fc.property(versions, versions, (a, b) => {
-        expect(compareMaybeVersions(null, a)).toBeLessThan(0);
-        expect(compareMaybeVersions(a, b)).toBe(compareVersions(a, b));
+        expect(compareNullableVersions(null, a)).toBeLessThan(0);
+        expect(compareNullableVersions(a, b)).toBe(compareVersions(a, b));
       }),
     );
-    expect(compareMaybeVersions(null, null)).toBe(0);
+    expect(compareNullableVersions(null, null)).toBe(0);
   });
 
   it('can be distinguished in a log', () => {

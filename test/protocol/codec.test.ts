@@ -77,7 +77,7 @@ describe('a frame', () => {
   it('may give a watch new fields, because the first version keeps them', () => {
     const { owner, name, label, since, bots, budgetUsd } = watchSchema.shape;
     const released = extensible({ owner, name, label, since, bots, budgetUsd });
-    const watch = { ...watchEntry.watch, base: 'x'.repeat(Limits.watchBase), autoMerge: true };
+    const watch = { ...watchEntry.watch, base: 'x'.repeat(Limits.baseBranchName), autoMerge: true };
     expect(released.parse(watchSchema.parse(watch))).toEqual(watch);
   });
 
@@ -105,7 +105,7 @@ describe('a frame', () => {
     ],
     ['a number that is too large in an unknown field', submitWith('Fix it', { later: 2 ** 53 - 1 })],
     ['too many bytes in unknown fields', submitWith('Fix it', { later: 'x'.repeat(Limits.unknownFields) })],
-    ['lists that are nested too deeply', submitWith('Fix it', { later: nested(Limits.levels) })],
+    ['lists that are nested too deeply', submitWith('Fix it', { later: nested(Limits.nestingDepth) })],
     ['a peer id that is not base58', { ...messages.release, ballot: { ...messages.release.ballot, peer: '0OIl' } }],
     ['a score above 1', { ...messages.answer, answer: { ...messages.answer.answer, score: 1.01 } }],
     ['a cost that is not a number', { ...messages.outcome, costUsd: Number.NaN }],

@@ -10,7 +10,7 @@ const candidates: readonly unknown[] = [
   'f'.repeat(16),
   `${'x'.repeat(100)}/${'x'.repeat(100)}`,
   new Uint8Array(Limits.record),
-  new Uint8Array(Limits.member),
+  new Uint8Array(Limits.memberEntry),
   new Uint8Array(64),
   new Uint8Array(32),
   // A value that only newer programs know.

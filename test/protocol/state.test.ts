@@ -90,10 +90,10 @@ describe('assign', () => {
 
   it('keeps the last attempts and continues their numbers', () => {
     const refused: Outcome = { type: 'refused', why: { code: 'no-git' } };
-    const state = again(initialState, refused, Limits.attemptsKept + 3);
-    expect(state.attempts).toHaveLength(Limits.attemptsKept);
-    expect(state.attempts.at(-1)?.number).toBe(Limits.attemptsKept + 3);
-    expect(state.attemptsStarted).toBe(Limits.attemptsKept + 3);
+    const state = again(initialState, refused, Limits.attemptsPerState + 3);
+    expect(state.attempts).toHaveLength(Limits.attemptsPerState);
+    expect(state.attempts.at(-1)?.number).toBe(Limits.attemptsPerState + 3);
+    expect(state.attemptsStarted).toBe(Limits.attemptsPerState + 3);
   });
 });
 
@@ -130,11 +130,11 @@ describe('a checkpoint', () => {
 
   it('is listed with its attempt, which keeps only the last ones', () => {
     let state = assigned;
-    for (let number = 1; number <= Limits.checkpointsKept + 2; number += 1)
+    for (let number = 1; number <= Limits.checkpointsPerAttempt + 2; number += 1)
       state = saveCheckpoint(state, { ...checkpoint, number, at: wallMs(number) });
-    expect(state.attempts[0]?.checkpoints).toHaveLength(Limits.checkpointsKept);
+    expect(state.attempts[0]?.checkpoints).toHaveLength(Limits.checkpointsPerAttempt);
     expect(state.attempts[0]?.checkpoints[0]?.at).toBe(3);
-    expect(state.checkpoint?.number).toBe(Limits.checkpointsKept + 2);
+    expect(state.checkpoint?.number).toBe(Limits.checkpointsPerAttempt + 2);
   });
 
   it('must belong to the attempt under way', () => {

@@ -34,12 +34,20 @@ describe('a store of each released format', async () => {
     for (const start of [3, 4]) {
       const store = createLevelStore(join(home, 'store'));
       const losses: unknown[] = [];
-      const { incarnation, tasks, stored, unreadable } = await restoreState(store, createVerify(), async (loss) => {
-        losses.push(loss);
-        return true;
-      });
+      const { incarnation, tasks, stored, unreadableRecords } = await restoreState(
+        store,
+        createVerify(),
+        async (loss) => {
+          losses.push(loss);
+          return true;
+        },
+      );
       await store.close();
-      expect({ incarnation, losses, unreadable }).toEqual({ incarnation: start, losses: [null], unreadable: [] });
+      expect({ incarnation, losses, unreadable: unreadableRecords }).toEqual({
+        incarnation: start,
+        losses: [null],
+        unreadable: [],
+      });
       const phases = new Map(stored.knowledge.map(({ task, knowledge }) => [task, knowledge.state.phase.name]));
       expect(Object.fromEntries(tasks.map(({ id, body }) => [body.title, phases.get(id) ?? 'open']))).toEqual({
         'Fix the greeting': 'done',
@@ -77,9 +85,9 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
       { kind: 'watch', key: someWatch.key, entry: someWatch },
     ]);
     const store = await released(release);
-    const { stored, unreadable, loss } = await store.open();
+    const { stored, unreadable, dataLoss } = await store.open();
     await store.close();
-    expect({ unreadable, loss }).toEqual({ unreadable: [], loss: null });
+    expect({ unreadable, loss: dataLoss }).toEqual({ unreadable: [], loss: null });
     for (const list of Object.values(stored)) expect(list).toHaveLength(1);
   });
 
@@ -96,9 +104,9 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
     await expect((await released('oldest')).open()).rejects.toMatchObject({ code: 'newer-format' });
     expect(await readFile(join(home, 'store.writes'), 'utf8')).toBe(writes);
     const store = createLevelStore(join(home, 'store'));
-    const { stored, unreadable, loss } = await store.open();
+    const { stored, unreadable, dataLoss } = await store.open();
     await store.close();
-    expect({ unreadable, loss }).toEqual({ unreadable: [], loss: null });
+    expect({ unreadable, loss: dataLoss }).toEqual({ unreadable: [], loss: null });
     expect(stored.registers).toEqual([{ task: taskOf('a'), register }]);
   });
 });

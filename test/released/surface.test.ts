@@ -29,7 +29,7 @@ describe('the comparison notices', () => {
       command.option('--order <o>', '', createChoiceParser(words));
 
   const route = (method: Route['method'], path: string, more: Partial<Route> = {}): readonly string[] =>
-    linesOfRoute({ method, path, summary: '', answer: 'Task', ...more });
+    linesOfRoute({ method, path, summary: '', response: 'Task', ...more });
 
   const sent = (schema: z.ZodType): readonly string[] => accepted('Request', toJsonSchema(schema));
   const got = (schema: z.ZodType): readonly string[] => answered('Answer', toJsonSchema(schema));
@@ -66,7 +66,12 @@ describe('the comparison notices', () => {
       ['GET /b answers 200 Task'],
     ],
     ['a renamed route', route('get', '/a'), route('get', '/b'), ['GET /a answers 200 Task']],
-    ['another status', route('post', '/a'), route('post', '/a', { statuses: [202] }), ['POST /a answers 200 Task']],
+    [
+      'another status',
+      route('post', '/a'),
+      route('post', '/a', { successStatuses: [202] }),
+      ['POST /a answers 200 Task'],
+    ],
 
     [
       'a removed field of an answer',

@@ -12,7 +12,7 @@ const runtime = inject('runtimePath');
 const folder = useFolder();
 
 async function open(peerHome: string) {
-  const opened = await openRuntime({ mode: 'auto', peerHome, allowHosts: [], runtime });
+  const opened = await openRuntime({ mode: 'auto', peerHome, allowHosts: [], runtimeExecutable: runtime });
   if (opened.type === 'none') throw new Error(opened.reason);
   return opened.sandboxes;
 }
@@ -22,9 +22,19 @@ describe('sandbox-runtime', () => sandboxContract(open));
 it('refuses a login that lies in a folder of the person', async () => {
   const sandbox = (await open(folder.path)).open(() => {});
   onTestFinished(() => sandbox.close());
-  const login = { folder: folder.path, file: 'a', variables: [], replaced: {}, names: { program: 'A', key: 'A_KEY' } };
-  const command = { file: 'true', args: [], cwd: folder.path, env: {}, mark: '', stdin: '/dev/null' };
-  const confined = sandbox.confine(command, { readable: [], writable: [], hosts: [], login }, placesIn(folder.path));
+  const login = {
+    folder: folder.path,
+    credentialsFileName: 'a',
+    variables: [],
+    mountOverrides: {},
+    names: { program: 'A', key: 'A_KEY' },
+  };
+  const command = { file: 'true', args: [], cwd: folder.path, env: {}, processTag: '', stdin: '/dev/null' };
+  const confined = sandbox.confine(
+    command,
+    { readablePaths: [], writablePaths: [], hosts: [], login },
+    placesIn(folder.path),
+  );
   await expect(confined).rejects.toMatchObject({
     why: { code: 'no-executor' },
     message: expect.stringContaining('A_KEY'),

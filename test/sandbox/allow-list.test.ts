@@ -30,11 +30,11 @@ describe('an allow-list', () => {
     ['bücher.example', 'xn--bcher-kva.example:443', 'public'],
   ])('with the entry %s: the permit for %s is %s', (entry, authority, permit) => {
     const target = parseTarget(authority);
-    expect(target && new AllowList([entry]).permit(target)).toBe(permit);
+    expect(target && new AllowList([entry]).permissionFor(target)).toBe(permit);
   });
 
   it('uses the widest permit if several entries match', () => {
-    expect(new AllowList(['a.org', 'a.org:443']).permit({ host: 'a.org', port: 443 })).toBe('named');
+    expect(new AllowList(['a.org', 'a.org:443']).permissionFor({ host: 'a.org', port: 443 })).toBe('named');
   });
 
   it('lists what programs reach without a resolver', () => {
@@ -48,7 +48,7 @@ describe('an allow-list', () => {
   });
 
   it.each(defaultRegistryHosts)('of the package registries allows %s', (name) => {
-    expect(new AllowList(defaultRegistryHosts).permit({ host: name, port: 443 })).toBe('public');
+    expect(new AllowList(defaultRegistryHosts).permissionFor({ host: name, port: 443 })).toBe('public');
   });
 });
 

@@ -14,7 +14,7 @@ import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
 const reason = await whyNoSandbox();
 if (reason !== null) console.log(`the sandbox is not tested: ${reason}`);
 
-const nothing: SandboxNeeds = { readable: [], writable: [], hosts: [] };
+const nothing: SandboxNeeds = { readablePaths: [], writablePaths: [], hosts: [] };
 const names = { program: 'An agent', key: 'AGENT_KEY' };
 
 describe.skipIf(reason !== null)('a command in a sandbox', () => {
@@ -43,7 +43,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
       args: ['-c', script],
       cwd: places.clone,
       env: { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HOME: homedir() },
-      mark,
+      processTag: mark,
       stdin: '/dev/null',
     };
     return supervise(await sandbox.confine(command, { ...nothing, ...needs }, at), (line) => lines.push(line));
@@ -84,7 +84,13 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     for (const name of [join(home, 'history'), projects]) mkdirSync(name, { recursive: true });
     for (const name of ['.credentials.json', 'settings.json', 'history/b'])
       writeFileSync(join(home, name), 'a login\n');
-    const login = { names, file: '.credentials.json', folder: home, variables: ['TOKEN'], replaced: { projects } };
+    const login = {
+      names,
+      credentialsFileName: '.credentials.json',
+      folder: home,
+      variables: ['TOKEN'],
+      mountOverrides: { projects },
+    };
     const own = `cd ${home}; cat .credentials.json; ls history; cat settings.json; touch projects/a; echo new > b; mv b .credentials.json`;
     const all = `cat /proc/[0-9]*/environ 2>/dev/null | tr "\\0" "\\n" | grep -c ^TOKEN=`;
     const started = `cat ${home}/.credentials.json; echo "[$TOKEN]"; ${all}; touch made; exit 3`;
@@ -103,7 +109,14 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     const home = join(folder.path, 'login');
     mkdirSync(home);
     writeFileSync(join(home, 'auth.json'), 'a login\n');
-    const login = { names, file: 'auth.json', folder: home, variables: [], replaced: {}, usesUserShell: true };
+    const login = {
+      names,
+      credentialsFileName: 'auth.json',
+      folder: home,
+      variables: [],
+      mountOverrides: {},
+      usesUserShell: true,
+    };
     const script = `cat ${home}/auth.json; $(getent passwd "$(id -u)" | cut -d: -f7) -lc 'cat "$0"; ${innerUserShellPath} -c "id -un"' ${home}/auth.json 2>&1`;
     expect(await say(script, { login })).toEqual([
       'a login',
@@ -134,14 +147,14 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     for (const path of [readable, writable]) mkdirSync(path);
     writeFileSync(join(readable, 'a'), 'from outside\n');
     const script = `cat '${readable}/a'; echo x > '${writable}/b'; echo y > '${readable}/c'`;
-    expect(await say(script, { readable: [readable], writable: [writable] })).toEqual([
+    expect(await say(script, { readablePaths: [readable], writablePaths: [writable] })).toEqual([
       'from outside',
       expect.stringContaining('Read-only file system'),
       expect.stringMatching(/^exit /),
     ]);
     expect(existsSync(join(writable, 'b'))).toBe(true);
     const missing = join(folder.path, 'nowhere');
-    await expect(say('true', { readable: [missing] })).rejects.toMatchObject({
+    await expect(say('true', { readablePaths: [missing] })).rejects.toMatchObject({
       code: 'no-sandbox',
       message: expect.stringContaining(`the sandbox needs ${missing}`),
     });
@@ -152,7 +165,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     writeFileSync(join(folder.path, 'real', 'a'), 'here\n');
     symlinkSync(join(folder.path, 'real'), join(folder.path, 'link'));
     const [real, link] = ['real', 'link'].map((name) => join(folder.path, name, 'a'));
-    expect(await say(`cat ${link} ${real}`, { readable: [join(folder.path, 'link')] })).toEqual(['here', 'here']);
+    expect(await say(`cat ${link} ${real}`, { readablePaths: [join(folder.path, 'link')] })).toEqual(['here', 'here']);
   });
 
   it('sees only its own part of the state folder, even if a folder around it is shared', async () => {
@@ -160,7 +173,7 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     placesIn(join(folder.path, 'peer'), 'two');
     const script = `find ${join(folder.path, 'peer')} -type f; ls ${join(folder.path, 'peer', 'work')}`;
     expect(await say(script)).toEqual(['one']);
-    expect(await say(script, { readable: [folder.path] })).toEqual(['one']);
+    expect(await say(script, { readablePaths: [folder.path] })).toEqual(['one']);
   });
 
   it('cannot replace its home by a link that the next command would write through', async () => {
@@ -176,14 +189,14 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
     writeFileSync(join(folder.path, 'canary.txt'), 'secret');
     expect(await say(`rmdir ${session}; ln -s ${folder.path} ${session}`)).toEqual([]);
     const script = `cat ${session}/canary.txt ${folder.path}/canary.txt 2>/dev/null; echo nothing`;
-    expect(await say(script, { readable: [session], writable: [session] })).toEqual(['nothing']);
+    expect(await say(script, { readablePaths: [session], writablePaths: [session] })).toEqual(['nothing']);
   });
 
   it('reports its exit code, the signal that killed it, or that its program is missing', async () => {
     expect(await say('exit 7')).toEqual(['exit 7']);
     expect(await say('kill -KILL $$')).toEqual(['exit 137']);
     const none = await sandbox.confine(
-      { file: '/nowhere', args: [], cwd: places.clone, env: {}, mark, stdin: '/dev/null' },
+      { file: '/nowhere', args: [], cwd: places.clone, env: {}, processTag: mark, stdin: '/dev/null' },
       nothing,
       places,
     );

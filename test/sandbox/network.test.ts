@@ -56,8 +56,12 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const say = async (script: string, needs: Partial<SandboxNeeds> = {}, more: Partial<SupervisedCommand> = {}) => {
       const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HTTPS_PROXY: 'http://proxy.lan:3128' };
       const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, env, stdin: '/dev/null', ...more };
-      const marked = { ...command, mark: `${mark}.${crypto.randomUUID()}` };
-      const confined = await sandbox.confine(marked, { readable: [], writable: [], hosts: [], ...needs }, places);
+      const marked = { ...command, processTag: `${mark}.${crypto.randomUUID()}` };
+      const confined = await sandbox.confine(
+        marked,
+        { readablePaths: [], writablePaths: [], hosts: [], ...needs },
+        places,
+      );
       const lines: string[] = [];
       await (await supervise(confined, (line) => lines.push(line))).done;
       return lines;
@@ -115,10 +119,10 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     const { say } = await open();
     const login = {
       names: { program: 'An agent', key: 'KEY' },
-      file: 'login',
+      credentialsFileName: 'login',
       folder: null,
       variables: [],
-      replaced: {},
+      mountOverrides: {},
     };
     const get = fetching(`http://makers.test:${port}/`);
     // The proxy's port is no secret, only its password.

@@ -7,7 +7,7 @@ import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
 const open = (program: string, mode: 'auto' | 'off' = 'auto') =>
-  openSandboxes({ mode, peerHome: folder.path, allowHosts: [], program });
+  openSandboxes({ mode, peerHome: folder.path, allowHosts: [], bubblewrapExecutable: program });
 
 it('without bubblewrap, the reason says how to install it', async () => {
   expect(await open(join(folder.path, 'bwrap'))).toEqual({

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { AllowList } from '../../src/sandbox/network/allow-list.ts';
-import { createDialer, isPublic, type Lookup } from '../../src/sandbox/network/dial.ts';
+import { createDialer, isPublicAddress, type Lookup } from '../../src/sandbox/network/dial.ts';
 import { ForwardProxy } from '../../src/sandbox/network/proxy.ts';
 import { useFolder } from '../agents/support.ts';
 
@@ -47,7 +47,8 @@ const toLoopback: Lookup = async () => [{ address: '127.0.0.1', family: 4 }];
 async function allow(entries: readonly string[], lookup: Lookup = toLoopback): Promise<void> {
   const forward = new ForwardProxy({
     dialFor: () => createDialer(new AllowList(entries), lookup),
-    onDenied: ({ host, port: to }, { message, entry }) => denied.push(`${host}:${to} ${message} ${entry}`),
+    onDenied: ({ host, port: to }, { message, missingEntry }) =>
+      denied.push(`${host}:${to} ${message} ${missingEntry}`),
   });
   const clients: Socket[] = [];
   const path = join(folder.path, 'proxy');
@@ -252,12 +253,12 @@ describe('behind an upstream proxy', () => {
 });
 
 it.each(['8.8.8.8', '2606:4700::1111'])('%s is a public address', (address) => {
-  expect(isPublic(address)).toBe(true);
+  expect(isPublicAddress(address)).toBe(true);
 });
 
 it.each([
   ...['127.0.0.1', '10.1.2.3', '172.16.0.1', '192.168.0.1', '169.254.169.254', '100.64.0.1', '0.0.0.0', '224.0.0.1'],
   ...['255.255.255.255', '::1', '::', 'fe80::1', 'fd00::1', '::ffff:10.0.0.1', '64:ff9b::a00:1', 'a name'],
 ])('%s is not a public address', (address) => {
-  expect(isPublic(address)).toBe(false);
+  expect(isPublicAddress(address)).toBe(false);
 });

@@ -95,6 +95,6 @@ it('the mirror with which Maven blocks plain HTTP opens no port of this PC', asy
 
 it('a registry of the person is reached through their proxy, unless they have allowed it by its port', () => {
   const [target, entry] = [{ host: 'repo.firm.test', port: 443 }, 'repo.firm.test:443'];
-  expect(new AllowList(['repo.firm.test'], [entry]).permit(target)).toBe('registry');
-  expect(new AllowList([entry], [entry]).permit(target)).toBe('named');
+  expect(new AllowList(['repo.firm.test'], [entry]).permissionFor(target)).toBe('registry');
+  expect(new AllowList([entry], [entry]).permissionFor(target)).toBe('named');
 });

@@ -23,6 +23,6 @@ it.each([
   vi.stubEnv('HOME', home);
   const runtime = join(dist, 'cli.cjs');
   writeFileSync(runtime, code, { mode: 0o755 });
-  const opened = await openRuntime({ mode: 'auto', peerHome: folder.path, allowHosts: [], runtime });
+  const opened = await openRuntime({ mode: 'auto', peerHome: folder.path, allowHosts: [], runtimeExecutable: runtime });
   expect(opened).toEqual({ type: 'none', reason: expect.stringContaining(reason) });
 });

@@ -39,13 +39,13 @@ it('agents get the variables, paths and limits that the user sets, and the certi
     args: [],
     cwd: folder,
     env: { HOME: '/own' },
-    mark: 'm',
+    processTag: 'm',
     stdin: '/dev/null',
   };
   await sandbox.confine(
     command,
-    { readable: ['/a'], writable: [], hosts: [] },
-    { clone: folder, name: 'a', writable: [], readable: [], stateDir: folder },
+    { readablePaths: ['/a'], writablePaths: [], hosts: [] },
+    { clone: folder, repositoryName: 'a', writableDirs: [], readableDirs: [], stateDir: folder },
   );
   expect(seen).toMatchObject([
     {

@@ -23,5 +23,12 @@ export function placesIn(
   const root = join(peerHome, 'work', attempt);
   const [clone, folder, mirror] = [join(root, 'clone'), join(root, 'agent'), join(peerHome, 'mirrors', 'm')];
   for (const path of [clone, folder, mirror]) mkdirSync(path, { recursive: true });
-  return { clone, folder, name: 'widgets', writable: [folder], readable: [mirror], stateDir: join(root, 'sandbox') };
+  return {
+    clone,
+    folder,
+    repositoryName: 'widgets',
+    writableDirs: [folder],
+    readableDirs: [mirror],
+    stateDir: join(root, 'sandbox'),
+  };
 }

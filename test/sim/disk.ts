@@ -1,10 +1,10 @@
 import type {
   DurableRecord,
-  StoredKnowledge,
   StoredPeer,
   StoredQuota,
   StoredRegister,
   StoredState,
+  StoredTaskState,
 } from '../../src/peer/core/step/stored.ts';
 import { originId } from '../../src/protocol/generation.ts';
 import type { SignedRecord } from '../../src/protocol/record.ts';
@@ -19,7 +19,7 @@ import type { WatchEntry, WatchKey } from '../../src/protocol/watch.ts';
 export class DiskImage {
   readonly #tasks = new Map<TaskId, SignedRecord>();
   readonly #registers = new Map<string, { readonly task: TaskId; readonly register: StoredRegister }>();
-  readonly #knowledge = new Map<TaskId, StoredKnowledge>();
+  readonly #knowledge = new Map<TaskId, StoredTaskState>();
   readonly #submissions = new Set<TaskId>();
   readonly #spend = new Map<number, number>();
   readonly #quotas = new Map<string, StoredQuota>();

@@ -4,7 +4,7 @@ import type { Random } from './random.ts';
 import type { World } from './world.ts';
 
 /** Everything that ended before is too old by every clock, since clocks differ by a minute or two. */
-const lengthMs = defaultTiming.keepFinishedMs + 3_600_000;
+const lengthMs = defaultTiming.endedTaskRetentionMs + 3_600_000;
 const returnsMs = [0, 30_000] as const;
 const restartMs = 5_000;
 /** By then every peer has pruned, and peers that were off for longer know about it. */
@@ -36,7 +36,7 @@ export class Holiday {
       this.#world.queue.after(this.#random.between(...returnsMs), () => this.#world.start(name));
     this.#world.runFor(settledMs);
     this.#people.askAgain();
-    this.#world.runFor(defaultTiming.submitMs);
+    this.#world.runFor(defaultTiming.submitTimeoutMs);
   }
 
   #crash(name: string): void {

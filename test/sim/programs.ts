@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Core } from '../../src/peer/core/core.ts';
-import type { ReceivedGossip } from '../../src/peer/core/step/io.ts';
+import type { CoreConfig, ReceivedGossip } from '../../src/peer/core/step/io.ts';
 import type { StoredRegister } from '../../src/peer/core/step/stored.ts';
+import type { CoreView } from '../../src/peer/core/view.ts';
 import type { AgentReport } from '../../src/protocol/agent.ts';
 import { decodeFrame, decodeGossip, decodeHello } from '../../src/protocol/codec.ts';
 import type { Hello } from '../../src/protocol/mesh/hello.ts';
@@ -10,7 +11,7 @@ import type { Gossip } from '../../src/protocol/messages.ts';
 import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/record.ts';
 import type { TaskState } from '../../src/protocol/state.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
-import type { TaskId } from '../../src/protocol/values/ids.ts';
+import type { Now, TaskId } from '../../src/protocol/values/ids.ts';
 import type { Release } from '../support/other-programs.ts';
 import { aboutNow, type Incoming, openedMembers } from './opened.ts';
 import type { Outgoing } from './records.ts';
@@ -62,11 +63,39 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
 async function released(release: Release): Promise<Program> {
   const { releasedFolder, whyNotReleased } = await import('../support/other-programs.ts');
   if (whyNotReleased !== null) throw new Error(whyNotReleased);
-  const parts = ['peer/core/core.ts', 'protocol/codec.ts', 'protocol/record.ts'].map(
+  const parts = ['peer/core/core.ts', 'protocol/codec.ts', 'protocol/record.ts', 'protocol/timing.ts'].map(
     (file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href),
   );
-  return Object.assign({ toBytes: encodeCbor, lacks: lacking[release] }, ...(await Promise.all(parts)));
+  const exports = Object.assign({}, ...(await Promise.all(parts)));
+  return { ...exports, Core: withCurrentNames(exports), toBytes: encodeCbor, lacks: lacking[release] };
 }
+
+interface ReleasedCore {
+  leads(task: TaskId, now: Now): boolean;
+  view(now: Now): { keepsWork(task: TaskId): boolean; takesCopy?: CoreView['acceptsCheckpoint'] };
+}
+
+interface ReleasedExports {
+  readonly Core: new (config: object, ...state: readonly unknown[]) => ReleasedCore;
+  readonly defaultTiming: object;
+}
+
+/** The simulator calls a core by today's names. A released core keeps its own timing, apart from the length of a day. */
+const withCurrentNames = ({ Core: Released, defaultTiming }: ReleasedExports) =>
+  class extends Released {
+    constructor(config: CoreConfig, ...state: readonly unknown[]) {
+      super({ ...config, timing: { ...defaultTiming, budgetDayMs: config.timing.budgetDayMs } }, ...state);
+    }
+
+    isLeaderOf(task: TaskId, now: Now): boolean {
+      return this.leads(task, now);
+    }
+
+    override view(now: Now) {
+      const view = super.view(now);
+      return Object.assign(view, { needsCheckpoints: view.keepsWork, acceptsCheckpoint: view.takesCopy });
+    }
+  };
 
 type Fields = Readonly<Record<string, unknown>>;
 

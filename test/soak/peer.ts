@@ -60,11 +60,11 @@ const end = (error: unknown): void => {
 };
 
 const home = await openHome({ PEER_HOME: options.home });
-const { identity, store, restored } = await openPeerState(home, (_, event, facts) => console.error(event, facts));
+const { identity, store, restoredState } = await openPeerState(home, (_, event, facts) => console.error(event, facts));
 const service = await startPeer({
   identity,
   store,
-  restored,
+  restoredState,
   role: 'peer',
   name: options.name,
   version: '0.0.0',
@@ -80,14 +80,18 @@ const service = await startPeer({
     dial: options.others.map((port) => `/ip4/127.0.0.1/tcp/${port}`),
     mdns: false,
   }),
-  agents: () => new NoopAgents(0),
-  checkpoints: new CheckpointFolder(home.folder),
+  createAgentRunner: () => new NoopAgents(0),
+  checkpointFolder: new CheckpointFolder(home.folder),
   log: () => {},
   onFatal: end,
 });
 const book = await openCostLedger(service, { path: home.costs, log: () => {} });
-await startNotifier(service, { path: home.told, channels: { desktop: null, own: null }, log: () => {} });
-await serveControl(service, socketPath(home), () => {}, { ...stubControlDeps, costs: book.rows });
+await startNotifier(service, {
+  path: home.sentNotifications,
+  channels: { desktop: null, custom: null },
+  log: () => {},
+});
+await serveControl(service, socketPath(home), () => {}, { ...stubControlDeps, readCosts: book.rows });
 
 const ended = new Map<TaskId, () => void>();
 const isOver = (task: TaskId): boolean => ['done', 'settled', 'failed'].includes(service.view().fate(task));
@@ -99,7 +103,7 @@ const tellPeers = (): void => tell({ type: 'peers', count: service.view().peers(
 tellPeers();
 
 async function work(key: string): Promise<void> {
-  const reply = await service.command({
+  const reply = await service.sendCommand({
     type: 'submit',
     draft: draftOf({ key: promptKey(key), prompt }),
     again: false,

@@ -47,7 +47,7 @@ class Pc {
     const options: SoakPeerOptions = { ...this.#options, home: this.home };
     const program = fileURLToPath(new URL('peer.ts', import.meta.url));
     const child = fork(program, [JSON.stringify(options)], {
-      execArgv: [lowMemorySettings.option],
+      execArgv: [lowMemorySettings.nodeOption],
       env: { ...process.env, ...lowMemorySettings.env },
     });
     this.#last = {};

@@ -35,7 +35,7 @@ export interface LocalPeer {
 }
 
 /** Fails every job with a final outcome, but not before `until`. */
-const agentsThatFail = (until: Promise<void>): ReturnType<PeerOptions['agents']> => ({
+const agentsThatFail = (until: Promise<void>): ReturnType<PeerOptions['createAgentRunner']> => ({
   start: (_job, report) =>
     void until.then(() => setImmediate(() => report({ type: 'failed', reason: 'no way', final: true, costUsd: null }))),
   publish: () => {},
@@ -50,7 +50,7 @@ const agentsThatFail = (until: Promise<void>): ReturnType<PeerOptions['agents']>
 /** Complete peers in this process, with a network and disks in memory. Their agents fail every task. */
 export class LocalMesh implements AsyncDisposable {
   readonly hub = new MemoryHub();
-  readonly #agents: ReturnType<PeerOptions['agents']>;
+  readonly #agents: ReturnType<PeerOptions['createAgentRunner']>;
   readonly #firstDeath = Promise.withResolvers<never>();
   readonly #folder = mkdtempSync(join(tmpdir(), 'local-mesh-'));
   /** The running peers, each with a promise that rejects if it dies. */
@@ -94,9 +94,9 @@ export class LocalMesh implements AsyncDisposable {
       timing,
       ...(rateLimit && { rateLimit }),
       store,
-      restored: await restoreState(store, verify),
-      agents: () => this.#agents,
-      checkpoints: new CheckpointFolder(join(this.#folder, name)),
+      restoredState: await restoreState(store, verify),
+      createAgentRunner: () => this.#agents,
+      checkpointFolder: new CheckpointFolder(join(this.#folder, name)),
       log: (level, event, { task, story }) => void lines.push({ level, event, task, story }),
       onFatal: (error) => {
         this.#firstDeath.reject(new Error(`${name} died`, { cause: error }));

@@ -1,8 +1,8 @@
 import type { DurableRecord } from '../../src/peer/core/step/stored.ts';
 import {
   type BatchOperation,
-  countsOperation,
-  quarantineOperations,
+  createCountsOperation,
+  createQuarantineOperations,
   readContents,
   recordToOperations,
   type StoreCounts,
@@ -40,13 +40,13 @@ export class MemoryStore implements Store {
     const sorted = [...this.disk.entries].sort(([a], [b]) => compareStrings(a, b));
     const { stored, unreadable, counts } = await readContents('memory', each(sorted));
     this.counts = counts;
-    return { stored, unreadable, loss: null };
+    return { stored, unreadable, dataLoss: null };
   }
 
   async begin(aside: readonly string[]): Promise<number> {
     const starts = this.counts.starts + 1;
-    const moved = aside.flatMap((key) => quarantineOperations(key, this.disk.entries.get(key)));
-    await this.apply([...moved, countsOperation({ starts, writes: starts })]);
+    const moved = aside.flatMap((key) => createQuarantineOperations(key, this.disk.entries.get(key)));
+    await this.apply([...moved, createCountsOperation({ starts, writes: starts })]);
     return starts;
   }
 

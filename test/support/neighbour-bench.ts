@@ -3,7 +3,7 @@ import { afterEach, beforeEach, vi } from 'vitest';
 import { Link } from '../../src/peer/network/streams/link.ts';
 import {
   Neighbour,
-  type NeighbourHost,
+  type NeighbourDeps,
   type PeerProbeResult,
   type Route,
 } from '../../src/peer/network/streams/neighbour.ts';
@@ -18,7 +18,7 @@ export const smaller = 'a' as PeerId;
 export const larger = 'z' as PeerId;
 
 /** One neighbour, with access to everything around it. */
-export class Bench implements NeighbourHost {
+export class Bench implements NeighbourDeps {
   readonly self: PeerId;
   readonly graceMs = graceMs;
   readonly handler = new Recorder('here');
@@ -40,7 +40,7 @@ export class Bench implements NeighbourHost {
     this.neighbour = new Neighbour(other, this);
   }
 
-  standing(): MembershipStatus {
+  getMembershipStatus(): MembershipStatus {
     return 'member';
   }
 
@@ -55,10 +55,10 @@ export class Bench implements NeighbourHost {
   async openRoute(): Promise<Route> {
     const [stream, far] = streamPair();
     this.opened.push(far);
-    return { stream, direct: this.direct };
+    return { stream, isDirect: this.direct };
   }
 
-  closeRelayed(): void {
+  closeRelayedConnections(): void {
     this.relayedClosed += 1;
   }
 
@@ -77,7 +77,7 @@ export class Bench implements NeighbourHost {
     this.connections = 0;
   }
 
-  addresses(): readonly string[] {
+  getAddresses(): readonly string[] {
     return [];
   }
 
@@ -91,7 +91,7 @@ export class Bench implements NeighbourHost {
   /** Makes the neighbour open a stream. Returns its far end. */
   receiveStream(): Stream {
     const [stream, far] = streamPair();
-    this.neighbour.onIncomingStream({ stream, direct: this.direct });
+    this.neighbour.onIncomingStream({ stream, isDirect: this.direct });
     return far;
   }
 }
@@ -102,7 +102,7 @@ const hello = new Uint8Array([1]);
 export function answer(stream: Stream, verdict: string | null = null): Link {
   const nothing = (): void => {};
   const link = new Link(stream, {
-    hello: () => hello,
+    createHello: () => hello,
     acceptHello: () => verdict,
     onUp: nothing,
     onFrame: () => undefined,

@@ -32,15 +32,15 @@ export class OwnProcesses {
     if (process.platform !== 'linux') return;
     const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
     this.#looks = new Map(pids.map(Number).map((pid) => [pid, (this.#looks.get(pid) ?? 0) + 1]));
-    for (const [pid, started] of this.#own) if (statOf(pid)?.started !== started) this.#own.delete(pid);
+    for (const [pid, started] of this.#own) if (statOf(pid)?.startTime !== started) this.#own.delete(pid);
     // A new process has its parent's command line at first.
     const recent = [...this.#looks].flatMap(([pid, looks]) => (looks <= 2 ? [pid] : []));
     let others = recent.flatMap((pid) => statOf(pid) ?? []);
     for (let isDone = false; !isDone; ) {
       const own = others.filter(({ pid, ppid }) => ppid === process.pid || this.#own.has(ppid) || this.#own.has(pid));
       others = others.filter((one) => !own.includes(one));
-      for (const { pid, started } of own) {
-        this.#own.set(pid, started);
+      for (const { pid, startTime } of own) {
+        this.#own.set(pid, startTime);
         this.#lines.add(readProc(pid, 'cmdline'));
       }
       isDone = own.length === 0;

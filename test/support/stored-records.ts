@@ -1,10 +1,10 @@
 import {
   type DurableRecord,
   emptyStoredState,
-  type StoredKnowledge,
   type StoredQuota,
   type StoredRegister,
   type StoredState,
+  type StoredTaskState,
 } from '../../src/peer/core/step/stored.ts';
 import { originId } from '../../src/protocol/generation.ts';
 import type { SignedRecord } from '../../src/protocol/record.ts';
@@ -37,7 +37,7 @@ export const someRegister = (number: number): StoredRegister => ({
   promised: { ...ballot, number },
   accepted: { version, valueVersion: version, value: assign(initialState, peerB, wallMs(1_000)) },
 });
-export const someKnowledge: StoredKnowledge = {
+export const someKnowledge: StoredTaskState = {
   version,
   state: initialState,
   heardAt: wallMs(5_000),

@@ -6,7 +6,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { findCaseRenames } from '../../src/git/commit/staging/case-renames.ts';
 import { LanSocket } from '../../src/peer/network/discovery/multicast.ts';
 import { dropSecondaryObstacles, formatProblem } from '../../src/peer/problems.ts';
-import { WriteCount } from '../../src/peer/store/write-count.ts';
+import { WriteCountFile } from '../../src/peer/store/write-count.ts';
 import { openInputPipe } from '../../src/sandbox/processes/input-pipe.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { useFolder } from '../agents/support.ts';
@@ -22,7 +22,7 @@ it('a program gets no named pipe as its input, and sees the end of what the peer
   const command = { file: process.execPath, args: ['-e', script], cwd: folder.path, env: {}, stdin: input.path };
   const lines: string[] = [];
   input.write('hello\n');
-  const { done } = await supervise({ ...command, mark: crypto.randomUUID() }, (line) => {
+  const { done } = await supervise({ ...command, processTag: crypto.randomUUID() }, (line) => {
     if (lines.push(line) === 2) input.end();
   });
   expect(await done).toMatchObject({ code: 0 });
@@ -70,7 +70,7 @@ it.each([
   [true, 2],
   [false, 0],
 ])('with flushesDrive %s, two more batches flush the drive %i times', async (flushesDrive, times) => {
-  const count = new WriteCount(join(folder.path, 'store'), flushesDrive);
+  const count = new WriteCountFile(join(folder.path, 'store'), flushesDrive);
   await count.set(1);
   await using file = await open(join(folder.path, 'store.writes'));
   const sync = vi.spyOn(Object.getPrototypeOf(file), 'sync');

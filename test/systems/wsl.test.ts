@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, realpathSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isLinux } from '../../src/base/systems/linux.ts';
-import { createWindowsPathTest, isWsl, systemDrive } from '../../src/base/systems/wsl.ts';
+import { createWindowsPathPredicate, isWsl, systemDrive } from '../../src/base/systems/wsl.ts';
 import { openInBrowser } from '../../src/cli/browser.ts';
 import { freeBytesOf } from '../../src/git/disk-space.ts';
 import { findPathTools } from '../../src/sandbox/files/tools.ts';
@@ -22,8 +22,8 @@ it('a service knows WSL by its mounts, and a container on its kernel is not WSL'
 
 it("Windows' drives are found wherever they are mounted, and only in WSL", () => {
   const paths = ['/c/Users/me', '/my data', '/mnt/e/bin', '/code', '/mnt/disk/bin'];
-  expect(paths.filter(createWindowsPathTest({}, mounts))).toEqual(['/c/Users/me', '/my data', '/mnt/e/bin']);
-  expect(paths.filter(createWindowsPathTest({}, ''))).toEqual([]);
+  expect(paths.filter(createWindowsPathPredicate({}, mounts))).toEqual(['/c/Users/me', '/my data', '/mnt/e/bin']);
+  expect(paths.filter(createWindowsPathPredicate({}, ''))).toEqual([]);
   expect([systemDrive({}, mounts), systemDrive(wsl, ''), systemDrive({}, '')]).toEqual(['/c', '/mnt/c', null]);
 });
 
@@ -31,7 +31,7 @@ it("Windows' folders on the PATH are no tools of the sandbox", async () => {
   const root = realpathSync(folder.path);
   const [own, windows] = [join(root, 'own'), join(root, 'c', 'bin')];
   for (const path of [own, windows]) mkdirSync(path, { recursive: true });
-  const isOfWindows = createWindowsPathTest(wsl, drive('C:\\134', join(root, 'c')));
+  const isOfWindows = createWindowsPathPredicate(wsl, drive('C:\\134', join(root, 'c')));
   expect(await findPathTools(`${own}:${windows}`, join(root, 'home'), isOfWindows)).toEqual({
     path: own,
     roots: [own],

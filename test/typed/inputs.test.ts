@@ -12,7 +12,7 @@ import {
   parseDurationOption,
   parseExecutorList,
   parseSpecialties,
-  parseTaskHandle,
+  parseTaskReference,
   parseUsdOption,
   parseWordList,
 } from '../../src/cli/option-parsers.ts';
@@ -90,7 +90,7 @@ function specialistIn(fields: string): string {
 const readers: Readonly<Record<string, (text: string) => string | Promise<string>>> = {
   issue: (text) => issueIn(text),
   'issue on an own GitHub': (text) => issueIn(text, { GITHUB_SERVER_URL: 'https://git.example.org:8443' }),
-  task: parseTaskHandle,
+  task: parseTaskReference,
   repository: (text) => normalizeRepositoryName(text, {}),
   page: (text) => parseReference(text)?.tree ?? 'none',
   issues: (text) => joined(splitIssueList(text)),

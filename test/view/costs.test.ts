@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
-import { type CostRow, endedCosts, mergeByMaximum, runningCosts, sumRows } from '../../src/view/costs.ts';
+import { type CostRow, endedAttemptCosts, mergeByMaximum, runningAttemptCosts, sumRows } from '../../src/view/costs.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { makeView } from '../peer/control/fake-service.ts';
 
@@ -34,15 +34,17 @@ it('an attempt counts for the day on which it ended, also one that failed or was
     task(attempt('2026-03-01T23:59:59.999Z', 1), attempt('2026-03-02T00:00:00.000Z', 2, { outcome: 'lapsed' })),
     task(attempt('2026-03-02T12:00:00.000Z', null), attempt(null, 4)),
   ];
-  expect(endedCosts(tasks).map(({ day, costUsd, runs, unpriced }) => [day, costUsd, runs, unpriced])).toEqual([
+  expect(endedAttemptCosts(tasks).map(({ day, costUsd, runs, unpriced }) => [day, costUsd, runs, unpriced])).toEqual([
     ['2026-03-01', 1, 1, 0],
     ['2026-03-02', 2, 2, 1],
   ]);
-  expect(runningCosts(tasks, Date.parse('2026-03-03T01:00:00Z'))).toMatchObject([{ day: '2026-03-03', costUsd: 4 }]);
+  expect(runningAttemptCosts(tasks, Date.parse('2026-03-03T01:00:00Z'))).toMatchObject([
+    { day: '2026-03-03', costUsd: 4 },
+  ]);
 });
 
 it('an attempt that was refused before it began is no run', () => {
-  expect(endedCosts([task(attempt('2026-03-01T00:00:00.000Z', null, { outcome: 'refused' }))])).toEqual([]);
+  expect(endedAttemptCosts([task(attempt('2026-03-01T00:00:00.000Z', null, { outcome: 'refused' }))])).toEqual([]);
 });
 
 it('runs without a price add nothing, and are not taken for free ones', () => {

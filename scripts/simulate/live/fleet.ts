@@ -97,9 +97,9 @@ export class Fleet {
       executor: { name: 'script' },
       network: this.cables.through(network),
       store,
-      restored: await restoreState(store, verify),
-      agents: () => new LiveAgents(name, workers, observerOf(name)),
-      checkpoints: new CheckpointFolder(join(tmpdir(), `peer-simulated-${process.pid}-${name}`)),
+      restoredState: await restoreState(store, verify),
+      createAgentRunner: () => new LiveAgents(name, workers, observerOf(name)),
+      checkpointFolder: new CheckpointFolder(join(tmpdir(), `peer-simulated-${process.pid}-${name}`)),
       log: () => {},
       onFatal: (error) => {
         throw error;

@@ -133,7 +133,7 @@ class LiveRun {
     this.#commands += 1;
     const id = `command-${this.#commands}`;
     this.#observers.see({ at: this.#nowMs(), peer, type: 'asked', id, command });
-    const reply = await this.#mesh.at(peer).service?.command(command);
+    const reply = await this.#mesh.at(peer).service?.sendCommand(command);
     if (reply !== undefined) this.#observers.see({ at: this.#nowMs(), peer, type: 'replied', id, reply });
   }
 

@@ -12,12 +12,15 @@ import type { ForgeResolver } from '../forge/forge.ts';
 
 const cacheTtlMs = 1_000;
 
-/** Checks which repositories this PC can work on. The checks are synchronous and cached, because bids wait for them. */
+/**
+ * Checks which repositories this PC can access, and which of them it has already cloned. The checks are synchronous and
+ * cached, because the peer needs the answer before it can bid for a task.
+ */
 export class RepositoryAccess {
   readonly #host: HostId;
   readonly #forgeFor: ForgeResolver;
   readonly #mirrors: Mirrors;
-  readonly #cache = new Map<string, { readonly aptitude: RepositoryFitness; readonly untilMs: number }>();
+  readonly #cache = new Map<string, { readonly aptitude: RepositoryFitness; readonly expiresAtMs: number }>();
 
   constructor(host: HostId, forgeFor: ForgeResolver, mirrors: Mirrors) {
     this.#host = host;
@@ -29,11 +32,11 @@ export class RepositoryAccess {
     const key = cacheKeyOf(repository);
     const nowMs = performance.now();
     const cached = this.#cache.get(key);
-    if (cached !== undefined && nowMs < cached.untilMs) return cached.aptitude;
-    const aptitude = this.#checkAccess(repository);
+    if (cached !== undefined && nowMs < cached.expiresAtMs) return cached.aptitude;
+    const fitness = this.#checkAccess(repository);
     this.#evictExpired(nowMs);
-    this.#cache.set(key, { aptitude, untilMs: nowMs + cacheTtlMs });
-    return aptitude;
+    this.#cache.set(key, { aptitude: fitness, expiresAtMs: nowMs + cacheTtlMs });
+    return fitness;
   }
 
   /** Drops the cached result. Call this after cloning the repository. */
@@ -50,9 +53,9 @@ export class RepositoryAccess {
   }
 
   /**
-   * Returns the reason why this PC cannot use a local repository. Returns null if it can, or if the repository is
-   * remote. PCs set up from the same disk image share names and paths. A path is therefore trusted only if the task was
-   * submitted on this PC, or if the folder id matches.
+   * Returns why this PC cannot use a local repository. Returns null if the repository is usable or remote.
+   * A matching path is not enough, because PCs cloned from one disk image have the same paths. The task must have been
+   * submitted on this PC, or the folder's unique id must match the id in the task.
    */
   #findLocalAccessProblem(repository: Repository): Cause | null {
     if (repository.type !== 'path') return null;
@@ -63,7 +66,7 @@ export class RepositoryAccess {
   }
 
   #evictExpired(nowMs: number): void {
-    for (const [key, { untilMs }] of this.#cache) if (untilMs <= nowMs) this.#cache.delete(key);
+    for (const [key, { expiresAtMs }] of this.#cache) if (expiresAtMs <= nowMs) this.#cache.delete(key);
   }
 }
 

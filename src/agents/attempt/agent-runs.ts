@@ -17,7 +17,7 @@ import { registerLoginSecrets } from '../executors/login-secrets.ts';
 import { AttemptUsage } from './attempt-usage.ts';
 import type { StepDeps } from './job-deps.ts';
 
-/** Turn limit of a run. High enough for any issue, but stops an agent that loops. */
+/** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
 const defaultMaxTurns = 200;
 
 export interface AgentRunsDeps extends Pick<StepDeps, 'sandbox' | 'processTagPrefix' | 'signal' | 'onEvent'> {
@@ -30,11 +30,11 @@ export interface AgentRunOptions
     ExecutorContext,
     'specialist' | 'prompt' | 'followUp' | 'noteChannel' | 'cwd' | 'folder' | 'sessionDir'
   > {
-  readonly places: AttemptPaths;
+  readonly attemptPaths: AttemptPaths;
   /** Defaults to the attempt's sandbox. */
   readonly sandbox?: Sandbox;
   /** Time limit of this run. The attempt's remaining time applies if it is shorter. */
-  readonly maxMs?: number;
+  readonly timeoutMs?: number;
   /** True if this run reviews the main agent's work. */
   readonly isReview?: boolean;
 }
@@ -53,14 +53,20 @@ export class AgentRuns {
 
   async run(
     executor: Executor,
-    { places, sandbox = this.#deps.sandbox, maxMs = Infinity, isReview = false, ...runOptions }: AgentRunOptions,
+    {
+      attemptPaths,
+      sandbox = this.#deps.sandbox,
+      timeoutMs = Infinity,
+      isReview = false,
+      ...runOptions
+    }: AgentRunOptions,
   ): Promise<ExecutorOutcome> {
     const { job, signal } = this.#deps;
     let login: LoginNeeds | undefined;
     const confine: ExecutorContext['confine'] = async (command, needs) => {
       login = needs.login ?? login;
       await registerLoginSecrets(login);
-      return sandbox.confine(command, needs, places);
+      return sandbox.confine(command, needs, attemptPaths);
     };
     const context: ExecutorContext = {
       task: job.task,
@@ -68,8 +74,8 @@ export class AgentRuns {
       ...runOptions,
       signal,
       confine,
-      limits: this.#limitsFor(executor, maxMs),
-      sandboxCwd: sandbox.toSandboxPath(runOptions.cwd, places),
+      limits: this.#limitsForExecutor(executor, timeoutMs),
+      sandboxCwd: sandbox.toSandboxPath(runOptions.cwd, attemptPaths),
       isConfined: sandbox.name !== noSandbox.name,
       isInPlace: sandbox.isInPlace === true,
       processTag: this.createProcessTag(),
@@ -98,7 +104,7 @@ export class AgentRuns {
 
   /** Whether enough time and budget remain for another run. */
   get canContinue(): boolean {
-    const { costUsd } = this.#limits();
+    const { costUsd } = this.#remainingLimits();
     return this.remainingMs > 1_000 && (costUsd === null || costUsd > 0);
   }
 
@@ -109,30 +115,31 @@ export class AgentRuns {
   }
 
   #onEvent(event: ExecutorEvent): void {
-    this.#deps.onEvent(event.type === 'usage' ? this.#usage.add(event) : event);
+    this.#deps.onEvent(event.type === 'usage' ? this.#usage.update(event) : event);
   }
 
   /**
-   * Also caps a paid run at today's remaining budget. The job's limit does not include that budget if the main agent is
-   * prepaid or works on another PC.
+   * Returns the limits of the next run. A run that is billed by usage is also capped at today's remaining budget. The
+   * job's own cost limit omits that cap if the task's main agent is prepaid or runs on another PC.
    */
-  #limitsFor({ isPrepaid }: Executor, maxMs: number): RunLimits {
+  #limitsForExecutor({ isPrepaid }: Executor, timeoutMs: number): RunLimits {
     const { leftTodayUsd } = this.#deps.job;
-    const limits = this.#limits(maxMs);
+    const limits = this.#remainingLimits(timeoutMs);
     if (isPrepaid === true || leftTodayUsd === undefined) return limits;
     return { ...limits, costUsd: Math.min(costLimitOf(limits), remainingUsd(leftTodayUsd, this.#usage.spentUsd)) };
   }
 
-  #limits(maxMs = Infinity): RunLimits {
+  #remainingLimits(timeoutMs = Infinity): RunLimits {
     const { task, spendableUsd, earlierCostUsd = 0 } = this.#deps.job;
     const { spentUsd } = this.#usage;
     return {
-      wallMs: Math.min(this.remainingMs, maxMs),
+      wallMs: Math.min(this.remainingMs, timeoutMs),
       idleMs: task.body.limits.idleMs,
       turns: defaultMaxTurns,
       costUsd: spendableUsd === null ? null : spendableUsd - spentUsd,
-      // Handed-over attempts do not count as failures, so a task may have more than three attempts. Count earlier costs
-      // too, to keep the task within its default budget.
+      // Attempts that are handed over to another PC do not count as failures, so the retry limit does not bound a
+      // task's total cost. Charge part of the earlier attempts' cost to this attempt, to keep the task within its
+      // default budget.
       spentUsd: spentUsd + remainingUsd(earlierCostUsd, defaultTaskBudgetUsd - defaultAttemptBudgetUsd),
     };
   }
@@ -146,7 +153,7 @@ function toReviewEvent({ name }: Executor, event: ExecutorEvent): ExecutorEvent 
   return { ...event, review: event.review ?? { agent: name, costUsd: event.costUsd } };
 }
 
-/** Returns the reason why the task's budget allows no further run, or null if an agent may start. */
+/** Returns why the task's budget allows no further run, or null if an agent may start. */
 export function budgetExhaustedReason(
   { spendableUsd, earlierCostUsd }: Job,
   { name, isPrepaid }: Executor,

@@ -8,7 +8,7 @@ import type { Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Forge } from '../forge/forge.ts';
 
-/** Applies to images and to files separately. */
+/** Maximum number of images to download. The same limit applies separately to other files. */
 const maxAttachments = 10;
 
 /**
@@ -30,18 +30,21 @@ export async function withAttachments(
     localPaths.set(key, path);
   };
   for (const [index, id] of findImageIds(prompt).slice(0, maxAttachments).entries()) {
-    const picture = await forge.fetchImage(source.number, id);
-    if (picture !== null) await save(id, `picture-${index + 1}.${picture.type}`, picture.bytes);
+    const image = await forge.fetchImage(source.number, id);
+    if (image !== null) await save(id, `picture-${index + 1}.${image.extension}`, image.bytes);
   }
   for (const [index, url] of findFileUrls(prompt).slice(0, maxAttachments).entries()) {
     const bytes = await forge.fetchAttachment(url);
     if (bytes !== null) await save(url, `file-${index + 1}-${toFileName(url)}`, bytes);
   }
-  const withPictures = replaceImagePlaceholders(prompt, (id) =>
+  const promptWithImages = replaceImagePlaceholders(prompt, (id) =>
     localPaths.has(id) ? `[image: ${localPaths.get(id)}]` : '[an image that could not be loaded]',
   );
-  const text = replaceFileUrls(withPictures, (url) => localPaths.get(url) ?? `${url} "this file could not be loaded"`);
-  return text === prompt ? task : { ...task, body: { ...task.body, prompt: text } };
+  const promptWithPaths = replaceFileUrls(
+    promptWithImages,
+    (url) => localPaths.get(url) ?? `${url} "this file could not be loaded"`,
+  );
+  return promptWithPaths === prompt ? task : { ...task, body: { ...task.body, prompt: promptWithPaths } };
 }
 
 /** Returns a safe file name for a URL. Keeps the last 80 characters, so that the extension survives. */
@@ -52,13 +55,16 @@ const toFileName = (url: string): string =>
     .slice(-80);
 
 /**
- * Adds the pull request's description to a follow-up task. Skips pull requests from forks: their author has no write
- * access, and can edit the description after a maintainer has read it.
+ * Adds the pull request's description to a follow-up task. Skips pull requests from forks: their authors are untrusted,
+ * and can edit the description after a maintainer has read it.
  */
-export async function withDescription(task: Task, forge: Pick<Forge, 'pullDescription'>): Promise<Task> {
+export async function withPullDescription(task: Task, forge: Pick<Forge, 'fetchPullDescription'>): Promise<Task> {
   const { source } = task.body;
   if (source.type !== 'pull' || source.fork !== undefined) return task;
-  const description = clip(visibleText((await forge.pullDescription?.(source.number)) ?? '').trim(), Limits.origin);
+  const description = clip(
+    visibleText((await forge.fetchPullDescription?.(source.number)) ?? '').trim(),
+    Limits.originalTaskText,
+  );
   if (description === '') return task;
   const origin = [source.origin ?? [], `The description of the pull request:\n\n${description}`].flat().join('\n\n');
   return { ...task, body: { ...task.body, source: { ...source, origin } } };

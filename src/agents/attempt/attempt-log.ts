@@ -10,14 +10,14 @@ import { Limits } from '../../protocol/values/limits.ts';
 export const maxLogBytes = 20 * 1024 * 1024;
 const maxChunkBytes = 1024 * 1024;
 
-/** Logs are kept for as long as the peer remembers a finished task. */
+/** How long a log is retained. Matches how long the peer retains a finished task. */
 const retentionMs = 30 * 24 * 60 * 60_000;
 /** Maximum total size of all logs. */
 const maxTotalLogBytes = 1024 * 1024 * 1024;
 
 /**
- * Stores the output of every attempt on this PC in `logs/<task>/<attempt>.log` in the peer's home. A sidecar file,
- * `<attempt>.log.times`, has a line `<offset> <time in ms>` for each second with output.
+ * Stores the output of every attempt on this PC in `logs/<task>/<attempt>.log` under the peer's state folder. A sidecar
+ * file, `<attempt>.log.times`, has a line `<byte offset> <time in ms>` for each second with output.
  */
 export class AttemptLogs {
   readonly #folder: string;
@@ -41,43 +41,47 @@ export class AttemptLogs {
   async read({ task, attempt, offset, limitBytes }: LogQuery): Promise<LogChunk | LogUnavailable> {
     const path = this.#path(task, attempt);
     const isOpen = this.#openPaths.has(path);
-    const bytes = await readChunk(path, offset, Math.min(Math.max(limitBytes, 4), maxChunkBytes));
-    if (bytes === null) return { unavailable: 'this PC has no log of that attempt' };
-    const { piece, atEnd } = bytes;
+    const chunk = await readChunk(path, offset, Math.min(Math.max(limitBytes, 4), maxChunkBytes));
+    if (chunk === null) return { unavailable: 'this PC has no log of that attempt' };
+    const { data, isAtEnd } = chunk;
     // While the attempt runs, the file may end in the middle of a character.
-    const completeBytes = atEnd && !isOpen ? piece : piece.subarray(0, completeUtf8Length(piece));
+    const completeBytes = isAtEnd && !isOpen ? data : data.subarray(0, completeUtf8Length(data));
     const times = await readTimestamps(path, offset, completeBytes);
     return {
       attempt,
       text: completeBytes.toString('utf8'),
       nextOffset: offset + completeBytes.length,
-      end: atEnd && !isOpen,
+      end: isAtEnd && !isOpen,
       ...(times.length > 0 && { times }),
     };
   }
 
   /**
-   * Deletes the logs of tasks that are not in progress: all expired logs, then the oldest until the total fits into
-   * `maxBytes`.
+   * Deletes expired logs, then the oldest logs until the total size is at most `maxBytes`. Skips tasks that are in
+   * progress.
    */
   async prune(isInProgress: (task: string) => boolean, maxBytes: number = maxTotalLogBytes): Promise<void> {
     const tasks = await readdir(this.#folder).catch(() => []);
     const logs = await Promise.all(tasks.filter((task) => !isInProgress(task)).map((task) => this.#statTaskLogs(task)));
     let remainingBytes = maxBytes;
-    for (const { task, bytes, atMs } of logs.toSorted((a, b) => b.atMs - a.atMs || compareStrings(a.task, b.task))) {
+    for (const { task, bytes, modifiedAtMs } of logs.toSorted(
+      (a, b) => b.modifiedAtMs - a.modifiedAtMs || compareStrings(a.task, b.task),
+    )) {
       remainingBytes -= bytes;
-      if (remainingBytes >= 0 && Date.now() - atMs < retentionMs) continue;
+      if (remainingBytes >= 0 && Date.now() - modifiedAtMs < retentionMs) continue;
       await rm(join(this.#folder, task), { recursive: true, force: true });
     }
   }
 
-  async #statTaskLogs(task: string): Promise<{ readonly task: string; readonly bytes: number; readonly atMs: number }> {
+  async #statTaskLogs(
+    task: string,
+  ): Promise<{ readonly task: string; readonly bytes: number; readonly modifiedAtMs: number }> {
     const names = await readdir(join(this.#folder, task)).catch(() => []);
     const stats = await Promise.all(
       names.filter((name) => name.endsWith('.log')).map((name) => stat(join(this.#folder, task, name))),
     );
     const bytes = stats.reduce((sum, { size }) => sum + size, 0);
-    return { task, bytes, atMs: Math.max(0, ...stats.map(({ mtimeMs }) => mtimeMs)) };
+    return { task, bytes, modifiedAtMs: Math.max(0, ...stats.map(({ mtimeMs }) => mtimeMs)) };
   }
 
   #path(task: TaskId, attempt: number): string {
@@ -91,9 +95,9 @@ export class AttemptLog {
   readonly #onClose: () => void;
   readonly #timesPath: string;
   #offset = 0;
-  #lastStampedSecond = 0;
+  #lastTimestampSecond = 0;
   #remainingBytes: number;
-  #closed = false;
+  #isClosed = false;
 
   constructor(path: string, maxBytes: number, onClose: () => void) {
     this.#fd = openSync(path, 'w', 0o600);
@@ -104,14 +108,14 @@ export class AttemptLog {
   }
 
   write(line: string): void {
-    if (this.#closed || this.#remainingBytes <= 0) return;
+    if (this.#isClosed || this.#remainingBytes <= 0) return;
     const bytes = Buffer.from(`${secrets.redact(line)}\n`);
     const fits = bytes.length <= this.#remainingBytes;
     this.#remainingBytes -= bytes.length;
     try {
       const second = Math.floor(Date.now() / 1_000);
-      if (second !== this.#lastStampedSecond) appendFileSync(this.#timesPath, `${this.#offset} ${second * 1_000}\n`);
-      this.#lastStampedSecond = second;
+      if (second !== this.#lastTimestampSecond) appendFileSync(this.#timesPath, `${this.#offset} ${second * 1_000}\n`);
+      this.#lastTimestampSecond = second;
       this.#offset += writeSync(this.#fd, fits ? bytes : Buffer.from('(the log is full; the rest is left out)\n'));
     } catch {
       // On a full disk, stop logging instead of crashing the peer.
@@ -120,34 +124,34 @@ export class AttemptLog {
   }
 
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     closeSync(this.#fd);
     this.#onClose();
   }
 }
 
-const timesPathOf = (log: string): string => `${log}.times`;
+const timesPathOf = (logPath: string): string => `${logPath}.times`;
 
 /** Returns the timestamps of the lines in a chunk that starts at `offset`. */
-async function readTimestamps(log: string, offset: number, piece: Buffer): Promise<NonNullable<LogChunk['times']>> {
-  if (piece.length === 0) return [];
-  const text = await readFile(timesPathOf(log), 'utf8').catch(() => '');
-  const stamps = [...text.matchAll(/^(\d+) (\d+)\n/gm)].map(([, from, at]) => ({
+async function readTimestamps(logPath: string, offset: number, chunk: Buffer): Promise<NonNullable<LogChunk['times']>> {
+  if (chunk.length === 0) return [];
+  const text = await readFile(timesPathOf(logPath), 'utf8').catch(() => '');
+  const timestamps = [...text.matchAll(/^(\d+) (\d+)\n/gm)].map(([, from, at]) => ({
     from: Number(from) - offset,
     at: wallMs(Number(at)),
   }));
   const startIndex = Math.max(
     0,
-    stamps.findLastIndex(({ from }) => from <= 0),
+    timestamps.findLastIndex(({ from }) => from <= 0),
   );
   let line = 0;
   let position = 0;
-  return stamps
-    .slice(startIndex, startIndex + Limits.logTimes)
-    .filter(({ from }) => from < piece.length)
+  return timestamps
+    .slice(startIndex, startIndex + Limits.logTimestamps)
+    .filter(({ from }) => from < chunk.length)
     .map(({ from, at }) => {
-      for (; position < from; position += 1) if (piece[position] === 0x0a) line += 1;
+      for (; position < from; position += 1) if (chunk[position] === 0x0a) line += 1;
       return { line, at };
     });
 }
@@ -156,13 +160,13 @@ async function readChunk(
   path: string,
   offset: number,
   limitBytes: number,
-): Promise<{ readonly piece: Buffer; readonly atEnd: boolean } | null> {
+): Promise<{ readonly data: Buffer; readonly isAtEnd: boolean } | null> {
   const file = await open(path, 'r').catch(() => null);
   if (file === null) return null;
   try {
     const buffer = Buffer.alloc(limitBytes);
     const { bytesRead } = await file.read({ buffer, position: offset });
-    return { piece: buffer.subarray(0, bytesRead), atEnd: offset + bytesRead >= (await file.stat()).size };
+    return { data: buffer.subarray(0, bytesRead), isAtEnd: offset + bytesRead >= (await file.stat()).size };
   } finally {
     await file.close();
   }
@@ -170,11 +174,11 @@ async function readChunk(
 
 /** Returns the length of `bytes` without a trailing incomplete UTF-8 character. */
 function completeUtf8Length(bytes: Buffer): number {
-  for (let back = 1; back <= Math.min(3, bytes.length); back++) {
-    const byte = bytes[bytes.length - back] ?? 0;
+  for (let distanceFromEnd = 1; distanceFromEnd <= Math.min(3, bytes.length); distanceFromEnd++) {
+    const byte = bytes[bytes.length - distanceFromEnd] ?? 0;
     if ((byte & 0xc0) === 0x80) continue;
     const length = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
-    return length > back ? bytes.length - back : bytes.length;
+    return length > distanceFromEnd ? bytes.length - distanceFromEnd : bytes.length;
   }
   return bytes.length;
 }

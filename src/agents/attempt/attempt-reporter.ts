@@ -5,7 +5,7 @@ import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
 import { ProgressThrottle } from './progress.ts';
 
-/** Routes the output of one attempt: lines to its log, progress and usage to the core. */
+/** Routes the output of one attempt: writes lines to its log, and reports progress and usage to the peer's core. */
 export class AttemptReporter {
   readonly usage: UsageReporter;
   readonly #progress: ProgressThrottle;
@@ -16,7 +16,7 @@ export class AttemptReporter {
     this.#progress = new ProgressThrottle((text) => report({ type: 'progress', text, costUsd: this.usage.costUsd }));
   }
 
-  /** Lines that are written before this call are dropped. */
+  /** Starts writing to `log`. Lines that were written before this call are dropped. */
   attachLog(log: AttemptLog): void {
     this.#log = log;
   }

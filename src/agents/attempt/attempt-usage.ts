@@ -7,36 +7,39 @@ type Usage = Extract<ExecutorEvent, { type: 'usage' }>;
 
 const zeroUsage: Usage = { type: 'usage', inputTokens: 0, outputTokens: 0, costUsd: null };
 
-/** Adds up the usage of an attempt. An executor reports the totals of one run, and an attempt may have several. */
+/** Adds up the usage of an attempt. An executor reports totals per agent run, and an attempt may have several runs. */
 export class AttemptUsage {
-  #previousRuns = zeroUsage;
-  #currentRun = zeroUsage;
+  #previousRunsUsage = zeroUsage;
+  #currentRunUsage = zeroUsage;
 
   /** The cost of the attempt so far, in USD; 0 if the executor does not report costs. */
   get spentUsd(): number {
-    return sum(this.#previousRuns, this.#currentRun).costUsd ?? 0;
+    return sumUsage(this.#previousRunsUsage, this.#currentRunUsage).costUsd ?? 0;
   }
 
-  /** Takes the totals of the current run, and returns those of the attempt. */
-  add(usage: Usage): Usage {
-    this.#currentRun = usage;
-    return { ...usage, ...sum(this.#previousRuns, usage) };
+  /** Replaces the usage totals of the current run, and returns the totals of the whole attempt. */
+  update(usage: Usage): Usage {
+    this.#currentRunUsage = usage;
+    return { ...usage, ...sumUsage(this.#previousRunsUsage, usage) };
   }
 
   endRun(): void {
-    this.#previousRuns = sum(this.#previousRuns, this.#currentRun);
-    this.#currentRun = zeroUsage;
+    this.#previousRunsUsage = sumUsage(this.#previousRunsUsage, this.#currentRunUsage);
+    this.#currentRunUsage = zeroUsage;
   }
 }
 
-const sum = (a: Usage, b: Usage): Usage => ({
+const sumUsage = (a: Usage, b: Usage): Usage => ({
   type: 'usage',
   inputTokens: a.inputTokens + b.inputTokens,
   outputTokens: a.outputTokens + b.outputTokens,
   costUsd: a.costUsd === null || b.costUsd === null ? (a.costUsd ?? b.costUsd) : a.costUsd + b.costUsd,
 });
 
-/** Reports an attempt's usage to the core: cost, models, and the state of the agent's subscription plan. */
+/**
+ * Reports an attempt's usage to the peer's core: cost, models, and the remaining quota of the agent's subscription
+ * plan.
+ */
 export class UsageReporter {
   /** Null until an agent has reported a cost. */
   costUsd: number | null = null;

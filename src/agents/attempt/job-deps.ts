@@ -23,10 +23,11 @@ export interface AttemptResources {
   readonly executor: Executor;
   readonly publisher: Publisher;
   readonly forge: Forge;
+  /** The result of the checks that run before the repository is cloned. */
   readonly preflight: Preflight;
   readonly sandbox: Sandbox;
   /** The default pull request template, used if the repository has none. */
-  readonly template: Promise<string | null>;
+  readonly defaultPullTemplate: Promise<string | null>;
 }
 
 /** Dependencies shared by the steps of one attempt, from setting up the clone to the last test. */
@@ -35,7 +36,7 @@ export interface StepDeps extends Pick<JobDeps, 'freeBytes'> {
   readonly sandbox: Sandbox;
   /** Opens a separate sandbox that shares nothing with the agent's. */
   readonly openSandbox: () => Sandbox;
-  /** Prefix of the process tags of this attempt. */
+  /** Prefix of the tags that mark this attempt's child processes, so that they can be found and killed. */
   readonly processTagPrefix: string;
   readonly signal: AbortSignal;
   readonly onEvent: (event: ExecutorEvent) => void;
@@ -51,8 +52,8 @@ export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
     extraExecutors: [],
     reviewer: null,
     askForReview: async () => null,
-    mesh: '',
-    fateOf: () => 'unknown',
+    meshSecret: '',
+    retentionStatusOf: () => 'unknown',
     verify: defaultVerify,
     setup: defaultSetup,
     sandboxes: noSandboxFactory,
@@ -63,17 +64,17 @@ export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
     identityFor: (repository) => readGitIdentity(repository, signOff),
     ...options,
   };
-  const { home, host, forgeFor, freeBytes, fateOf } = resolvedOptions;
+  const { home, host, forgeFor, freeBytes, retentionStatusOf } = resolvedOptions;
   const mirrors = new Mirrors(home, freeBytes);
   return {
     ...resolvedOptions,
     mirrors,
-    workspaces: new Workspaces(home, mirrors, fateOf, resolvedOptions.sandboxes.isInPlace !== true),
+    workspaces: new Workspaces(home, mirrors, retentionStatusOf, resolvedOptions.sandboxes.isInPlace !== true),
     access: new RepositoryAccess(host, forgeFor, mirrors),
     logs: new AttemptLogs(home),
-    warm: new WarmCache(home, freeBytes),
-    baseResults: new BaseResultCache(),
-    /** Prefix of the process tags of all attempts that run from this peer home. */
+    warmCache: new WarmCache(home, freeBytes),
+    baseResultCache: new BaseResultCache(),
+    /** Prefix of the tags that mark the child processes of all attempts. Unique to this peer's state folder. */
     processTagPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
   };
 }

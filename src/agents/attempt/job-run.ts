@@ -31,7 +31,7 @@ import {
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
-import { toAgentNoteOrThrow } from '../forge/refusal.ts';
+import { toAgentMessageOrThrow } from '../forge/refusal.ts';
 import { Grants } from '../publish/grants.ts';
 import { preflight } from '../publish/preflight.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
@@ -44,14 +44,14 @@ import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptTests } from '../testing/attempt-tests.ts';
 import { withTestProblem } from '../testing/test-problem.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
-import { withAttachments, withDescription } from './attachments.ts';
+import { withAttachments, withPullDescription } from './attachments.ts';
 import { AttemptReporter } from './attempt-reporter.ts';
 import type { AttemptResources, JobDeps, StepDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
-import { type FinishedOutcome, isSaved, WorkLoop, type WorkOutcome } from './work-loop.ts';
+import { type FinishedOutcome, WorkLoop, type WorkOutcome, wasSavedBeforeTests } from './work-loop.ts';
 
-/** An agent that fails sooner than this is probably broken on this PC. */
+/** If an agent fails within this time, its installation on this PC is probably broken. */
 const immediateFailureMs = 10_000;
 
 /** Runs one attempt, from its start to its final report. */
@@ -59,19 +59,20 @@ export class JobRun {
   readonly #job: Job;
   readonly #deps: JobDeps;
   readonly #report: (report: AgentReport) => void;
-  readonly #abort = new AbortController();
+  readonly #abortController = new AbortController();
   readonly #grants = new Grants();
   readonly #reporter: AttemptReporter;
+  /** The messages that users send to the running agent. */
   readonly notes: Notes;
-  /** Prefix of the process tags of this attempt. */
+  /** Prefix of the tags that mark this attempt's child processes, so that they can be found and killed. */
   readonly #processTagPrefix: string;
   #stopReason: StopReason | null = null;
   #tests: AttemptTests | null = null;
   #workLoop: WorkLoop | null = null;
   /** True once the finished work is in a checkpoint, so that no later attempt has to rerun the agent. */
-  #isSaved = false;
-  /** The folder that was kept because it holds work that is neither published nor checkpointed. */
-  #keptFolder: string | null = null;
+  #isFinishedWorkSaved = false;
+  /** The attempt's folder, if it was left on disk because its work is neither published nor checkpointed. */
+  #unsavedWorkFolder: string | null = null;
 
   constructor(job: Job, deps: JobDeps, report: (report: AgentReport) => void) {
     this.#job = job;
@@ -82,25 +83,28 @@ export class JobRun {
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
   }
 
-  grant(step: PublishStep, validMs: number): void {
+  /** Receives the leader's permission to perform a publish step within `validMs`. */
+  receiveGrant(step: PublishStep, validMs: number): void {
     this.#grants.deliver(step, validMs);
   }
 
   stop(reason: StopReason): void {
     this.#stopReason ??= reason;
-    this.#abort.abort();
+    this.#abortController.abort();
   }
 
-  /** Resolves with the final report, which the caller sends. Everything that the job started has ended by then. */
+  /** Resolves with the final report, which the caller sends. All processes of the attempt have exited by that time. */
   async run(): Promise<AttemptResult> {
-    const result = await this.#attempt().catch((error: unknown) => this.#errorToResult(error));
+    const result = await this.#runAttempt().catch((error: unknown) => this.#errorToResult(error));
     const finalResult =
-      this.#signal.aborted && result.type !== 'done' ? stoppedResult(this.#costUsd) : this.#withKeptFolder(result);
+      this.#signal.aborted && result.type !== 'done'
+        ? stoppedResult(this.#costUsd)
+        : this.#withUnsavedWorkFolder(result);
     this.#reporter.close(`ended: ${describeAttemptResult(finalResult)}`);
     return finalResult;
   }
 
-  /** Another attempt will continue the work, so the progress so far has to be saved. */
+  /** Whether the attempt was stopped so that another attempt can continue its work, which therefore must be saved. */
   get #isHandedOver(): boolean {
     return this.#stopReason === 'draining' || this.#stopReason === 'quota';
   }
@@ -109,15 +113,15 @@ export class JobRun {
     return this.#reporter.usage.costUsd;
   }
 
-  get #event(): string {
-    return eventIdOf(this.#job.task.body, this.#deps.mesh);
+  get #eventId(): string {
+    return eventIdOf(this.#job.task.body, this.#deps.meshSecret);
   }
 
   get #signal(): AbortSignal {
-    return this.#abort.signal;
+    return this.#abortController.signal;
   }
 
-  async #attempt(): Promise<AttemptResult> {
+  async #runAttempt(): Promise<AttemptResult> {
     const { task, attempt } = this.#job;
     const { forgeFor, executor, logs } = this.#deps;
     this.#signal.throwIfAborted();
@@ -133,27 +137,36 @@ export class JobRun {
     // Prepare the sandbox, supervisor and template in parallel with fetching the repository.
     const sandbox = this.#openSandbox();
     prepareSupervisor();
-    const template = source.type === 'pull' ? Promise.resolve(null) : forge.pullTemplate();
+    const template = source.type === 'pull' ? Promise.resolve(null) : forge.fetchPullTemplate();
     template.catch(() => {});
     try {
       const preflightResult = await preflight(forge, task, this.#deps.identityFor(repository));
-      return await this.#runInWorkspace({ executor, publisher, forge, sandbox, template, preflight: preflightResult });
+      return await this.#runInWorkspace({
+        executor,
+        publisher,
+        forge,
+        sandbox,
+        defaultPullTemplate: template,
+        preflight: preflightResult,
+      });
     } finally {
       await awaitAll([sandbox.close(), stopPreparedSupervisor()]);
     }
   }
 
   async #runInWorkspace(resources: AttemptResources): Promise<AttemptResult> {
-    const opened = await this.#openWorkspace(resources);
-    const { workspace, saved } = opened;
+    const openedWorkspace = await this.#openWorkspace(resources);
+    const { workspace, resumedCheckpoint } = openedWorkspace;
     let result: AttemptResult | null = null;
     try {
-      const published = await findPublishedWork(opened, this.#job, this.#event, this.#signal);
-      if (published !== null)
-        result = this.#withCost(await resources.publisher.adopt(published.commit, published.checks, published.branch));
-      else if (saved?.finished && !hasUnacknowledgedNotes(this.#job))
-        result = await this.#publishSaved(workspace, saved, resources).catch((error: unknown) =>
-          this.#runAgent(workspace, resources, [toAgentNoteOrThrow(error)]),
+      const publishedWork = await findPublishedWork(openedWorkspace, this.#job, this.#eventId, this.#signal);
+      if (publishedWork !== null)
+        result = this.#withCost(
+          await resources.publisher.adoptCommit(publishedWork.commit, publishedWork.checks, publishedWork.branch),
+        );
+      else if (resumedCheckpoint?.finished && !hasUnacknowledgedNotes(this.#job))
+        result = await this.#publishSavedWork(workspace, resumedCheckpoint, resources).catch((error: unknown) =>
+          this.#runAgent(workspace, resources, [toAgentMessageOrThrow(error)]),
         );
       else result = await this.#runAgent(workspace, resources);
       return result;
@@ -163,22 +176,22 @@ export class JobRun {
   }
 
   async #closeWorkspace(workspace: Workspace, result: AttemptResult | null): Promise<void> {
-    const isSettled = this.#deps.fateOf(this.#job.task.id) === 'settled';
+    const isWorkObsolete = this.#deps.retentionStatusOf(this.#job.task.id) === 'settled';
     // If the agent filled the disk, keeping its folder would keep the disk full.
     const hasFilledDisk = this.#workLoop?.hasFilledDisk === true;
-    // Before an agent starts, the clone contains no work that could be lost.
+    // `#workLoop` is null until an agent starts. Before that, the clone contains no work that could be lost.
     const shouldDiscard =
       this.#workLoop === null ||
       result?.type === 'done' ||
       this.#stopReason === 'cancelled' ||
-      isSettled ||
+      isWorkObsolete ||
       hasFilledDisk;
     try {
       await this.#workLoop?.earlyFetch;
       await this.#tests?.close();
-      this.#keptFolder = await workspace.close(shouldDiscard);
-      if (this.#keptFolder !== null)
-        this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#keptFolder}`);
+      this.#unsavedWorkFolder = await workspace.close(shouldDiscard);
+      if (this.#unsavedWorkFolder !== null)
+        this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#unsavedWorkFolder}`);
     } catch (error) {
       // If the folder cannot be removed now, the peer removes it at its next start.
       this.#reporter.log(String(error));
@@ -186,29 +199,29 @@ export class JobRun {
   }
 
   async #openWorkspace({ executor, preflight: preflightResult }: AttemptResources): Promise<OpenedWorkspace> {
-    const opened = await openWorkspace({
+    const openedWorkspace = await openWorkspace({
       ...this.#deps,
       job: this.#job,
       ...preflightResult,
-      event: this.#event,
+      event: this.#eventId,
       executor,
       signal: this.#signal,
       reportProgress: this.#reporter.reportProgress,
     });
     this.#deps.access.invalidate(this.#job.task.body.repository);
-    return opened;
+    return openedWorkspace;
   }
 
   async #runAgent(
     workspace: Workspace,
     resources: AttemptResources,
-    refusals: readonly string[] = [],
+    forgeRejections: readonly string[] = [],
   ): Promise<AttemptResult> {
     const { executor, publisher, sandbox } = resources;
     const budgetProblem = budgetExhaustedReason(this.#job, executor);
     if (budgetProblem !== null) return failedResult(budgetProblem, null, true);
     const checkpointer = this.#createCheckpointer(workspace, executor);
-    const workLoop = await this.#prepareWorkLoop(workspace, resources, checkpointer, refusals);
+    const workLoop = await this.#prepareWorkLoop(workspace, resources, checkpointer, forgeRejections);
     this.#workLoop = workLoop;
     const startedAt = performance.now();
     const outcome = await workLoop
@@ -225,20 +238,24 @@ export class JobRun {
     if (this.#needsCheckpoint(outcome) && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
     if (outcome.type === 'unchanged') return this.#endUnchanged(outcome.summary, workspace, publisher);
-    if (outcome.type === 'failed' && outcome.isIgnored !== true && performance.now() - startedAt < immediateFailureMs) {
+    if (
+      outcome.type === 'failed' &&
+      outcome.hasIgnoredFixRequests !== true &&
+      performance.now() - startedAt < immediateFailureMs
+    ) {
       return { ...failedResult(outcome.reason, this.#costUsd), diedAtOnce: true };
     }
     if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
-    const commit = await this.#addCheckResults(workspace, outcome);
+    const commit = await this.#addResultTrailers(workspace, outcome);
     const [isCurrent] = await awaitAll([
-      workLoop.earlyFetch ?? workspace.fetch(this.#signal),
+      workLoop.earlyFetch ?? workspace.refreshMirror(this.#signal),
       checkpointer.save(commit, true),
     ]);
-    this.#isSaved = checkpointer.hasFinished;
+    this.#isFinishedWorkSaved = checkpointer.hasFinalCheckpoint;
     const result = await this.#publish(workspace, resources, {
       ...outcome,
       commit,
-      isCurrent,
+      isFreshlyFetched: isCurrent,
       review: workLoop.review,
     });
     return withTestProblem(result, outcome.verdict);
@@ -249,18 +266,18 @@ export class JobRun {
     workspace: Workspace,
     resources: AttemptResources,
     checkpointer: Checkpointer,
-    refusals: readonly string[],
+    forgeRejections: readonly string[],
   ): Promise<WorkLoop> {
-    const { executor, forge, sandbox, template } = resources;
+    const { executor, forge, sandbox, defaultPullTemplate } = resources;
     const deps = this.#createStepDeps(workspace, sandbox);
     const tests = await AttemptTests.open({ ...deps, task: this.#job.task });
     if (this.#job.mustTest) await tests.requireExecutables();
     this.#tests = tests;
     const specialist = await this.#chooseSpecialist(workspace);
     const task = await withAttachments(
-      await withDescription(this.#job.task, forge),
+      await withPullDescription(this.#job.task, forge),
       forge,
-      join(workspace.folder, 'attachments'),
+      join(workspace.executorDir, 'attachments'),
     );
     await tests.setUp();
     this.#reporter.reportProgress(`the agent has started (${executor.name})`);
@@ -273,16 +290,19 @@ export class JobRun {
       notes: this.notes,
       tests,
       sandbox: tests.checkout.sandbox,
-      publishingNotes: [...resources.preflight.notes, ...refusals],
-      defaultTemplate: () => template,
+      publishingHints: [...resources.preflight.promptNotes, ...forgeRejections],
+      defaultTemplate: () => defaultPullTemplate,
     });
   }
 
-  /** The next attempt and a user's retry both resume from a checkpoint. A follow-up resumes its session. */
+  /**
+   * Whether the outcome needs a checkpoint. The next attempt or a user's retry resumes unfinished work from it. After a
+   * follow-up that changed nothing, the next follow-up resumes the agent's session from it.
+   */
   #needsCheckpoint(outcome: WorkOutcome): boolean {
     const isReplyOnly = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
     const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isReplyOnly;
-    return isUnfinished || (this.#isHandedOver && !isSaved(outcome));
+    return isUnfinished || (this.#isHandedOver && !wasSavedBeforeTests(outcome));
   }
 
   #createStepDeps(workspace: Workspace, sandbox: Sandbox): JobDeps & StepDeps {
@@ -303,20 +323,20 @@ export class JobRun {
   }
 
   async #chooseSpecialist({ clone }: Workspace): Promise<Specialist> {
-    const { specialist, notes } = await chooseSpecialist(this.#job.task, this.#deps.specialists, clone, {
+    const { specialist, logLines } = await chooseSpecialist(this.#job.task, this.#deps.specialists, clone, {
       model: this.#deps.model,
       hasFailed: hasFailedBefore(this.#job),
     });
-    for (const note of notes) this.#reporter.log(note);
+    for (const note of logLines) this.#reporter.log(note);
     return specialist;
   }
 
-  #createCheckpointer(workspace: Workspace, { session }: Executor): Checkpointer {
-    const { files, checkpointEveryMs: intervalMs } = this.#deps;
+  #createCheckpointer(workspace: Workspace, { sessionFormat }: Executor): Checkpointer {
+    const { files, checkpointIntervalMs: intervalMs } = this.#deps;
     return new Checkpointer({
       job: this.#job,
       workspace,
-      sessionKind: session,
+      sessionFormat: sessionFormat,
       files,
       intervalMs,
       report: this.#report,
@@ -327,33 +347,33 @@ export class JobRun {
   }
 
   /**
-   * Adds the test and review results to the commit. The tests and the review could write to the repository that holds
-   * the commit, so that repository is recreated too.
+   * Recreates the commit with trailers for the test and review results. Also recreates the repository that holds the
+   * commit, because the tests and the reviewer had write access to it.
    */
-  async #addCheckResults(workspace: Workspace, work: FinishedOutcome): Promise<CommitId> {
-    if (!isSaved(work) && workspace.reviewTrailer === null) return work.commit;
+  async #addResultTrailers(workspace: Workspace, work: FinishedOutcome): Promise<CommitId> {
+    if (!wasSavedBeforeTests(work) && workspace.reviewTrailer === null) return work.commit;
     return workspace.recreateCommit(work.commit, isVerified(work.verdict), this.#signal);
   }
 
   /**
-   * Publishes work that an earlier attempt finished. The commit still carries this attempt's number, because the fence
-   * compares attempt numbers (I3).
+   * Publishes work that an earlier attempt finished. The commit is recreated with the current attempt's number, because
+   * that number is the fencing token for the push (invariant I3).
    */
-  async #publishSaved(
+  async #publishSavedWork(
     workspace: Workspace,
     { attempt }: Checkpoint,
     resources: AttemptResources,
   ): Promise<AttemptResult> {
     this.#reporter.reportProgress(`publishing what attempt ${attempt} has finished`);
-    const verified = workspace.saved?.verified ?? null;
-    const snapshot = await workspace.snapshot(this.#signal, verified);
+    const verifiedTrailer = workspace.restoredWork?.verified ?? null;
+    const snapshot = await workspace.takeSnapshot(this.#signal, verifiedTrailer);
     if (snapshot.type === 'unchanged') return this.#endUnchanged(null, workspace, resources.publisher);
     if (snapshot.type === 'complaint') return failedResult(describeWorkProblem(snapshot.complaint), this.#costUsd);
     return this.#publish(workspace, resources, {
       commit: snapshot.commit,
-      isCurrent: await workspace.fetch(this.#signal),
+      isFreshlyFetched: await workspace.refreshMirror(this.#signal),
       summary: null,
-      verdict: verdictFromTrailer(verified),
+      verdict: verdictFromTrailer(verifiedTrailer),
       review: workspace.reviewTrailer,
     });
   }
@@ -363,12 +383,15 @@ export class JobRun {
     return this.#withCost(await publishWork({ ...deps, reportProgress: this.#reporter.reportProgress }, work));
   }
 
-  /** Ends an attempt in which the agent changed nothing. A review follow-up still replies to the reviewers. */
+  /**
+   * Ends an attempt in which the agent changed nothing. If the task responds to review comments, the reviewers still
+   * get a reply.
+   */
   async #endUnchanged(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<AttemptResult> {
     const { source } = this.#job.task.body;
     if (source.type === 'pull' && source.why === 'reviews') {
       const description: WorkDescription = { summary, verdict: { type: 'not-run', reason: null }, files: [] };
-      return this.#withCost(await publisher.reply(base.commit, description));
+      return this.#withCost(await publisher.replyToReviewers(base.commit, description));
     }
     return unchangedResult(summary, this.#costUsd, source.type !== 'pull');
   }
@@ -376,36 +399,36 @@ export class JobRun {
   #createPublisher(forge: Forge): Publisher {
     return new Publisher({
       job: this.#job,
-      event: this.#event,
+      event: this.#eventId,
       forge,
-      comments: () => this.notes.comments,
+      getNewCommentIds: () => this.notes.commentIds,
       grants: this.#grants,
       report: this.#report,
-      costUsd: () => this.#costUsd,
-      models: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#reporter.usage.models])],
+      getCostUsd: () => this.#costUsd,
+      getModels: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#reporter.usage.models])],
       backoffMs: this.#deps.backoffMs,
       signal: this.#signal,
     });
   }
 
-  #withCost(published: PublishOutcome): AttemptResult {
-    return published.type === 'done' || published.type === 'failed'
-      ? { ...published, costUsd: this.#costUsd }
-      : published;
+  #withCost(outcome: PublishOutcome): AttemptResult {
+    return outcome.type === 'done' || outcome.type === 'failed' ? { ...outcome, costUsd: this.#costUsd } : outcome;
   }
 
-  #withKeptFolder(result: AttemptResult): AttemptResult {
-    return result.type === 'failed' && this.#keptFolder !== null ? { ...result, keptIn: this.#keptFolder } : result;
+  #withUnsavedWorkFolder(result: AttemptResult): AttemptResult {
+    return result.type === 'failed' && this.#unsavedWorkFolder !== null
+      ? { ...result, keptIn: this.#unsavedWorkFolder }
+      : result;
   }
 
   #errorToResult(error: unknown): AttemptResult {
     const result = errorToAttemptResult(
       error,
       this.#costUsd,
-      this.#isSaved || this.#workLoop?.hasAgentStarted !== true,
+      this.#isFinishedWorkSaved || this.#workLoop?.hasAgentStarted !== true,
     );
     if (result.type !== 'refused') return result;
-    // The reported cause holds only a short text, so log the full error.
+    // The refusal contains only a short cause, so log the full error.
     this.#reporter.log(String(error));
     return this.#job.task.body.repository.type === 'github' ? refusedResult(toGitHubCause(result.why)) : result;
   }
@@ -419,7 +442,7 @@ function toUnfinishedResult(
     case 'failed':
       // Do not retry if the agent ignored a request for a fix: another attempt would cost as much and probably do the
       // same.
-      return failedResult(outcome.reason, costUsd, outcome.isIgnored);
+      return failedResult(outcome.reason, costUsd, outcome.hasIgnoredFixRequests);
     case 'asked':
       return {
         ...failedResult(`the agent asks: ${outcome.question}`, costUsd, true),

@@ -4,34 +4,35 @@ import type { NoteChannel } from '../executors/executor.ts';
 import { formatNotes } from './prompt.ts';
 
 /**
- * The notes that users send to the agent of one attempt. A note is first queued, then pending, then acknowledged.
+ * Tracks the notes (messages from users) for the agent of one attempt.
  *
- * Notes are queued until the agent starts. From then on, delivery of each note is promised: the agent gets it while it
- * works, or in another run before its work is tested. Notes that arrive after the work is finished are ignored.
+ * Notes are queued until the agent starts. While the agent works, each note is accepted, which guarantees delivery: in
+ * the current run, or in an extra run before the tests. A note is pending until the agent acknowledges it. Notes that
+ * arrive after the work is finished are ignored.
  */
 export class Notes implements NoteChannel {
   readonly #task: Task;
   readonly #initialNotes: readonly Note[];
-  /** Called with the keys of all notes whose delivery is promised. */
-  readonly #onPromised: (keys: readonly string[]) => void;
+  /** Called with the keys of all accepted notes, whether pending or acknowledged. */
+  readonly #onAccepted: (keys: readonly string[]) => void;
   #state: 'queuing' | 'open' | 'closed' = 'queuing';
   #pending: readonly Note[];
   #acknowledged: readonly Note[] = [];
   #listener: Parameters<NoteChannel['subscribe']>[0] | null = null;
 
-  /** `initialNotes` came with the job, so their delivery is already promised. */
-  constructor(task: Task, initialNotes: readonly Note[], onPromised: (keys: readonly string[]) => void) {
+  /** `initialNotes` arrived with the job and count as already accepted. */
+  constructor(task: Task, initialNotes: readonly Note[], onAccepted: (keys: readonly string[]) => void) {
     this.#task = task;
     this.#initialNotes = initialNotes;
     this.#pending = initialNotes;
-    this.#onPromised = onPromised;
+    this.#onAccepted = onAccepted;
   }
 
   add(note: Note): void {
     if (this.#state === 'closed') return;
     this.#pending = [...this.#pending, note];
     if (this.#state === 'queuing') return;
-    this.#reportPromised();
+    this.#reportAccepted();
     this.#listener?.({ key: note.key, text: formatNotes(this.#task, [note]) });
   }
 
@@ -41,16 +42,19 @@ export class Notes implements NoteChannel {
     this.#acknowledged = this.#pending.filter(isInSession);
     this.#pending = this.#pending.filter((note) => !isInSession(note));
     this.#state = 'open';
-    if (this.#pending.length + this.#acknowledged.length > 0) this.#reportPromised();
+    if (this.#pending.length + this.#acknowledged.length > 0) this.#reportAccepted();
   }
 
-  /** Call this when the work is finished. Withdraws the promise for notes that the agent never received. */
+  /**
+   * Call this when the work is finished. Drops the notes that the agent never received, and stops reporting them as
+   * accepted.
+   */
   close(): void {
     if (this.#state !== 'open') return;
     this.#state = 'closed';
     const hasUndelivered = this.#pending.length > 0;
     this.#pending = [];
-    if (hasUndelivered) this.#reportPromised();
+    if (hasUndelivered) this.#reportAccepted();
   }
 
   /** Whether any note still has to be delivered. */
@@ -63,26 +67,23 @@ export class Notes implements NoteChannel {
     return this.#acknowledged.map(({ key }) => key);
   }
 
-  /** The ids of the GitHub comments that the work answers. */
-  get comments(): readonly number[] {
+  /** The ids of the GitHub comments that the notes came from. */
+  get commentIds(): readonly number[] {
     const notes = this.#state === 'queuing' ? this.#initialNotes : this.#acknowledged;
     return notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
   }
 
-  /** The text of the acknowledged notes. */
-  get text(): string {
+  /** The acknowledged notes, formatted for a prompt. */
+  get acknowledgedText(): string {
     return formatNotes(this.#task, this.#acknowledged);
   }
 
-  /**
-   * Returns the text of the acknowledged notes (`known`) and of the pending notes (`news`), then acknowledges the
-   * pending notes.
-   */
-  take(): { readonly acknowledgedKeys: string; readonly news: string } {
-    const known = this.text;
-    const news = formatNotes(this.#task, this.#pending);
+  /** Returns the acknowledged and the pending notes as prompt text, then marks the pending notes as acknowledged. */
+  takePromptText(): { readonly acknowledgedText: string; readonly pendingText: string } {
+    const acknowledgedText = this.acknowledgedText;
+    const pendingText = formatNotes(this.#task, this.#pending);
     for (const { key } of this.#pending) this.acknowledge(key);
-    return { acknowledgedKeys: known, news };
+    return { acknowledgedText: acknowledgedText, pendingText };
   }
 
   subscribe(listener: Parameters<NoteChannel['subscribe']>[0]): () => void {
@@ -98,7 +99,7 @@ export class Notes implements NoteChannel {
     this.#pending = this.#pending.filter((note) => note.key !== key);
   }
 
-  #reportPromised(): void {
-    this.#onPromised([...this.#acknowledged, ...this.#pending].map(({ key }) => key));
+  #reportAccepted(): void {
+    this.#onAccepted([...this.#acknowledged, ...this.#pending].map(({ key }) => key));
   }
 }

@@ -18,39 +18,40 @@ import type { JobDeps, StepDeps } from './job-deps.ts';
 export interface OpenWorkspaceDeps
   extends Pick<JobDeps, 'workspaces' | 'files' | 'backoffMs'>,
     Pick<StepDeps, 'signal' | 'reportProgress'>,
-    Pick<Preflight, 'remote' | 'identity' | 'defaultSubject'> {
+    Pick<Preflight, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
-  /** Identifies the event that the task responds to. See `eventOf`. */
+  /** Identifies the event that triggered the task. See `eventIdOf`. */
   readonly event: string;
   readonly executor: Executor;
 }
 
 export interface OpenedWorkspace {
   readonly workspace: Workspace;
-  /** The result that the task has already published. Null for follow-ups. */
-  readonly result: PublishedResult | null;
+  /** The result that an earlier attempt of this task has already published, if any. Always null for follow-ups. */
+  readonly publishedResult: PublishedResult | null;
   /**
-   * The checkpoint that the workspace resumes from. Null if there is none, or if its work was applied to a newer
-   * commit.
+   * The checkpoint that the workspace resumes from. Null if there is none, or if the saved work had to be reapplied on
+   * top of a newer commit.
    */
-  readonly saved: Checkpoint | null;
+  readonly resumedCheckpoint: Checkpoint | null;
 }
 
 /**
- * Opens an attempt's workspace from the latest available work: a folder that the previous round left on this PC, the
- * last checkpoint, or a fresh clone. A follow-up on a pull request resumes the agent session of the preceding task.
+ * Opens an attempt's workspace from the latest available work. In order of preference: a folder that the task's
+ * previous round left on this PC, the last checkpoint, or a fresh clone.
+ * A follow-up on a pull request resumes the agent session of the preceding task.
  */
 export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWorkspace> {
   const { job, reportProgress } = deps;
   const { saved } = job;
   if (deps.identity.isUnsigned)
     reportProgress('its commits will not be signed, because git cannot use your key without you');
-  const keptOf = findUnsavedTask(job);
-  if (keptOf !== null) {
-    reportProgress(`fetching the repository, and what task ${shortTaskId(keptOf)} has left on this PC`);
+  const unsavedTaskId = findTaskWithUnsavedWork(job);
+  if (unsavedTaskId !== null) {
+    reportProgress(`fetching the repository, and what task ${shortTaskId(unsavedTaskId)} has left on this PC`);
     const fallbackText = saved === null ? 'starting afresh' : 'continuing from an older checkpoint';
-    const opened = await tryRestore(deps, fallbackText, () => openFrom(deps, { keptOf }));
-    if (opened !== null) return { ...opened, saved: null };
+    const opened = await tryRestore(deps, fallbackText, () => openFrom(deps, { retainedTaskId: unsavedTaskId }));
+    if (opened !== null) return { ...opened, resumedCheckpoint: null };
   }
   if (saved !== null) {
     const { task, checkpoint } = saved;
@@ -59,43 +60,43 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
       ? 'the work that you have handed over'
       : `what attempt ${checkpoint.attempt}${taskSuffix} has saved`;
     reportProgress(`fetching the repository, and ${description}`);
-    const openSaved = async () => openFrom(deps, { saved: await fetchSaved(deps, saved) });
-    // No fallback for a handover: starting afresh would silently drop the user's own work.
+    const openFromCheckpoint = async () => openFrom(deps, { savedWork: await fetchCheckpoint(deps, saved) });
+    // If a user handed over their own work, do not fall back to a fresh clone: that would silently drop the work.
     const opened = await (handoverOf(job.task.body) === null
-      ? tryRestore(deps, 'starting afresh', openSaved)
-      : openSaved());
-    if (opened !== null) return { ...opened, saved: opened.workspace.saved && checkpoint };
+      ? tryRestore(deps, 'starting afresh', openFromCheckpoint)
+      : openFromCheckpoint());
+    if (opened !== null) return { ...opened, resumedCheckpoint: opened.workspace.restoredWork && checkpoint };
   }
   const savedSession = job.task.body.savedSession;
   if (savedSession !== undefined && canResumeSession(deps, savedSession)) {
     reportProgress(`fetching the repository, and the agent's session at task ${shortTaskId(savedSession.task)}`);
-    const openPublished = async () => openFrom(deps, { published: await fetchSaved(deps, savedSession) });
-    const opened = await tryRestore(deps, 'starting a new session', openPublished);
-    if (opened !== null) return { ...opened, saved: null };
+    const openFromSession = async () => openFrom(deps, { publishedWork: await fetchCheckpoint(deps, savedSession) });
+    const opened = await tryRestore(deps, 'starting a new session', openFromSession);
+    if (opened !== null) return { ...opened, resumedCheckpoint: null };
   }
   reportProgress('fetching the repository');
-  return { ...(await openFrom(deps, {})), saved: null };
+  return { ...(await openFrom(deps, {})), resumedCheckpoint: null };
 }
 
 /** Whether the executor can resume the saved session. */
 const canResumeSession = ({ executor }: OpenWorkspaceDeps, { checkpoint: { session } }: SavedWork): boolean =>
-  session !== null && session === executor.session;
+  session !== null && session === executor.sessionFormat;
 
 /**
- * Returns the previous round's task if its work could not be checkpointed. Returns null once this round has a
- * checkpoint.
+ * Returns the id of the previous round's task if its work could not be checkpointed. Returns null once the current task
+ * has a checkpoint.
  */
-const findUnsavedTask = ({ task, saved }: Job): TaskId | null =>
+const findTaskWithUnsavedWork = ({ task, saved }: Job): TaskId | null =>
   saved?.task === task.id ? null : (task.body.unsavedWork?.task ?? null);
 
-/** Runs `action`. If the earlier work is unusable, reports `fallbackText` as progress and returns null. */
+/** Runs `restore`. If the earlier work is unusable, reports `fallbackText` as progress and returns null. */
 async function tryRestore<T>(
   { reportProgress, signal }: OpenWorkspaceDeps,
   fallbackText: string,
-  action: () => Promise<T>,
+  restore: () => Promise<T>,
 ) {
   try {
-    return await action();
+    return await restore();
   } catch (error) {
     signal.throwIfAborted();
     // Rethrow network and disk errors: starting afresh would pay for the same work twice.
@@ -106,14 +107,14 @@ async function tryRestore<T>(
 }
 
 /**
- * How long to retry fetching handed-over work. A task can be assigned before the user's PC has stored and sent that
+ * How long to retry fetching work that a user handed over. A task can be assigned before the user's PC has sent that
  * work.
  */
 const handoverTimeoutMs = 2 * 60_000;
 
-async function fetchSaved(deps: OpenWorkspaceDeps, saved: SavedWork): Promise<SavedCheckpoint> {
+async function fetchCheckpoint(deps: OpenWorkspaceDeps, savedWork: SavedWork): Promise<SavedCheckpoint> {
   const { job, files, signal } = deps;
-  const { task, checkpoint, holders } = saved;
+  const { task, checkpoint, holders } = savedWork;
   const deadline = performance.now() + (isHandover(job) ? handoverTimeoutMs : 0);
   const fetch = (): Promise<string> =>
     files.fetch(task, checkpoint.blob, holders, signal).catch(async (error: unknown) => {
@@ -122,27 +123,39 @@ async function fetchSaved(deps: OpenWorkspaceDeps, saved: SavedWork): Promise<Sa
       return fetch();
     });
   const file = await fetch();
-  return { base: checkpoint.base, commit: checkpoint.commit, file, withSession: canResumeSession(deps, saved) };
+  return { base: checkpoint.base, commit: checkpoint.commit, file, hasSession: canResumeSession(deps, savedWork) };
 }
 
-type EarlierWork = Partial<Pick<OpenWorkspaceRequest, 'saved' | 'keptOf' | 'published'>>;
+type EarlierWork = Partial<Pick<OpenWorkspaceRequest, 'savedWork' | 'retainedTaskId' | 'publishedWork'>>;
 
 async function openFrom(
   deps: OpenWorkspaceDeps,
-  { saved = null, keptOf = null, published = null }: EarlierWork,
-): Promise<Omit<OpenedWorkspace, 'saved'>> {
-  const { job, event, remote, executor, workspaces, identity, defaultSubject, backoffMs, signal } = deps;
+  { savedWork = null, retainedTaskId = null, publishedWork = null }: EarlierWork,
+): Promise<Omit<OpenedWorkspace, 'resumedCheckpoint'>> {
+  const { job, event, remote, executor, workspaces, identity, createDefaultSubject, backoffMs, signal } = deps;
   const { task, attempt } = job;
-  const { session, coAuthor = null } = executor;
-  const request = { task, attempt, event, remote, identity, coAuthor, session, saved, keptOf, published, signal };
-  let result: PublishedResult | null = null;
+  const { sessionFormat, coAuthor = null } = executor;
+  const request = {
+    task,
+    attempt,
+    eventId: event,
+    remote,
+    identity,
+    coAuthor,
+    sessionFormat,
+    savedWork,
+    retainedTaskId,
+    publishedWork,
+    signal,
+  };
+  let publishedResult: PublishedResult | null = null;
   const onFetched = async (mirror: Mirror): Promise<void> => {
-    if (task.body.source.type !== 'pull') result = await requireFreeBranch(mirror, request);
+    if (task.body.source.type !== 'pull') publishedResult = await requireFreeBranch(mirror, request);
   };
   const workspace = await withRetries(
-    () => workspaces.open({ ...request, subjectLike: defaultSubject, onFetched }),
+    () => workspaces.open({ ...request, formatSubject: createDefaultSubject, onFetched }),
     backoffMs,
     signal,
   );
-  return { workspace, result };
+  return { workspace, publishedResult };
 }

@@ -23,7 +23,7 @@ export class ProgressThrottle {
     this.#flush();
   }
 
-  /** Resends the latest text, because the cost that is sent with it has changed. */
+  /** Resends the latest text. Call this when the cost changes, because each progress report also carries the cost. */
   resend(): void {
     this.update(this.#pendingText ?? this.#lastSentText);
   }

@@ -13,7 +13,10 @@ export function parseQuestion(summary: string | null): string | null {
   return question === '' ? null : question;
 }
 
-/** Formats the users' answers and unprompted comments for the next agent. Returns an empty string if there are none. */
+/**
+ * Formats the users' answers to earlier questions, and their other comments, for the agent's prompt. Returns an empty
+ * string if there are none.
+ */
 export const formatAnswers = ({ body: { answers = [] } }: Pick<Task, 'body'>): string =>
   answers
     .map(({ question, answer }) =>

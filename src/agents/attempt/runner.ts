@@ -20,13 +20,13 @@ import { removeComposeProjects } from '../../sandbox/processes/containers.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
-import type { GiveReview } from '../review/ports.ts';
+import type { ReviewRequestHandler } from '../review/ports.ts';
 import { reviewForPeer } from '../review/review-for-peer.ts';
 import { createJobDeps, type JobDeps } from './job-deps.ts';
 import { JobRun } from './job-run.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
 
-/** Minimum time between two prunings of the logs. */
+/** Minimum interval between log cleanups. */
 const pruneIntervalMs = 3_600_000;
 
 /**
@@ -34,12 +34,12 @@ const pruneIntervalMs = 3_600_000;
  */
 export class Runner implements AgentRunner {
   readonly #deps: JobDeps;
-  readonly #jobs = new Map<RunId, { readonly job: JobRun; readonly ended: Promise<void> }>();
+  readonly #activeJobs = new Map<RunId, { readonly job: JobRun; readonly completion: Promise<void> }>();
   #cleanupPromise: Promise<void> | null = null;
-  /** The running reviews for other PCs. */
+  /** The reviews that this PC is currently running on behalf of other PCs. */
   readonly #reviews = new Map<Promise<ReviewUpdate>, AbortController>();
-  #closing = false;
-  #prunedAt = 0;
+  #isClosing = false;
+  #logsPrunedAt = 0;
 
   constructor(options: AgentRunnerOptions) {
     this.#deps = createJobDeps(options);
@@ -61,41 +61,43 @@ export class Runner implements AgentRunner {
   start(job: Job, onReport: (report: AgentReport) => void): void {
     // Redact secrets: every PC of the mesh sees the reports.
     const report = (unredacted: AgentReport): void => onReport(secrets.redactDeep(unredacted));
-    if (this.#closing || this.#jobs.has(job.run)) {
-      const code = this.#closing ? 'draining' : 'other';
+    if (this.#isClosing || this.#activeJobs.has(job.run)) {
+      const code = this.#isClosing ? 'draining' : 'other';
       setImmediate(() => report(refusedResult({ code })));
       return;
     }
     const executor = this.#deps.extraExecutors.find(({ name }) => name === job.agent) ?? this.#deps.executor;
-    const run = new JobRun(job, { ...this.#deps, executor }, report);
-    const ended = this.#run(run).then((result) => {
-      this.#jobs.delete(job.run);
+    const jobRun = new JobRun(job, { ...this.#deps, executor }, report);
+    const ended = this.#runAfterCleanup(jobRun).then((result) => {
+      this.#activeJobs.delete(job.run);
       report(result);
     });
-    this.#jobs.set(job.run, { job: run, ended });
+    this.#activeJobs.set(job.run, { job: jobRun, completion: ended });
   }
 
-  publish(run: RunId, step: PublishStep, validMs: number): void {
-    this.#jobs.get(run)?.job.grant(step, validMs);
+  /** Forwards the leader's permission for a publish step to the running attempt. */
+  publish(runId: RunId, step: PublishStep, validMs: number): void {
+    this.#activeJobs.get(runId)?.job.receiveGrant(step, validMs);
   }
 
-  deliverNote(run: RunId, note: Note): void {
-    this.#jobs.get(run)?.job.notes.add(note);
+  deliverNote(runId: RunId, note: Note): void {
+    this.#activeJobs.get(runId)?.job.notes.add(note);
   }
 
-  stop(run: RunId, reason: StopReason): void {
-    this.#jobs.get(run)?.job.stop(reason);
+  stop(runId: RunId, reason: StopReason): void {
+    this.#activeJobs.get(runId)?.job.stop(reason);
   }
 
   onTaskEnded(): void {
     // If a clone cannot be removed now, the peer removes it at its next start.
     spawn('removing clones', async () => {
       await this.#cleanupDone;
-      await this.#deps.workspaces.clean();
+      await this.#deps.workspaces.pruneRetained();
       await this.#pruneLogs();
     });
   }
 
+  /** Returns whether this PC can access the repository, and whether it already has a mirror of it. */
   aptitude(repository: Repository): RepositoryFitness {
     return this.#deps.access.aptitude(repository);
   }
@@ -106,15 +108,15 @@ export class Runner implements AgentRunner {
   }
 
   /** Reviews the work of another PC. Returns null if this PC lacks the agent, is closing, or is already reviewing. */
-  readonly review: GiveReview = (task, request, from, onUpdate, callerSignal) => {
+  readonly review: ReviewRequestHandler = (task, request, from, onUpdate, callerSignal) => {
     const executor = [this.#deps.executor, ...this.#deps.extraExecutors].find(
       (candidate): candidate is Executor => !('reason' in candidate) && candidate.name === request.agent,
     );
-    if (executor === undefined || this.#closing || this.#reviews.size > 0) return null;
+    if (executor === undefined || this.#isClosing || this.#reviews.size > 0) return null;
     const controller = new AbortController();
     const signal = AbortSignal.any([callerSignal, controller.signal]);
     const review = this.#cleanupDone.then(() =>
-      reviewForPeer(this.#deps, { task, request, from, executor: executor, onNews: onUpdate, signal }),
+      reviewForPeer(this.#deps, { task, request, requester: from, executor: executor, onUpdate: onUpdate, signal }),
     );
     this.#reviews.set(review, controller);
     return review.finally(() => this.#reviews.delete(review));
@@ -122,40 +124,40 @@ export class Runner implements AgentRunner {
 
   /** Stops all jobs and reviews. Resolves when they have ended and are cleaned up. */
   async close(): Promise<void> {
-    this.#closing = true;
+    this.#isClosing = true;
     for (const controller of this.#reviews.values()) controller.abort();
-    for (const { job } of this.#jobs.values()) job.stop('superseded');
+    for (const { job } of this.#activeJobs.values()) job.stop('superseded');
     await Promise.allSettled(this.#reviews.keys());
-    await Promise.all([...this.#jobs.values()].map(({ ended }) => ended));
+    await Promise.all([...this.#activeJobs.values()].map(({ completion }) => completion));
     await this.#cleanupPromise?.catch(() => {});
-    await this.#deps.warm.close();
+    await this.#deps.warmCache.close();
   }
 
-  async #run(run: JobRun) {
+  async #runAfterCleanup(jobRun: JobRun) {
     try {
       await this.#cleanupDone;
-      return await run.run();
+      return await jobRun.run();
     } catch (error) {
       return errorToAttemptResult(error, null);
     }
   }
 
   async #cleanUpLeftovers(): Promise<void> {
-    // Supervisors kill most processes of a dead peer. Kill the remaining ones: git processes, and agents whose
-    // supervisor was killed too.
+    // When a peer dies, the supervisor of each command kills that command's processes. Kill what remains: git
+    // processes, and agents whose supervisor died too.
     await new ProcessTree(this.#deps.processTagPrefix).kill();
     await removeComposeProjects(this.#deps.processTagPrefix);
-    await this.#deps.workspaces.sweep();
+    await this.#deps.workspaces.cleanUpAfterCrash();
     await this.#pruneLogs();
     // Run these in the background: jobs need not wait for them.
-    spawn('removing old setups', () => this.#deps.warm.prune());
+    spawn('removing old setups', () => this.#deps.warmCache.prune());
     spawn('removing old mirrors', () => this.#deps.mirrors.prune());
   }
 
   /** Deletes old logs, at most once an hour. A peer may run for months, so pruning only at startup is not enough. */
   async #pruneLogs(): Promise<void> {
-    if (this.#prunedAt > 0 && performance.now() - this.#prunedAt < pruneIntervalMs) return;
-    this.#prunedAt = performance.now();
-    await this.#deps.logs.prune((task) => this.#deps.fateOf(task as TaskId) === 'open');
+    if (this.#logsPrunedAt > 0 && performance.now() - this.#logsPrunedAt < pruneIntervalMs) return;
+    this.#logsPrunedAt = performance.now();
+    await this.#deps.logs.prune((task) => this.#deps.retentionStatusOf(task as TaskId) === 'open');
   }
 }

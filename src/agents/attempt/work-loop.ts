@@ -11,13 +11,13 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
-import { remarksPrompt } from '../review/remarks.ts';
+import { buildRemarksPrompt } from '../review/remarks.ts';
 import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/review-change.ts';
 import { withModelAfterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import type { AttemptTests, ChangeUnderTest } from '../testing/attempt-tests.ts';
-import { describeVerdict, fixTestsPrompt } from '../testing/verdict-text.ts';
+import { buildFixTestsPrompt, describeVerdict } from '../testing/verdict-text.ts';
 import { AgentRuns } from './agent-runs.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 import type { Notes } from './notes.ts';
@@ -27,8 +27,8 @@ import {
   buildPrompt,
   buildPromptHeader,
   buildResumePrompt,
+  formatTaskText,
   type PromptContext,
-  taskText,
 } from './prompt.ts';
 import { findPullTemplate, type PullTemplate } from './pull-template.ts';
 import { parseQuestion } from './questions.ts';
@@ -41,14 +41,15 @@ export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askF
   /** Returns the organization's pull request template, used if the repository has none. */
   readonly defaultTemplate: () => Promise<string | null>;
   readonly checkpointer: Checkpointer;
+  /** The messages that users send to the running agent. */
   readonly notes: Notes;
-  /** Notes for the agent: the forge's rules for commits, and why it rejected earlier ones. */
-  readonly publishingNotes: readonly string[];
+  /** Hints for the agent's prompt: the forge's rules for commits, and why the forge rejected earlier commits. */
+  readonly publishingHints: readonly string[];
 }
 
 /**
- * Work that is ready to publish. `commit` is in the workspace's `publishDir`. If tests ran, they had write access to
- * that repository.
+ * Work that is ready to publish. `commit` is in the repository at `workspace.publishDir`. Tests have write access to
+ * that repository, so do not trust it after tests have run.
  */
 export interface FinishedOutcome {
   readonly type: 'finished';
@@ -62,11 +63,16 @@ export type WorkOutcome =
   | { readonly type: 'unchanged'; readonly summary: string | null }
   /** `isSaved`: the work was checkpointed before the tests started. */
   | { readonly type: 'interrupted'; readonly isSaved: boolean }
-  /** `isIgnored`: the agent did not fix its work within the allowed number of fix requests. */
-  | { readonly type: 'failed'; readonly reason: string; readonly isIgnored?: boolean }
+  /**
+   * `hasIgnoredFixRequests`: the agent was asked to fix its work, and did not within the allowed number of requests.
+   */
+  | { readonly type: 'failed'; readonly reason: string; readonly hasIgnoredFixRequests?: boolean }
   | Exclude<ExecutorOutcome, { type: 'finished' | 'interrupted' | 'failed' }>;
 
-/** The result of checking the agent's work: an outcome of the attempt, or a problem that prevents publishing. */
+/**
+ * The result of checking the agent's work: an outcome of the attempt, or a `complaint` (a problem that prevents
+ * publishing).
+ */
 type CheckedWork = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
 
 /** Why the agent runs again after it has finished. */
@@ -76,9 +82,10 @@ type Feedback =
   | { readonly type: 'notes' };
 
 /**
- * Whether the work was checkpointed before the tests ran. Later changes come from the tests and are not worth saving.
+ * Whether the work was checkpointed before the tests ran. If so, no further checkpoint is needed: only the tests have
+ * changed files since.
  */
-export function isSaved(outcome: WorkOutcome): boolean {
+export function wasSavedBeforeTests(outcome: WorkOutcome): boolean {
   if (outcome.type === 'interrupted') return outcome.isSaved;
   return outcome.type === 'finished' && (outcome.verdict.type !== 'not-run' || outcome.verdict.tail !== undefined);
 }
@@ -94,11 +101,11 @@ export class WorkLoop {
   readonly #deps: WorkLoopDeps;
   readonly #runs: AgentRuns;
   /** Whether the last checkpoint contains all work that is worth saving. */
-  #isSaved = false;
+  #isCheckpointCurrent = false;
   /** True once the agent has emitted an event or ended. From then on, the agent may be the cause of any error. */
   hasAgentStarted = false;
   /**
-   * The git fetch that started after the agent's last run, if publishing is the next step. Resolves with whether it
+   * A git fetch that is started ahead of time when publishing is the next step. Resolves to true if the fetch
    * succeeded.
    */
   earlyFetch: Promise<boolean> | null = null;
@@ -106,21 +113,21 @@ export class WorkLoop {
   hasFilledDisk = false;
   review: Review | null;
   #lastTested: { readonly content: string; readonly verdict: Verdict } | null = null;
-  /** True if the agent's last run changed nothing. Another run would cost as much and do the same. */
+  /** True if the agent's last run changed nothing. Another run would cost money and probably change nothing either. */
   #isStuck = false;
   #template: PullTemplate | null = null;
   /** How often the agent was asked to fix a problem in its work. */
   #fixCount = 0;
-  /** The latest work that could be published. It is the fallback if a later run fails. */
+  /** The most recent publishable work. Used as the fallback if a later run fails. */
   #lastFinished: FinishedOutcome | null = null;
-  readonly #diskWatch: DiskSpaceMonitor;
+  readonly #diskMonitor: DiskSpaceMonitor;
   readonly #signal: AbortSignal;
 
   constructor(deps: WorkLoopDeps) {
     this.#deps = deps;
     this.review = deps.workspace.reviewTrailer;
-    this.#diskWatch = new DiskSpaceMonitor(deps.workspace.folder, deps.freeBytes);
-    this.#signal = AbortSignal.any([deps.signal, this.#diskWatch.signal]);
+    this.#diskMonitor = new DiskSpaceMonitor(deps.workspace.executorDir, deps.freeBytes);
+    this.#signal = AbortSignal.any([deps.signal, this.#diskMonitor.signal]);
     const onEvent = (event: ExecutorEvent): void => {
       this.hasAgentStarted = true;
       deps.onEvent(event);
@@ -129,39 +136,39 @@ export class WorkLoop {
   }
 
   async run(): Promise<WorkOutcome> {
-    const outcome = await this.#run().finally(() => {
-      this.#diskWatch.close();
+    const outcome = await this.#runToOutcome().finally(() => {
+      this.#diskMonitor.close();
       this.#deps.notes.close();
     });
-    const { reason } = this.#diskWatch;
-    if (reason === null || outcome.type === 'finished' || this.#deps.signal.aborted) return outcome;
-    this.hasFilledDisk = hasFilledDisk(await this.#deps.workspace.size());
-    if (!this.hasFilledDisk) throw new HostFaultError({ code: 'disk-full', said: reason }, reason);
-    return { type: 'failed', reason };
+    const { abortReason } = this.#diskMonitor;
+    if (abortReason === null || outcome.type === 'finished' || this.#deps.signal.aborted) return outcome;
+    this.hasFilledDisk = hasFilledDisk(await this.#deps.workspace.measureSizeBytes());
+    if (!this.hasFilledDisk) throw new HostFaultError({ code: 'disk-full', said: abortReason }, abortReason);
+    return { type: 'failed', reason: abortReason };
   }
 
-  async #run(): Promise<WorkOutcome> {
+  async #runToOutcome(): Promise<WorkOutcome> {
     try {
       this.#template = await this.#findTemplate(this.#deps.job.task);
-      const outcome = await this.#runFirst();
+      const outcome = await this.#startFirstRun();
       return outcome.type === 'finished'
         ? await this.#fixUntilDone(outcome.summary)
         : this.#toUnfinishedOutcome(outcome);
     } catch (error) {
       if (!this.#signal.aborted) throw error;
-      return { type: 'interrupted', isSaved: this.#isSaved };
+      return { type: 'interrupted', isSaved: this.#isCheckpointCurrent };
     }
   }
 
-  /** Lets the agent fix its work, within the limits, until it can be published and its tests pass. */
+  /** Reruns the agent until its work is publishable and the tests pass, or until a limit is reached. */
   async #fixUntilDone(firstSummary: string | null): Promise<WorkOutcome> {
     let summary = firstSummary;
     for (;;) {
       const result = await this.#commitAndTest(summary);
       if (result.type === 'finished') this.#lastFinished = result;
-      if (this.#shouldGiveUp(result)) return this.#conclude(result, { isIgnored: this.#fixCount > 0 });
+      if (this.#shouldGiveUp(result)) return this.#conclude(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
       const feedback = await this.#collectFeedback(result);
-      if (feedback === null) return this.#conclude(result, { isIgnored: false });
+      if (feedback === null) return this.#conclude(result, { hasIgnoredFixRequests: false });
       const next = await this.#runWithFeedback(result, feedback);
       if (next.type === 'failed') return this.#fallBack(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
@@ -169,14 +176,20 @@ export class WorkLoop {
     }
   }
 
-  /** A pending note always earns the agent another run, because it may say how to fix the problem. */
+  /**
+   * Whether to stop asking the agent for fixes. Always false while a user's note is pending, because the note may
+   * explain the fix.
+   */
   #shouldGiveUp(result: CheckedWork): boolean {
     const { notes, verify } = this.#deps;
     if (buildFixPrompt(result) === null || notes.hasPending) return false;
     return this.#fixCount >= verify.maxFixes || (result.type === 'finished' && this.#isStuck);
   }
 
-  /** Returns the reason for another run of the agent. Returns null if there is none, or no time or budget for it. */
+  /**
+   * Returns the feedback for another run of the agent. Returns null if there is no feedback, or no time or budget is
+   * left.
+   */
   async #collectFeedback(result: CheckedWork): Promise<Feedback | null> {
     const { notes } = this.#deps;
     const prompt = buildFixPrompt(result);
@@ -195,14 +208,14 @@ export class WorkLoop {
     if (result.type === 'finished') await workspace.markArtifactsSince(result.commit, this.#signal);
     switch (feedback.type) {
       case 'notes':
-        // Every run appends the pending notes to its prompt.
+        // The prompt can be empty, because `#runOnce` appends the pending notes.
         return this.#runAgent('');
       case 'fix':
         this.#fixCount += 1;
         reportProgress(`the agent is told what is wrong (${this.#fixCount} of ${verify.maxFixes})`);
         return this.#runAgent(feedback.prompt);
       case 'review': {
-        const outcome = await this.#runAgent(remarksPrompt(feedback.review.said ?? ''));
+        const outcome = await this.#runAgent(buildRemarksPrompt(feedback.review.details ?? ''));
         // Record the review only after the agent has run. If this PC dies earlier, the remarks are lost, and the next
         // attempt must request a new review.
         if (outcome.type === 'finished' || outcome.type === 'failed')
@@ -212,26 +225,32 @@ export class WorkLoop {
     }
   }
 
-  /** Returns the attempt's outcome once the agent gets no further run. */
-  #conclude(result: CheckedWork, { isIgnored }: { readonly isIgnored: boolean }): WorkOutcome {
+  /** Returns the attempt's outcome when the agent will not run again. */
+  #conclude(result: CheckedWork, { hasIgnoredFixRequests }: { readonly hasIgnoredFixRequests: boolean }): WorkOutcome {
     if (result.type !== 'complaint') return result;
     const outcome = this.#fallBack(result, null);
-    return outcome.type === 'failed' ? { ...outcome, isIgnored } : outcome;
+    return outcome.type === 'failed' ? { ...outcome, hasIgnoredFixRequests } : outcome;
   }
 
   /**
    * Runs the review, and returns it if it has remarks for the agent. The work is reviewed only once, unless users send
-   * notes during the review. Follow-ups are not reviewed, because users already read their pull request.
+   * notes during the review.
+   * Follow-ups on a pull request are not reviewed, because humans are already reviewing that pull request.
    */
   async #reviewOnce(result: CheckedWork): Promise<Review | null> {
     const { job, reviewer, checkpointer, notes, reportProgress } = this.#deps;
     const isFollowUp = job.task.body.source.type === 'pull';
     if (reviewer === null || isFollowUp || this.review !== null || result.type !== 'finished') return null;
-    if (!this.#isSaved) await checkpointer.save(result.commit);
-    this.#isSaved = true;
+    if (!this.#isCheckpointCurrent) await checkpointer.save(result.commit);
+    this.#isCheckpointCurrent = true;
     reportProgress(`${reviewer.name} reviews the change`);
-    const requestText = appendText(taskText(job.task), notes.text);
-    const reviewContext = { runs: this.#runs, work: checkpointer.latest, taskText: requestText, signal: this.#signal };
+    const requestText = appendText(formatTaskText(job.task), notes.acknowledgedText);
+    const reviewContext = {
+      agentRuns: this.#runs,
+      checkpoint: checkpointer.latestCheckpoint,
+      taskText: requestText,
+      signal: this.#signal,
+    };
     const deps = { ...this.#deps, reviewer, ...reviewContext };
     const review = await reviewChange(deps, result.commit);
     reportProgress(describeReview(review));
@@ -258,7 +277,7 @@ export class WorkLoop {
   }
 
   #toUnfinishedOutcome(outcome: Exclude<ExecutorOutcome, { type: 'finished' }>): WorkOutcome {
-    return outcome.type === 'interrupted' ? { ...outcome, isSaved: this.#isSaved } : outcome;
+    return outcome.type === 'interrupted' ? { ...outcome, isSaved: this.#isCheckpointCurrent } : outcome;
   }
 
   /**
@@ -269,21 +288,21 @@ export class WorkLoop {
     const { workspace, reviewer, tests, reportProgress } = this.#deps;
     reportProgress('the agent has finished; committing its work');
     // With no tests and no review, publishing is next, so start its fetch now.
-    if (tests.commandLine === null && reviewer === null) this.earlyFetch = workspace.fetch(this.#signal);
-    const snapshot = await workspace.snapshot(this.#signal);
-    if (snapshot.type === 'unchanged') return this.#checkUnchanged(summary);
+    if (tests.commandLine === null && reviewer === null) this.earlyFetch = workspace.refreshMirror(this.#signal);
+    const snapshot = await workspace.takeSnapshot(this.#signal);
+    if (snapshot.type === 'unchanged') return this.#explainUnchanged(summary);
     if (snapshot.type === 'complaint') {
       reportProgress(describeWorkProblem(snapshot.complaint));
       return snapshot;
     }
     const { commit } = snapshot;
     await this.#excludeWorkflows(commit);
-    const verdict = await this.#verify(await tests.planChange(commit, this.#signal));
+    const verdict = await this.#runTests(await tests.planChange(commit, this.#signal));
     reportProgress(describeVerdict(verdict));
     return { type: 'finished', summary, commit, verdict };
   }
 
-  async #checkUnchanged(summary: string | null): Promise<CheckedWork> {
+  async #explainUnchanged(summary: string | null): Promise<CheckedWork> {
     const { job, workspace, reportProgress } = this.#deps;
     // Not every comment on a pull request needs a change.
     const isFollowUp = job.task.body.source.type === 'pull';
@@ -295,26 +314,28 @@ export class WorkLoop {
   }
 
   /** Removes workflow changes before the tests run, so that the tests see exactly what is published. */
-  async #excludeWorkflows(work: CommitId): Promise<void> {
+  async #excludeWorkflows(agentCommit: CommitId): Promise<void> {
     const { job, workspace, checkpointer, reportProgress, onEvent } = this.#deps;
-    const { commit, leftOut } = await workspace.toPublishable(work, this.#signal);
-    if (leftOut === null) return;
-    reportProgress(`changes to workflows are not published without --allow-workflows: ${leftOut.files.join(', ')}`);
-    for (const line of leftOut.patch.split('\n')) onEvent({ type: 'output', line, stream: 'stdout' });
+    const { commit, excludedChanges } = await workspace.toPublishable(agentCommit, this.#signal);
+    if (excludedChanges === null) return;
+    reportProgress(
+      `changes to workflows are not published without --allow-workflows: ${excludedChanges.files.join(', ')}`,
+    );
+    for (const line of excludedChanges.patch.split('\n')) onEvent({ type: 'output', line, stream: 'stdout' });
     if (commit !== null) return;
-    // Saves the work with its workflow changes, so that a retry with `--allow-workflows` can publish it.
-    await checkpointer.save(work, true);
+    // The agent changed only workflows. Save the work, so that a retry with `--allow-workflows` can publish it.
+    await checkpointer.save(agentCommit, true);
     throw onlyWorkflowsError(job.task.id);
   }
 
   /** Runs the tests. Reuses the previous verdict if the content has not changed since. */
-  async #verify(change: ChangeUnderTest): Promise<Verdict> {
+  async #runTests(change: ChangeUnderTest): Promise<Verdict> {
     const { job, tests, checkpointer } = this.#deps;
     const lastTested = this.#lastTested;
-    this.#isStuck = lastTested?.content === change.content;
+    this.#isStuck = lastTested?.content === change.contentHash;
     if (change.plan?.suites.length) {
       await checkpointer.save(change.commit);
-      this.#isSaved = true;
+      this.#isCheckpointCurrent = true;
       await this.#discardEarlyFetch();
     }
     if (lastTested !== null && this.#isStuck) return lastTested.verdict;
@@ -322,22 +343,23 @@ export class WorkLoop {
       wallMs: Math.min(testTimeoutMs, this.#runs.remainingMs),
       idleMs: job.task.body.limits.idleMs,
     });
-    const verdict = await tests.verify(change, { limits, signal: this.#signal });
-    this.#lastTested = { content: change.content, verdict };
+    const verdict = await tests.verify(change, { remainingLimits: limits, signal: this.#signal });
+    this.#lastTested = { content: change.contentHash, verdict };
     return verdict;
   }
 
   /** Starts the agent's first run, which may resume an earlier session. */
-  #runFirst(): Promise<ExecutorOutcome> {
+  #startFirstRun(): Promise<ExecutorOutcome> {
     const { job, workspace, executor, notes } = this.#deps;
-    const { isContinued, changedSince } = workspace;
+    const { hasEarlierWork, filesChangedSinceSession } = workspace;
     const { session = null, heard: acknowledgedKeys = [] } = job.saved?.checkpoint ?? {};
-    notes.open(isContinued && session !== null && session === executor.session ? acknowledgedKeys : []);
+    notes.open(hasEarlierWork && session !== null && session === executor.sessionFormat ? acknowledgedKeys : []);
     const intro = isHandover(job) ? buildHandoverPrompt(job.task, this.#promptContext()) : buildResumePrompt(job.task);
-    const resumePrompt = [intro, ...this.#cloneNotes.map((note) => `- ${note}\n`)].join('');
-    if (isContinued || changedSince === null) return this.#runAgent(isContinued ? resumePrompt : null);
+    const resumePrompt = [intro, ...this.#setupAndPublishingHints.map((hint) => `- ${hint}\n`)].join('');
+    if (hasEarlierWork || filesChangedSinceSession === null)
+      return this.#runAgent(hasEarlierWork ? resumePrompt : null);
     return this.#runAgent(
-      buildFollowUpPrompt(job.task, changedSince),
+      buildFollowUpPrompt(job.task, filesChangedSinceSession),
       buildPromptHeader(job.task, this.#promptContext()),
     );
   }
@@ -351,25 +373,28 @@ export class WorkLoop {
     return text === null ? repoTemplate : { text };
   }
 
-  get #cloneNotes(): readonly string[] {
-    return [...this.#deps.tests.notes, ...this.#deps.publishingNotes];
+  get #setupAndPublishingHints(): readonly string[] {
+    return [...this.#deps.tests.setupNotes, ...this.#deps.publishingHints];
   }
 
   #promptContext(): PromptContext {
     const { workspace } = this.#deps;
     return {
-      verify: this.#deps.tests.commandLine,
-      template: this.#template,
-      notes: [...workspace.notes, ...(workspace.isContinued ? [] : this.#cloneNotes)],
+      testCommand: this.#deps.tests.commandLine,
+      pullTemplate: this.#template,
+      hints: [...workspace.agentHints, ...(workspace.hasEarlierWork ? [] : this.#setupAndPublishingHints)],
     };
   }
 
-  /** Runs the agent, and reruns it while notes from users are pending. */
+  /**
+   * Runs the agent, and reruns it while notes from users are pending. `nextMessage` continues the agent's session; null
+   * starts a new session.
+   */
   async #runAgent(
-    followUp: string | null,
+    nextMessage: string | null,
     prompt = buildPrompt(this.#deps.job.task, this.#promptContext()),
   ): Promise<ExecutorOutcome> {
-    let outcome = await this.#runOnce(followUp, prompt);
+    let outcome = await this.#runOnce(nextMessage, prompt);
     while ((outcome.type === 'finished' || outcome.type === 'asked') && this.#deps.notes.hasPending) {
       if (!this.#runs.canContinue) break;
       const previousSummary = outcome.type === 'finished' ? outcome.summary : null;
@@ -380,17 +405,17 @@ export class WorkLoop {
   }
 
   /** Runs the agent once. Pending notes are appended to its prompt. */
-  async #runOnce(followUp: string | null, prompt: string): Promise<ExecutorOutcome> {
+  async #runOnce(nextMessage: string | null, prompt: string): Promise<ExecutorOutcome> {
     const { workspace, executor, specialist, checkpointer, tests, notes, reportProgress } = this.#deps;
     await this.#discardEarlyFetch();
     if (notes.hasPending) reportProgress('the agent is told what people have said');
-    const { acknowledgedKeys: acknowledgedText, news: pendingText } = notes.take();
-    this.#isSaved = false;
+    const { acknowledgedText, pendingText } = notes.takePromptText();
+    this.#isCheckpointCurrent = false;
     const run = (): Promise<ExecutorOutcome> =>
       this.#runs.run(executor, {
         specialist: this.#fixCount > 0 ? withModelAfterFailure(specialist) : specialist,
-        prompt: appendText(prompt, followUp === null ? acknowledgedText + pendingText : acknowledgedText),
-        followUp: followUp === null ? null : appendText(followUp, pendingText),
+        prompt: appendText(prompt, nextMessage === null ? acknowledgedText + pendingText : acknowledgedText),
+        followUp: nextMessage === null ? null : appendText(nextMessage, pendingText),
         noteChannel: {
           subscribe: (listener) => notes.subscribe(listener),
           acknowledge: (key) => {
@@ -398,15 +423,16 @@ export class WorkLoop {
             reportProgress('the agent has heard what people say');
           },
         },
-        places: workspace.places,
+        attemptPaths: workspace.sandboxPaths,
         cwd: workspace.cwd,
-        folder: workspace.folder,
+        folder: workspace.executorDir,
         sessionDir: workspace.sessionDir,
       });
     try {
-      const outcome = await tests.checkout.shell.withServers(() => {
+      const outcome = await tests.checkout.shell.withServersResumed(() => {
         checkpointer.start();
-        // Wait for a running checkpoint: when it ends, it would resume the setup's suspended servers.
+        // Wait for any checkpoint in progress. A checkpoint ends by resuming all of the attempt's processes, which
+        // would wake the background servers that `withServersResumed` suspends after this callback.
         return run().finally(() => checkpointer.stop());
       });
       this.hasAgentStarted = true;
@@ -417,18 +443,18 @@ export class WorkLoop {
     }
   }
 
-  /** Discards the early fetch, because others may push while the next step runs. */
+  /** Discards the early fetch, which would be stale: someone may push while the agent or the tests run. */
   async #discardEarlyFetch(): Promise<void> {
     await this.earlyFetch;
     this.earlyFetch = null;
   }
 }
 
-/** Returns the prompt that asks the agent for a fix, or null if there is nothing it could fix. */
+/** Returns the prompt that asks the agent for a fix, or null if the agent has nothing to fix. */
 function buildFixPrompt(result: CheckedWork): string | null {
   if (result.type === 'complaint') return workProblemPrompt(result.complaint);
   const verdict = result.type === 'finished' ? result.verdict : null;
-  return verdict?.type === 'failed' && verdict.onBase === undefined ? fixTestsPrompt(verdict) : null;
+  return verdict?.type === 'failed' && verdict.baseComparison === undefined ? buildFixTestsPrompt(verdict) : null;
 }
 
 const appendText = (text: string, suffix: string): string => [text, suffix].filter((part) => part !== '').join('\n');

@@ -10,9 +10,9 @@ import type { CheckpointFiles } from './files.ts';
 export interface CheckpointerDeps extends Pick<SaveOptions, 'whileSuspended'> {
   readonly job: Job;
   readonly workspace: Workspace;
-  /** The format of the session; null if the executor has no sessions. */
-  readonly sessionKind: string | null;
-  /** Returns the keys of the notes that the agent has acknowledged. */
+  /** The name of the executor's session format. Null if the executor has no sessions. */
+  readonly sessionFormat: string | null;
+  /** Returns the keys of the user notes that the agent has acknowledged. */
   readonly acknowledgedKeys: () => readonly string[];
   readonly files: CheckpointFiles;
   readonly report: (report: AgentReport) => void;
@@ -20,11 +20,12 @@ export interface CheckpointerDeps extends Pick<SaveOptions, 'whileSuspended'> {
   readonly intervalMs: number;
 }
 
-/** Time limits for packing a checkpoint. Finished work may be large, and is worth a longer wait. */
+/** Timeout for packing an intermediate checkpoint. */
 const packTimeoutMs = 60_000;
+/** Timeout for packing finished work, which may be large and is worth a longer wait. */
 const finalPackTimeoutMs = 10 * 60_000;
 
-/** How often to check for a new commit of the agent. */
+/** How often to check whether the agent has made a new commit. */
 const headPollIntervalMs = 2_000;
 
 /**
@@ -34,22 +35,22 @@ const headPollIntervalMs = 2_000;
 export class Checkpointer {
   readonly #deps: CheckpointerDeps;
   /** Identifies the content of the last checkpoint, so that unchanged work is not saved again. */
-  #lastContent: string | null;
-  #count = 0;
+  #lastContentId: string | null;
+  #checkpointCount = 0;
   /** Whether the finished work is saved, so that only publishing is left. */
-  hasFinished = false;
+  hasFinalCheckpoint = false;
   /** The checkpoint with all work up to the last call of `save`. Null if saving failed. */
-  latest: Checkpoint | null;
-  #inFlight: Promise<void> | null = null;
+  latestCheckpoint: Checkpoint | null;
+  #saveInFlight: Promise<void> | null = null;
   #timers: readonly NodeJS.Timeout[] = [];
-  #head: CommitId | null;
+  #lastSeenHead: CommitId | null;
 
   constructor(deps: CheckpointerDeps) {
     const { job, workspace } = deps;
     this.#deps = deps;
-    this.#lastContent = workspace.saved?.content ?? null;
-    this.latest = workspace.saved && (job.saved?.checkpoint ?? null);
-    this.#head = workspace.start;
+    this.#lastContentId = workspace.restoredWork?.content ?? null;
+    this.latestCheckpoint = workspace.restoredWork && (job.saved?.checkpoint ?? null);
+    this.#lastSeenHead = workspace.startCommit;
   }
 
   start(): void {
@@ -67,74 +68,74 @@ export class Checkpointer {
   async stop(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer);
     this.#timers = [];
-    await this.#inFlight;
+    await this.#saveInFlight;
   }
 
   /**
-   * Creates a checkpoint of `commit`, or of the current work. `finished` marks the final checkpoint, after which only
+   * Creates a checkpoint of `commit`, or of the current work. `isFinal` marks the last checkpoint, after which only
    * publishing is left.
    */
-  async save(commit: CommitId | null = null, finished = false): Promise<void> {
-    await this.#inFlight;
-    if (!this.hasFinished) await this.#startSave(commit, finished);
+  async save(commit: CommitId | null = null, isFinal = false): Promise<void> {
+    await this.#saveInFlight;
+    if (!this.hasFinalCheckpoint) await this.#startSave(commit, isFinal);
   }
 
   #saveInBackground(): void {
-    if (this.#inFlight === null && this.#timers.length > 0)
+    if (this.#saveInFlight === null && this.#timers.length > 0)
       spawn('saving progress', () => this.#startSave(null, false));
   }
 
   async #pollHead(): Promise<void> {
-    if (this.#inFlight !== null) return;
-    const head = await this.#deps.workspace.head().catch(() => null);
-    if (head === null || head === this.#head || this.#inFlight !== null) return;
-    this.#head = head;
+    if (this.#saveInFlight !== null) return;
+    const head = await this.#deps.workspace.readHeadCommit().catch(() => null);
+    if (head === null || head === this.#lastSeenHead || this.#saveInFlight !== null) return;
+    this.#lastSeenHead = head;
     this.#saveInBackground();
   }
 
-  #startSave(commit: CommitId | null, finished: boolean): Promise<void> {
-    this.#inFlight = this.#packAndStore(commit, finished).finally(() => {
-      this.#inFlight = null;
+  #startSave(commit: CommitId | null, isFinal: boolean): Promise<void> {
+    this.#saveInFlight = this.#packAndStore(commit, isFinal).finally(() => {
+      this.#saveInFlight = null;
     });
-    return this.#inFlight;
+    return this.#saveInFlight;
   }
 
-  async #packAndStore(commit: CommitId | null, finished: boolean): Promise<void> {
-    const { workspace, sessionKind, whileSuspended, log } = this.#deps;
-    const saveOptions = { hasSession: sessionKind !== null, commit, finished, whileSuspended };
+  async #packAndStore(commit: CommitId | null, isFinal: boolean): Promise<void> {
+    const { workspace, sessionFormat, whileSuspended, log } = this.#deps;
+    const saveOptions = { hasSession: sessionFormat !== null, commit, isFinished: isFinal, whileSuspended };
     try {
-      // Do not use the job's signal: the last checkpoint is created after the job was stopped.
-      const progress = await workspace.pack(
+      // Do not use the job's abort signal: the last checkpoint is created after the job was stopped.
+      const packedWork = await workspace.pack(
         saveOptions,
-        AbortSignal.timeout(finished ? finalPackTimeoutMs : packTimeoutMs),
+        AbortSignal.timeout(isFinal ? finalPackTimeoutMs : packTimeoutMs),
       );
-      if (progress !== null) await this.#store(progress, finished).finally(progress.discard);
+      if (packedWork !== null) await this.#store(packedWork, isFinal).finally(packedWork.discard);
     } catch (error) {
-      this.latest = null;
-      this.#lastContent = null;
+      this.latestCheckpoint = null;
+      this.#lastContentId = null;
       log(`no checkpoint: ${messageOf(error)}`);
     }
   }
 
   /** Stores and reports the packed work. Skips unchanged content, unless the work is finished. */
-  async #store(progress: PackedWork, finished: boolean): Promise<void> {
-    const { file, content, commit, hasSession, sizeWithSessionBytes, secretInSession } = progress;
-    const { job, workspace, sessionKind, acknowledgedKeys, files, report, log } = this.#deps;
-    if (content === this.#lastContent && !finished) return;
+  async #store(packedWork: PackedWork, isFinal: boolean): Promise<void> {
+    const { file, content, commit, hasSession, sizeWithSessionBytes, sessionSecretName } = packedWork;
+    const { job, workspace, sessionFormat, acknowledgedKeys, files, report, log } = this.#deps;
+    if (content === this.#lastContentId && !isFinal) return;
     if (sizeWithSessionBytes !== null)
       log(`saved without the agent's session: with it, the checkpoint would have ${toMiB(sizeWithSessionBytes)} MiB`);
-    if (secretInSession !== null) log(`saved without the agent's session, which contains ${secretInSession}`);
+    if (sessionSecretName !== null) log(`saved without the agent's session, which contains ${sessionSecretName}`);
     const { blob, bytes } = await files.store(job.task.id, file);
-    await workspace.recordCheckpoint(progress);
-    this.#lastContent = content;
-    this.#count += 1;
-    this.hasFinished = finished;
-    const session = hasSession ? sessionKind : null;
-    const metadata = { number: this.#count, finished, session, at: wallMs(Date.now()) };
+    await workspace.recordCheckpoint(packedWork);
+    this.#lastContentId = content;
+    this.#checkpointCount += 1;
+    this.hasFinalCheckpoint = isFinal;
+    const session = hasSession ? sessionFormat : null;
+    const metadata = { number: this.#checkpointCount, finished: isFinal, session, at: wallMs(Date.now()) };
     const keys = acknowledgedKeys();
     const work = { blob, bytes, base: workspace.base.commit, commit, attempt: job.attempt };
-    this.latest = { ...work, ...metadata, ...(keys.length > 0 && { heard: keys }) };
-    report({ type: 'checkpoint', checkpoint: this.latest });
+    this.latestCheckpoint = { ...work, ...metadata, ...(keys.length > 0 && { heard: keys }) };
+    report({ type: 'checkpoint', checkpoint: this.latestCheckpoint });
   }
 }
 

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { anthropicSettings } from './anthropic/settings.ts';
 import { readStoredAccount } from './claude-code/login.ts';
-import { claudeCodeSettings, isBilled } from './claude-code/settings.ts';
+import { isBilled, readClaudeCodeSettings } from './claude-code/settings.ts';
 import { readChatGptAccount as planAccountOfCodex } from './codex/account.ts';
 import { findCodex } from './codex/executable.ts';
 import { placeholderKey, resolveCodexLogin } from './codex/login.ts';
-import { codexSettings } from './codex/settings.ts';
+import { readCodexSettings } from './codex/settings.ts';
 import { selfHostedModelFromEnv } from './self-hosted-model.ts';
 
 /**
@@ -26,26 +26,27 @@ async function findAccountSecret(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<string | null> {
   if (executor === 'codex') return findCodexAccount(env);
-  // A self-hosted server has no shared account: its limits and outages do not affect other PCs.
+  // A self-hosted model server is not a shared account: its limits and outages do not affect other PCs.
   if (selfHostedModelFromEnv(env) !== null) return null;
   if (executor === 'anthropic') return anthropicSettings(env).apiKey;
   if (executor !== 'claude-code') return null;
-  const { login, own: userConfig } = claudeCodeSettings(env);
+  const { login, userCli: userConfig } = readClaudeCodeSettings(env);
   if (isBilled(login)) return typeof login.key === 'string' ? login.key : null;
-  // Only a stored plan login has an account id. A bare token does not reveal its account.
+  // Only a stored subscription login has an account id. A login that consists of just a token does not reveal its
+  // account.
   return login.type === 'plan' ? ((await readStoredAccount(userConfig))?.oauthAccount?.accountUuid ?? null) : null;
 }
 
 async function findCodexAccount(env: Readonly<Record<string, string | undefined>>): Promise<string | null> {
-  const settings = codexSettings(env);
+  const settings = readCodexSettings(env);
   const executable = await findCodex(settings);
   if ('problem' in executable) return null;
   const login = await resolveCodexLogin(settings, executable.file);
   if ('problem' in login) return null;
-  // A server without a key has no shared account: its limits do not affect other PCs.
+  // `placeholderKey` means that the model server needs no API key, so there is no account that other PCs could share.
   return login.type === 'api-key'
     ? login.key === placeholderKey
       ? null
       : login.key
-    : planAccountOfCodex(executable.file, settings.own);
+    : planAccountOfCodex(executable.file, settings.userCli);
 }

@@ -5,9 +5,9 @@ import { AnthropicExecutor } from './anthropic/executor.ts';
 import { anthropicSettings } from './anthropic/settings.ts';
 import type { PriceList } from './api-proxy/prices.ts';
 import { ClaudeCodeExecutor } from './claude-code/executor.ts';
-import { claudeCodeSettings } from './claude-code/settings.ts';
+import { readClaudeCodeSettings } from './claude-code/settings.ts';
 import { CodexExecutor } from './codex/executor.ts';
-import { codexSettings } from './codex/settings.ts';
+import { readCodexSettings } from './codex/settings.ts';
 import { CommandExecutor } from './command.ts';
 import type { Executor, UnusableReason } from './executor.ts';
 import { selfHostedModelFromEnv } from './self-hosted-model.ts';
@@ -21,10 +21,10 @@ export interface ExecutorConfig {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Defaults to Anthropic's published prices. */
   readonly prices?: PriceList;
-  /** The `personal` setting: the parts of the user's own agent setup to use. Defaults to none. */
+  /** The parts of the user's own agent setup to load, such as skills. Defaults to none. */
   readonly personal?: readonly string[];
-  /** The command to name in a fix that suggests `--command`. */
-  readonly startedBy?: 'peer start' | 'peer run';
+  /** The CLI command that started this peer. Error messages tell the user to pass `--command` to it. */
+  readonly startCommand?: 'peer start' | 'peer run';
 }
 
 /** Explains why no agent can run on this PC. */
@@ -36,20 +36,21 @@ export interface NoExecutor {
 export interface ExecutorChoiceFailure extends NoExecutor {
   /** Possible fixes. Any one of them is enough. */
   readonly fixes: readonly string[];
-  /** True if the user requested a specific executor, and its problem needs action by the user. */
-  readonly isRefusal: boolean;
+  /** True if the user asked for a specific executor and it has a permanent problem. The peer then refuses to start. */
+  readonly isFatal: boolean;
 }
 
 export interface ChosenExecutor {
   readonly executor: Executor;
-  /** Shown to the user: what runs, and with which login. */
-  readonly about?: string;
-  /** Shown to the user: why this executor was chosen. */
-  readonly why: string;
+  /** The agent's version and login, for display. */
+  readonly description?: string;
+  /** Why this executor was chosen, for display. */
+  readonly choiceReason: string;
 }
 
+/** A chosen executor, and the environment to run it with. */
 export interface ChosenAgent extends ChosenExecutor {
-  /** The environment that provides the agent's login. */
+  /** The environment variables that hold the agent's credentials. */
   readonly env: ExecutorConfig['env'];
 }
 
@@ -57,52 +58,54 @@ export interface ChosenAgent extends ChosenExecutor {
 export interface ChosenAgents {
   /** In order of preference. */
   readonly agents: readonly [ChosenAgent, ...ChosenAgent[]];
-  /** The requested executors that cannot run on this PC. */
-  readonly missing: readonly ExecutorChoiceFailure[];
+  /** One failure for each requested executor that cannot run on this PC. */
+  readonly unavailable: readonly ExecutorChoiceFailure[];
 }
 
 type ExecutorFactory = (config: ExecutorConfig) => Executor | UnusableReason;
 
 const commandFactory =
   (ExecutorClass: new (command: string) => Executor): ExecutorFactory =>
-  ({ command, startedBy = 'peer start' }) =>
+  ({ command, startCommand = 'peer start' }) =>
     command === null
-      ? { problem: 'no command', fixes: [`give \`${startedBy}\` a --command CMD`] }
+      ? { problem: 'no command', fixes: [`give \`${startCommand}\` a --command CMD`] }
       : new ExecutorClass(command);
 
 /** The executors that `auto` tries, in order. */
 const autoCandidates: Readonly<Record<Exclude<ExecutorName, 'auto' | 'acp'>, ExecutorFactory>> = {
   command: commandFactory(CommandExecutor),
-  'claude-code': ({ env, prices }) => new ClaudeCodeExecutor(claudeCodeSettings(env), prices),
+  'claude-code': ({ env, prices }) => new ClaudeCodeExecutor(readClaudeCodeSettings(env), prices),
   anthropic: ({ env, prices }) => new AnthropicExecutor(anthropicSettings(env), prices),
-  // Codex is last, so that updating issue-mesh never sends a user's code to a different company than before.
-  codex: ({ env, prices }) => new CodexExecutor(codexSettings(env), prices),
+  // Codex is last, so that an issue-mesh update never switches an existing user from Anthropic to OpenAI.
+  codex: ({ env, prices }) => new CodexExecutor(readCodexSettings(env), prices),
 };
 
 /**
- * Chooses the agents of this PC. Each agent is used only while all agents before it have reached their usage limits.
- * `auto` selects just one: a user with a subscription plan does not expect to pay for another agent when the plan is
- * used up.
+ * Chooses the agents of this PC, in order of preference. A later agent is a fallback for when all earlier agents have
+ * reached their usage limits. `auto` selects no fallback, so that a subscriber is never billed unexpectedly.
  */
 export async function chooseAgents(
   executors: readonly ExecutorName[],
   config: Omit<ExecutorConfig, 'executor'>,
 ): Promise<ChosenAgents | ExecutorChoiceFailure> {
   const results = await Promise.all(executors.map((executor) => chooseAgent({ ...config, executor }, executors)));
-  const missing = results.filter((result) => 'reason' in result);
-  const [first, ...others] = results.filter((result) => 'executor' in result);
-  if (first !== undefined) return { agents: [first, ...others], missing };
+  const unavailable = results.filter((result) => 'reason' in result);
+  const [preferred, ...fallbacks] = results.filter((result) => 'executor' in result);
+  if (preferred !== undefined) return { agents: [preferred, ...fallbacks], unavailable };
   return {
-    reason: missing.map(({ reason }) => reason).join('; '),
-    fixes: [...new Set(missing.flatMap(({ fixes }) => fixes))],
-    isRefusal: missing.every(({ isRefusal }) => isRefusal),
+    reason: unavailable.map(({ reason }) => reason).join('; '),
+    fixes: [...new Set(unavailable.flatMap(({ fixes }) => fixes))],
+    isFatal: unavailable.every(({ isFatal }) => isFatal),
   };
 }
 
 /** The agent that reviews the other agents' work, or the reason why the configured reviewer cannot run on this PC. */
 export type Reviewer = Executor | (NoExecutor & Pick<Executor, 'name'>);
 
-/** Chooses the reviewing agent. `executors` lists the executors that do the work. */
+/**
+ * Chooses the agent that reviews changes. `name` is its executor, and `executors` are the executors that write the
+ * code.
+ */
 export async function chooseReviewer(
   name: ExecutorName,
   executors: readonly ExecutorName[],
@@ -113,9 +116,9 @@ export async function chooseReviewer(
 }
 
 /**
- * Chooses one agent and its environment. Claude Code would prefer an API key or a self-hosted server to its
- * subscription plan. If `anthropic` is configured too, those are meant for `anthropic`, so Claude Code uses its plan if
- * it has one.
+ * Chooses one agent and its environment. If both `claude-code` and `anthropic` are configured, the API key or
+ * self-hosted server is meant for `anthropic`. Those variables are then hidden from Claude Code, so that it uses its
+ * subscription plan if it has one.
  */
 async function chooseAgent(
   config: ExecutorConfig,
@@ -133,8 +136,8 @@ async function chooseAgent(
       ANTHROPIC_AUTH_TOKEN: token,
     };
     const choice = await chooseExecutor({ ...config, env: planEnv });
-    // With ANTHROPIC_BASE_URL removed, a key from the user's settings.json would go to Anthropic, so accept only a plan
-    // then.
+    // If ANTHROPIC_BASE_URL was removed, accept only a subscription login. An API key from the user's settings.json
+    // would go to Anthropic instead of the configured server.
     if ('executor' in choice && (!env.ANTHROPIC_BASE_URL || choice.executor.isPrepaid === true))
       return { ...choice, env: planEnv };
   }
@@ -150,72 +153,78 @@ export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExec
       requested === 'acp' ? commandFactory(AcpExecutor) : autoCandidates[requested],
       config,
     );
-    if (!('problem' in choice)) return { ...choice, why: 'as asked' };
+    if (!('problem' in choice)) return { ...choice, choiceReason: 'as asked' };
     return {
       reason: `${requested}: ${formatUnusable(choice)}`,
       fixes: choice.fixes,
-      isRefusal: choice.isTransient !== true,
+      isFatal: choice.isTransient !== true,
     };
   }
   const skipped: SkippedExecutor[] = [];
   for (const [name, factory] of Object.entries(autoCandidates)) {
     const choice = await createIfUsable(factory, config);
-    if (!('problem' in choice)) return { ...choice, why: explainAutoChoice(skipped) };
+    if (!('problem' in choice)) return { ...choice, choiceReason: explainAutoChoice(skipped) };
     skipped.push({ name, ...choice });
   }
-  const fixes = [...new Set(skipped.flatMap((skip) => skip.fixes))];
-  return { reason: `no agent to run: ${fixes.join(', or ')}`, fixes, isRefusal: false };
+  const fixes = [...new Set(skipped.flatMap((candidate) => candidate.fixes))];
+  return { reason: `no agent to run: ${fixes.join(', or ')}`, fixes, isFatal: false };
 }
 
 type SkippedExecutor = UnusableReason & { readonly name: string };
 
-/** Explains an automatic choice. Omits `command`: a user who has set no command does not expect it to run. */
+/**
+ * Explains an automatic choice by listing the skipped executors. Omits the `command` executor, because a user who has
+ * set no command does not expect it to run.
+ */
 const explainAutoChoice = (skipped: readonly SkippedExecutor[]): string => {
   const relevant = skipped.filter(({ name }) => name !== 'command');
-  return ['chosen automatically', ...relevant.map((skip) => `${skip.name} cannot run: ${formatUnusable(skip)}`)].join(
-    '; ',
-  );
+  return [
+    'chosen automatically',
+    ...relevant.map((candidate) => `${candidate.name} cannot run: ${formatUnusable(candidate)}`),
+  ].join('; ');
 };
 
-const formatUnusable = ({ problem, fixes, how }: UnusableReason): string =>
-  `${problem}: ${fixes.join(', or ')}${how === undefined ? '' : ` (${how})`}`;
+const formatUnusable = ({ problem, fixes, fixCommand }: UnusableReason): string =>
+  `${problem}: ${fixes.join(', or ')}${fixCommand === undefined ? '' : ` (${fixCommand})`}`;
 
 async function createIfUsable(
   factory: ExecutorFactory,
   config: ExecutorConfig,
-): Promise<Omit<ChosenExecutor, 'why'> | UnusableReason> {
-  const created = factory(config);
-  if ('problem' in created) return created;
-  const usable = await created.usable();
-  if (!usable.usable) return usable;
+): Promise<Omit<ChosenExecutor, 'choiceReason'> | UnusableReason> {
+  const baseExecutor = factory(config);
+  if ('problem' in baseExecutor) return baseExecutor;
+  const usability = await baseExecutor.checkUsability();
+  if (!usability.isUsable) return usability;
   const { personal = [], env } = config;
   const executor =
-    personal.length === 0 ? created : withPersonal(created, () => readPersonalConfig(personal, env, created.name));
-  return { executor, ...(usable.about !== undefined && { about: usable.about }) };
+    personal.length === 0
+      ? baseExecutor
+      : withPersonalConfig(baseExecutor, () => readPersonalConfig(personal, env, baseExecutor.name));
+  return { executor, ...(usability.description !== undefined && { description: usability.description }) };
 }
 
 /**
  * Wraps an executor to add the user's personal setup. Reads the setup for each run, because it may change while the
  * peer runs.
  */
-const withPersonal = (executor: Executor, loadPersonal: () => Promise<PersonalConfig>): Executor => ({
+const withPersonalConfig = (executor: Executor, loadPersonal: () => Promise<PersonalConfig>): Executor => ({
   name: executor.name,
-  session: executor.session,
+  sessionFormat: executor.sessionFormat,
   ...(executor.coAuthor && { coAuthor: executor.coAuthor }),
   get isPrepaid() {
     return executor.isPrepaid ?? false;
   },
-  usable: () => executor.usable(),
+  checkUsability: () => executor.checkUsability(),
   run: async (context, onEvent) => {
     const personal = await loadPersonal();
     const personalSection =
       personal.instructions &&
       `## What the person that you work for tells all their agents\n\n${personal.instructions}`;
     const specialist = { ...context.specialist, prompt: `${context.specialist.prompt}\n\n${personalSection}`.trim() };
-    const confine: Confine = (command, { readable, hosts, ...needs }) =>
+    const confine: Confine = (command, { readablePaths, hosts, ...needs }) =>
       context.confine(command, {
         ...needs,
-        readable: [...readable, ...personal.readable],
+        readablePaths: [...readablePaths, ...personal.readablePaths],
         hosts: [...hosts, ...personal.hosts],
       });
     return executor.run({ ...context, personal, specialist, confine }, onEvent);
@@ -223,5 +232,5 @@ const withPersonal = (executor: Executor, loadPersonal: () => Promise<PersonalCo
 });
 
 /** Example: `claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY`. */
-export const formatExecutor = ({ executor, about }: Pick<ChosenExecutor, 'executor' | 'about'>): string =>
-  about === undefined ? executor.name : `${executor.name}: ${about}`;
+export const formatExecutor = ({ executor, description }: Pick<ChosenExecutor, 'executor' | 'description'>): string =>
+  description === undefined ? executor.name : `${executor.name}: ${description}`;

@@ -6,7 +6,7 @@ import { clip, TailBuffer } from '../../base/lines.ts';
 import { resultBranchOf } from '../../protocol/record.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
 import { describeTimeout, type LimitedExit, runWithTimeLimits } from '../../sandbox/limits/time-limits.ts';
-import { agentEnvironment } from '../../sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
 import { explainHiddenHomeFile, explainHiddenSiblings } from '../../sandbox/sharing.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usability } from './executor.ts';
 
@@ -14,22 +14,23 @@ const maxTailLines = 10;
 const maxTailLineLength = 300;
 
 /**
- * Runs any shell command as an agent, in the clone and with the prompt on stdin. `PEER_TASK_FILE` names a JSON file
- * that describes the task. Files in `PEER_SESSION_DIR` are restored for the attempt that resumes the work. Lines on
- * stdout are shown as progress. Exit code 0 means that the agent has finished. Exit code 10 means that its last output
- * is a question for the user.
+ * Runs any shell command as an agent, in the task's clone. The contract with the command:
+ * - stdin is the prompt, and stdout lines are shown as progress.
+ * - `PEER_TASK_FILE` names a JSON file that describes the task.
+ * - Files in `PEER_SESSION_DIR` are restored when a later attempt resumes the work.
+ * - Exit code 0 means finished. Exit code 10 means that the last output is a question for the user.
  */
 export class CommandExecutor implements Executor {
   readonly name = 'command';
-  readonly session = 'command';
+  readonly sessionFormat = 'command';
   readonly #command: string;
 
   constructor(command: string) {
     this.#command = command;
   }
 
-  async usable(): Promise<Usability> {
-    return { usable: true };
+  async checkUsability(): Promise<Usability> {
+    return { isUsable: true };
   }
 
   async run(context: ExecutorContext, onEvent: (event: ExecutorEvent) => void): Promise<ExecutorOutcome> {
@@ -37,7 +38,7 @@ export class CommandExecutor implements Executor {
     const stdin = join(folder, 'prompt.txt');
     await writeFreshFile(stdin, [context.prompt, ...(context.followUp === null ? [] : [context.followUp])].join('\n'));
     const { source } = context.task.body;
-    // The output ends with one reply per review comment, so keep a longer tail.
+    // For a pull request, the agent's output ends with one reply per review comment, so keep more lines.
     const { threads = [], reviews = [], comments = [] } = source.type === 'pull' ? source : {};
     const replyCount = threads.length + reviews.length + comments.length;
     const tail = new TailBuffer(maxTailLines * (1 + replyCount), maxTailLineLength);
@@ -47,37 +48,41 @@ export class CommandExecutor implements Executor {
       const text = tail.push(line);
       if (text !== '' && stream === 'stdout') onEvent({ type: 'progress', text });
     });
-    const missingOutcome = detectMissingExecutable(exit, tail.lines, confined.file !== command.file);
-    if (missingOutcome !== null) return missingOutcome;
+    const missingExecutableOutcome = detectMissingExecutable(exit, tail.lines, confined.file !== command.file);
+    if (missingExecutableOutcome !== null) return missingExecutableOutcome;
     const outcome = outcomeOf(exit, limits, tail.lines);
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
-    const hiddenHomeHint = await explainHiddenHomeFile(tail.lines, confined.visible ?? []);
-    const hint = hiddenHomeHint ?? (await explainHiddenSiblings(readable, confined.visible ?? []));
+    const hiddenHomeHint = await explainHiddenHomeFile(tail.lines, confined.visiblePaths ?? []);
+    const hint = hiddenHomeHint ?? (await explainHiddenSiblings(readable, confined.visiblePaths ?? []));
     if (hint !== null) onEvent({ type: 'output', line: `[mesh] ${hint}`, stream: 'stderr' });
     return hiddenHomeHint === null ? outcome : { ...outcome, reason: `${hiddenHomeHint}; ${outcome.reason}` };
   }
 }
 
 /** Prepares the user's command line to run in the clone, with the variables that describe the task. */
-export async function prepareShellCommand(line: string, context: ExecutorContext, stdin: string) {
+export async function prepareShellCommand(commandLine: string, context: ExecutorContext, stdinFile: string) {
   const { folder, sessionDir, cwd, processTag, confine } = context;
   const taskFile = join(folder, 'task.json');
   const tmp = join(folder, 'tmp');
   await mkdir(tmp, { recursive: true });
   await writeFreshFile(taskFile, JSON.stringify(buildTaskFile(context), null, 2));
-  const env = { ...agentEnvironment(tmp), ...taskVariables(taskFile, sessionDir) };
-  const command = { file: '/bin/sh', args: ['-c', line], cwd, env, mark: processTag, stdin };
-  const readable = await findCommandLinePaths(line, homedir());
-  return { command, readable, confined: await confine(command, { readable, writable: [], hosts: [] }) };
+  const env = { ...buildAgentEnvironment(tmp), ...taskVariables(taskFile, sessionDir) };
+  const command = { file: '/bin/sh', args: ['-c', commandLine], cwd, env, processTag, stdin: stdinFile };
+  const readable = await findCommandLinePaths(commandLine, homedir());
+  return {
+    command,
+    readable,
+    confined: await confine(command, { readablePaths: readable, writablePaths: [], hosts: [] }),
+  };
 }
 
 /** A shell exits with 126 if it cannot execute a command, and with 127 if it cannot find it. */
 const isMissingCommandCode = (code: number | null): boolean => code === 126 || code === 127;
 /**
- * A missing executable ends the command immediately. An exit after this time means that the agent ran, so the attempt
- * has failed.
+ * Exit codes 126 and 127 indicate a missing executable only within this time. A later exit means that the agent did
+ * run, and failed.
  */
-const immediateExitMs = 10_000;
+const maxStartupFailureMs = 10_000;
 
 /** Returns a `no-executor` outcome if an executable in the command line is missing on this PC, and null otherwise. */
 export function detectMissingExecutable(
@@ -85,7 +90,7 @@ export function detectMissingExecutable(
   tail: readonly string[],
   isConfined: boolean,
 ): ExecutorOutcome | null {
-  if (exit.type !== 'exited' || !isMissingCommandCode(exit.code) || exit.ranMs >= immediateExitMs) return null;
+  if (exit.type !== 'exited' || !isMissingCommandCode(exit.code) || exit.ranMs >= maxStartupFailureMs) return null;
   const { code } = exit;
   const problem = code === 126 ? 'cannot be run' : 'is not installed';
   const lastLine = clip(tail.at(-1) ?? `exit code ${code}`, 100);
@@ -94,7 +99,7 @@ export function detectMissingExecutable(
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes } };
 }
 
-/** The exit code of a command that asks the user a question. Its last output is the question. */
+/** The exit code with which a command asks the user a question. The command's last output is the question. */
 export const questionExitCode = 10;
 
 function outcomeOf(exit: LimitedExit, limits: RunLimits, tail: readonly string[]): ExecutorOutcome {
@@ -135,7 +140,7 @@ export const taskVariables = (taskFile: string, sessionDir: string) => ({
   PEER_SESSION_DIR: sessionDir,
 });
 
-/** The content of `PEER_TASK_FILE`. Fields may be added but never renamed: people's scripts read them. */
+/** Builds the content of `PEER_TASK_FILE`. Fields may be added but never renamed, because users' scripts read them. */
 export const buildTaskFile = ({
   task,
   attempt,

@@ -14,33 +14,42 @@ import type { Specialist } from '../specialists/specialist.ts';
 export interface RunLimits extends TimeLimits {
   /** The maximum number of model calls. */
   readonly turns: number;
-  /** Null if no limit is configured. Executors that are billed by usage then apply `defaultAttemptBudgetUsd`. */
+  /**
+   * The maximum cost. Null if no limit is configured: executors that are billed by usage then apply
+   * `defaultAttemptBudgetUsd`.
+   */
   readonly costUsd: number | null;
-  /** The cost of the attempt's earlier runs. `defaultAttemptBudgetUsd` covers all its runs together. */
+  /** The amount that is already used up of `defaultAttemptBudgetUsd`, for example by the attempt's earlier runs. */
   readonly spentUsd?: number;
 }
 
-/** The default cost limits for one attempt and, below, for all attempts of a task. */
+/** The default cost limit of one attempt. */
 export const defaultAttemptBudgetUsd = 5;
+/** The default cost limit of all attempts of a task together. */
 export const defaultTaskBudgetUsd = 15;
 
 /** Returns the cost limit in USD of a run that is billed by usage. */
 export const costLimitOf = ({ costUsd, spentUsd = 0 }: Pick<RunLimits, 'costUsd' | 'spentUsd'>): number =>
   costUsd ?? remainingUsd(defaultAttemptBudgetUsd, spentUsd);
 
-/** The fraction of `idleMs` that one command may take, so that a silent command times out before the whole run does. */
+/**
+ * The fraction of the run's idle timeout that one shell command may take. A silent command thus times out before the
+ * whole run does.
+ */
 export const commandTimeoutFraction = 0.8;
 
 /** The input of one executor run. */
 export interface ExecutorContext {
   readonly task: Task;
   readonly attempt: number;
+  /** The system prompt, model and tools for this kind of work. */
   readonly specialist: Specialist;
   /**
-   * The user's personal skills and MCP servers, if any. The user's instructions are already in the specialist's prompt.
+   * The user's personal skills and MCP servers, if any. The user's personal instructions are already part of
+   * `specialist.prompt`.
    */
   readonly personal?: PersonalConfig;
-  /** The first message of a new session. A `followUp` is appended to it. */
+  /** The first message of a new session. `followUp` is appended to it, if set. */
   readonly prompt: string;
   /**
    * The message that resumes the session in `sessionDir`. It tells the agent that it was interrupted, what failed, or
@@ -52,21 +61,26 @@ export interface ExecutorContext {
   readonly confine: Confine;
   /** Whether `confine` puts commands into a sandbox. */
   readonly isConfined: boolean;
-  /** True if the sandbox leaves folders at their real paths. See `Sandbox`. */
+  /** True if the sandbox mounts nothing, so that folders have the same paths inside and outside it. */
   readonly isInPlace?: boolean;
-  /** The agent's working folder: its clone, or the task's folder in it. */
+  /** The agent's working directory: the root of its clone, or the subfolder that the task names. */
   readonly cwd: string;
   /** The path of `cwd` as seen inside the sandbox. */
   readonly sandboxCwd: string;
-  /** An existing folder outside the clone for the executor's own files. It is deleted after the job. */
+  /**
+   * An existing scratch folder outside the clone, for the executor's own files. It is deleted when the attempt ends.
+   */
   readonly folder: string;
-  /** Files in this folder are saved with the work and restored for the attempt that continues it. */
+  /**
+   * The folder for the agent's session. Its files are saved in checkpoints, and restored when a later attempt resumes
+   * the work.
+   */
   readonly sessionDir: string;
-  /** The tag that `supervise` puts on every process that the executor starts. */
+  /** The tag to put on every process that the executor starts, so that the peer can find and kill them. */
   readonly processTag: string;
   /**
-   * The notes that users send while the agent works. An executor that cannot deliver them ignores this field. The agent
-   * then gets them in the `followUp` of the next run.
+   * Delivers the messages that users send while the agent works. If an executor ignores this channel, the agent gets
+   * the messages in the `followUp` of its next run.
    */
   readonly noteChannel?: NoteChannel;
   /**
@@ -75,11 +89,11 @@ export interface ExecutorContext {
   readonly signal: AbortSignal;
 }
 
-/** Delivers the notes of users to a running agent. */
+/** Delivers notes to a running agent. A note is a message from a user. */
 export interface NoteChannel {
   /** Calls `listener` with every unacknowledged note, now and later. Returns a function that unsubscribes. */
   subscribe(listener: (note: { readonly key: string; readonly text: string }) => void): () => void;
-  /** Confirms that the note with this key is now in the agent's session. */
+  /** Confirms that the agent has received the note with this key. */
   acknowledge(key: string): void;
 }
 
@@ -92,9 +106,9 @@ export type ExecutorEvent =
   | { readonly type: 'denied'; readonly tool: string; readonly detail: string }
   /** The model that the agent works with. */
   | { readonly type: 'model'; readonly name: string }
-  /** The usage of one limit of a subscription plan, as reported by the agent's CLI. */
+  /** How much of a subscription plan's usage limit is used up, as reported by the agent's CLI. */
   | { readonly type: 'plan'; readonly usedPercent: number; readonly resetsAt: WallMs | null }
-  /** Totals of this run so far, not increments. */
+  /** The tokens and cost of this run so far. The values are totals, not increments. */
   | {
       readonly type: 'usage';
       readonly inputTokens: number;
@@ -104,8 +118,12 @@ export type ExecutorEvent =
       readonly review?: AttemptDetails['review'];
     };
 
+/**
+ * How a run ended. `quota` means that this PC cannot run the agent now, for example because of a usage limit or a
+ * rejected login. The task is then not at fault, and `until` is the time to retry, or null if unknown.
+ */
 export type ExecutorOutcome =
-  /** `summary` is the agent's own description of its work, for the pull request. */
+  /** The agent has finished. `summary` is its own description of the work, for the pull request. */
   | { readonly type: 'finished'; readonly summary: string | null }
   | { readonly type: 'failed'; readonly reason: string }
   /** The agent cannot continue without an answer from a user. */
@@ -115,33 +133,33 @@ export type ExecutorOutcome =
 
 export const failedOutcome = (reason: string): ExecutorOutcome => ({ type: 'failed', reason });
 
-/** Why an executor cannot run here. */
+/** Why an executor cannot run on this PC. */
 export interface UnusableReason {
   readonly problem: string;
   /** Possible fixes. Any one of them is enough. */
   readonly fixes: readonly string[];
   /** The shell command that performs the first fix, if there is one. */
-  readonly how?: string;
+  readonly fixCommand?: string;
   /** True if the configuration is correct and the problem may go away, for example when the user logs in. */
   readonly isTransient?: boolean;
 }
 
-/** Whether an executor can run. `about` tells the user what will run, and with which login. */
+/** Whether an executor can run. `description` gives the agent's version and login, for display. */
 export type Usability =
-  | { readonly usable: true; readonly about?: string }
-  | ({ readonly usable: false } & UnusableReason);
+  | { readonly isUsable: true; readonly description?: string }
+  | ({ readonly isUsable: false } & UnusableReason);
 
 /** Runs an agent on a task. The result is whatever the agent leaves in its clone, committed or not. */
 export interface Executor {
   readonly name: string;
-  /** The name of the file format in `sessionDir`. Null if the executor has no sessions. */
-  readonly session: string | null;
-  /** The agent as a co-author of its commits. Absent if it is not credited. */
+  /** The name of the format in which the executor saves sessions. Null if it saves none. */
+  readonly sessionFormat: string | null;
+  /** The identity to credit as co-author of the agent's commits, if any. */
   readonly coAuthor?: GitIdentity;
   /** True if runs incur no extra cost, as with a subscription plan. */
   readonly isPrepaid?: boolean;
   /** Checks whether the executor can run on this PC now. */
-  usable(): Promise<Usability>;
+  checkUsability(): Promise<Usability>;
   /**
    * Runs the agent. Rejects only on a fault of this PC, such as a full disk, and never because of what the agent does.
    */

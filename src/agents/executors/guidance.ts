@@ -4,34 +4,35 @@ import { readText } from '../../base/user-input/text-file.ts';
 
 const maxGuidanceBytes = 64 * 1024;
 
+/** A repository's instruction file for agents, such as AGENTS.md. */
 interface Guidance {
   readonly path: string;
   readonly text: string;
 }
 
 /**
- * Reads a repository's instruction files for agents, from the clone's root down to `cwd`. In each folder, the first
- * existing file of `names` applies.
+ * Reads a repository's instruction files for agents, from the repository root down to `cwd`. Takes at most one file per
+ * folder: the first of `fileNames` that exists.
  */
-export async function readRepositoryGuidance(cwd: string, names: readonly string[]): Promise<readonly Guidance[]> {
-  const folders = await foldersFromRoot(await realpath(cwd));
+export async function readRepositoryGuidance(cwd: string, fileNames: readonly string[]): Promise<readonly Guidance[]> {
+  const folders = await listFoldersFromRoot(await realpath(cwd));
   const [root = cwd] = folders;
-  const perFolder = await Promise.all(
+  const guidancePerFolder = await Promise.all(
     folders.map(async (folder) => {
-      const candidates = await Promise.all(names.map((name) => readInside(root, join(folder, name))));
+      const candidates = await Promise.all(fileNames.map((name) => readGuidanceFile(root, join(folder, name))));
       return candidates.find((guidance) => guidance !== null);
     }),
   );
-  return perFolder.filter((guidance) => guidance !== undefined);
+  return guidancePerFolder.filter((guidance) => guidance !== undefined);
 }
 
 /** Returns the root of the repository that contains `cwd`, or `cwd` itself outside a repository. */
 export async function findRepositoryRoot(cwd: string): Promise<string> {
-  const [root = cwd] = await foldersFromRoot(await realpath(cwd));
+  const [root = cwd] = await listFoldersFromRoot(await realpath(cwd));
   return root;
 }
 
-async function foldersFromRoot(cwd: string): Promise<readonly string[]> {
+async function listFoldersFromRoot(cwd: string): Promise<readonly string[]> {
   const folders = [cwd];
   for (let folder = cwd; ; ) {
     if (await isRepositoryRoot(folder)) return folders;
@@ -43,21 +44,21 @@ async function foldersFromRoot(cwd: string): Promise<readonly string[]> {
   }
 }
 
-/** In a linked worktree or a submodule, `.git` is a file. */
+/** Whether the folder has a `.git` directory, or a `.git` file as in a linked worktree or a submodule. */
 async function isRepositoryRoot(folder: string): Promise<boolean> {
   const gitStats = await lstat(join(folder, '.git')).catch(() => null);
   return gitStats?.isFile() === true || (await lstat(join(folder, '.git', 'HEAD')).catch(() => null)) !== null;
 }
 
 /**
- * Reads a guidance file. Ignores symlinks that point outside the clone: they would expose a file of this PC to the
- * model.
+ * Reads a guidance file. Returns null for a symlink that points outside `root`, because following it would expose a
+ * file of this PC to the model.
  */
-async function readInside(root: string, path: string): Promise<Guidance | null> {
+async function readGuidanceFile(root: string, path: string): Promise<Guidance | null> {
   try {
     const realPath = await realpath(path);
     if (!realPath.startsWith(root + sep)) return null;
-    const text = (await readText(realPath, { limit: maxGuidanceBytes })).text.trim();
+    const text = (await readText(realPath, { maxBytes: maxGuidanceBytes })).text.trim();
     return text === '' ? null : { path: path.slice(root.length + 1), text };
   } catch {
     return null;

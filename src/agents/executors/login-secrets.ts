@@ -8,15 +8,15 @@ import type { LoginNeeds } from '../../sandbox/sandbox.ts';
 const maxLoginFileBytes = 1024 * 1024;
 
 /**
- * Registers the tokens in an agent CLI's login file as secrets, so that no copy of them leaves this PC. The peer does
- * nothing else with the tokens: only that CLI may use them.
+ * Registers the tokens in an agent CLI's login file as secrets, so that they are redacted from everything that leaves
+ * this PC. The peer never authenticates with these tokens.
  */
 export async function registerLoginSecrets(login: LoginNeeds | undefined): Promise<void> {
   if (login === undefined || login.folder === null) return;
-  const file = join(login.folder, login.file);
+  const file = join(login.folder, login.credentialsFileName);
   const text = await readRegularFile(await realpath(file).catch(() => file), maxLoginFileBytes);
   if (text === null) return;
   const json = parseJson(text);
   // Pretty-print JSON, so that each value is on its own line.
-  registerFileSecrets(login.file, json === undefined ? text : JSON.stringify(json, null, 1));
+  registerFileSecrets(login.credentialsFileName, json === undefined ? text : JSON.stringify(json, null, 1));
 }

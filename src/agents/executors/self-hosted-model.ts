@@ -5,7 +5,7 @@ import { unknownModelWarning } from '../specialists/known-names.ts';
 import type { PriceList } from './api-proxy/prices.ts';
 import type { ExecutorOutcome } from './executor.ts';
 
-/** A non-Claude model on a server that implements the Messages API, such as llama.cpp or Ollama. */
+/** A non-Claude model on a server that implements Anthropic's Messages API, such as llama.cpp or Ollama. */
 export interface SelfHostedModel {
   readonly name: string;
   readonly url: string;
@@ -23,8 +23,8 @@ export function selfHostedModelFromEnv(env: Readonly<Record<string, string | und
 const isClaude = (model: string): boolean => unknownModelWarning(model) === null;
 
 /**
- * Returns the model to call for a specialist. Replaces Claude models, which most specialists name, with the self-hosted
- * model.
+ * Returns the model to call. If a self-hosted model is configured, it replaces the default model and any requested
+ * Claude model.
  */
 export const selectModel = (requested: string | null, selfHosted: SelfHostedModel | null): string | null =>
   selfHosted !== null && (requested === null || requested === 'inherit' || isClaude(requested))
@@ -53,22 +53,22 @@ function isLocalHost(hostname: string): boolean {
   return ipaddr.isValid(host) ? localAddressRanges.has(ipaddr.process(host).range()) : localHostPattern.test(host);
 }
 
-const timeoutMs = 10_000;
+const requestTimeoutMs = 10_000;
 
 /**
- * Checks that the self-hosted server is reachable, and returns null on any response. Otherwise returns a quota outcome:
- * the task is not at fault, so another agent or PC takes it.
+ * Returns null if the self-hosted server responds at all, or if none is configured. If the server is unreachable,
+ * returns a `quota` outcome, which lets another agent or PC take the task without blaming it.
  */
 export async function checkServerReachable(selfHosted: SelfHostedModel | null): Promise<ExecutorOutcome | null> {
   if (selfHosted === null || (await fetchText(selfHosted.url)) !== null) return null;
   const { host, protocol } = new URL(selfHosted.url);
-  // `nas.lan:11434` is parsed as an https address.
+  // Hint at http, because an address without a scheme, such as `nas.lan:11434`, defaults to https.
   const protocolHint = protocol === 'https:' ? ' by https, perhaps by http' : '';
   const fix = `start the server of your model: ${host} cannot be reached${protocolHint}`;
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [fix.slice(0, 200)] } };
 }
 
-/** The minimum context size that docs/local-models.md recommends. */
+/** The context window to assume if the server reports none. It is the minimum that docs/local-models.md recommends. */
 const defaultContextTokens = 64_000;
 const modelsSchema = z.object({ data: z.tuple([z.object({ meta: z.object({ n_ctx: z.int().positive() }) })]) });
 
@@ -83,9 +83,9 @@ const systemRoleError =
 const rolesSchema = z.object({ messages: z.array(z.object({ role: z.string() })) });
 
 /**
- * Returns an error message for a request with a system message in the middle of the conversation. Anthropic's API
- * allows that, but the chat templates of Qwen and other models fail on it. Claude Code stops sending such messages when
- * it gets exactly this error.
+ * Returns an error message if the request has a system message in the middle of the conversation, and null otherwise.
+ * The chat templates of Qwen and other models fail on such messages. Claude Code stops sending them when it gets
+ * exactly this error.
  */
 export function rejectSystemMessages(body: Buffer): string | null {
   const hasSystemMessage =
@@ -96,9 +96,13 @@ export function rejectSystemMessages(body: Buffer): string | null {
 /** Returns the response body, or null if the server does not respond. */
 async function fetchText(url: string): Promise<string | null> {
   const { EnvHttpProxyAgent, request } = await import('undici');
-  const dispatcher = new EnvHttpProxyAgent({ connectTimeout: timeoutMs });
+  const dispatcher = new EnvHttpProxyAgent({ connectTimeout: requestTimeoutMs });
   try {
-    const { body } = await request(url, { dispatcher, headersTimeout: timeoutMs, bodyTimeout: timeoutMs });
+    const { body } = await request(url, {
+      dispatcher,
+      headersTimeout: requestTimeoutMs,
+      bodyTimeout: requestTimeoutMs,
+    });
     return await body.text();
   } catch {
     return null;

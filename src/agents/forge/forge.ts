@@ -14,12 +14,12 @@ export interface BranchTip extends CommitChecks {
   readonly task: TaskId | null;
   readonly attempt: number | null;
   /**
-   * The event that the commit responds to (see `eventOf`). Null if the mesh did not make the commit, or if an older
-   * version did.
+   * Identifies the event that the commit responds to, from its `Mesh-Event` trailer. Null if the commit has no such
+   * trailer.
    */
   readonly event: string | null;
-  /** The mesh's most recent ancestor commit, if others have pushed on top of it. */
-  readonly below?: Pick<BranchTip, 'task' | 'event'>;
+  /** The nearest ancestor commit that the mesh made. Set only if the mesh did not make the tip itself. */
+  readonly meshAncestor?: Pick<BranchTip, 'task' | 'event'>;
 }
 
 export interface PushRequest {
@@ -27,26 +27,28 @@ export interface PushRequest {
   readonly gitDir: string;
   readonly commit: CommitId;
   readonly branch: string;
-  /** Null means that the branch must not exist yet. */
+  /** The commit that the remote branch must point to for the push to succeed. Null if the branch must not exist yet. */
   readonly expectedTip: CommitId | null;
 }
 
+/** `moved`: nothing was pushed, because the remote branch is not at the expected commit. */
 export type PushResult = { readonly type: 'pushed' } | { readonly type: 'moved' };
 
+/** The input for opening a pull request. */
 export interface PullRequestDraft {
   /** The branch that was pushed. */
   readonly branch: string;
-  /** All branches that may have a pull request of this task, or of a duplicate of it. */
-  readonly branches: readonly string[];
+  /** The branches to search for an existing pull request of this task or of a duplicate task. */
+  readonly candidateBranches: readonly string[];
   readonly task: TaskId;
-  /** The event that the task responds to. See `eventOf`. */
+  /** Identifies the event that the task responds to, as in the `Mesh-Event` commit trailer. */
   readonly event: string;
-  /** Null means the repository's default branch. */
+  /** The branch to merge into. Null means the repository's default branch. */
   readonly base: string | null;
   readonly title: string;
   readonly body: string;
-  /** Whether the pull request is opened as a draft, because it is not ready to be merged. */
-  readonly draft: boolean;
+  /** Whether to open the pull request as a draft, because the work is not ready to be merged. */
+  readonly isDraft: boolean;
   readonly labels: readonly string[];
   /** The commit that was pushed. */
   readonly commit: CommitId;
@@ -57,36 +59,40 @@ export interface Forge {
   /** The URL to clone from and push to. */
   readonly url: string;
   /**
-   * Returns the URL and the value of the HTTP Authorization header. The value may expire, so call this before each use.
-   * Never put the value on a command line or into a file.
+   * Returns the URL and the HTTP Authorization header for git. The header may expire, so call this before each use.
+   * Never put the header on a command line or into a file.
    */
   remote(): Promise<GitRemote>;
-  /** Called before an agent starts. @throws ForgeError if it is known that this login may not publish. */
+  /**
+   * Checks the permissions before an agent starts.
+   * @throws ForgeError if this PC's login is known to lack the permission to publish.
+   */
   assertCanPublish(): Promise<void>;
   /**
    * Returns the forge's rules for commits. A null `base` means the default branch. Absent if the forge does not expose
    * its rules.
    */
-  commitRules?(branch: string, base: string | null): Promise<CommitRules>;
+  fetchCommitRules?(branch: string, base: string | null): Promise<CommitRules>;
   /** Downloads an image from the text of an issue or pull request. Returns null if that fails. */
   fetchImage(issue: number, id: string): Promise<AttachedImage | null>;
   /** Downloads a file attached to an issue or pull request. Returns null if that fails. */
   fetchAttachment(url: string): Promise<Uint8Array | null>;
-  /**
-   * Returns the pull request template that applies to the repository, wherever it is stored, or null if there is none.
-   */
-  pullTemplate(): Promise<string | null>;
+  /** Returns the pull request template that applies to the repository, or null if there is none. */
+  fetchPullTemplate(): Promise<string | null>;
   /** Returns the title and body of a pull request. */
-  pullDescription?(pull: number): Promise<string>;
+  fetchPullDescription?(pull: number): Promise<string>;
   /** Returns the branch's last commit, or null if the branch does not exist. */
-  tip(branch: string): Promise<BranchTip | null>;
+  fetchTip(branch: string): Promise<BranchTip | null>;
   /** Pushes with compare-and-swap. Returns `moved` if the branch is at neither the expected nor the pushed commit. */
-  push(push: PushRequest): Promise<PushResult>;
+  push(request: PushRequest): Promise<PushResult>;
   readonly opensPullRequests: boolean;
-  /** Opens a pull request. If the task or a duplicate of it already has one, in any state, returns that one instead. */
+  /**
+   * Opens a pull request. Returns the existing one instead if this task or a duplicate task has one, even if it is
+   * closed.
+   */
   openPullRequest(draft: PullRequestDraft): Promise<TaskResult>;
   /** Replies to the reviewers of a pull request. Skips replies that were already posted. */
-  reply(pull: number, replies: readonly ReviewReply[]): Promise<void>;
+  postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void>;
   /** Turns a draft into a normal pull request. Call it when the tests pass. */
   markReady(pull: number): Promise<void>;
 }

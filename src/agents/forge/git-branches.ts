@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { z } from 'zod';
-import { parseReview, parseVerified } from '../../git/commit/commit.ts';
+import { parseReviewTrailer, parseVerifyTrailer } from '../../git/commit/commit.ts';
 import { GitError, type GitErrorCode, type GitRemote, git } from '../../git/git.ts';
 import { initBare } from '../../git/mirror.ts';
 import { type CommitId, commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
@@ -38,7 +38,7 @@ export async function readTip(remote: GitRemote, branch: string, scratchDir: str
     const gitDir = join(folder, 'tip.git');
     await initBare(gitDir, commit);
     const options = ['--quiet', '--filter=tree:0', '--no-tags', '--no-recurse-submodules'];
-    // Fetches by the branch's name, because some servers refuse to send a commit by its id.
+    // Fetch by branch name, because some servers refuse to send a commit by its id.
     const fetchTip = async (depth: number): Promise<BranchTip> => {
       const args = ['fetch', ...options, `--depth=${depth}`, '--', remote.url, `+${branchRef(branch)}:refs/tip`];
       await git(args, { gitDir, remote });
@@ -61,8 +61,8 @@ async function makeTempFolder(scratchDir: string): Promise<string> {
 }
 
 /**
- * How far to search for the mesh's commit. Others push fewer commits than this on top of it before its pull request is
- * open.
+ * Maximum number of commits to search for the mesh's last commit. Users are assumed to push fewer commits on top of it
+ * before the pull request is opened.
  */
 const maxSearchDepth = 20;
 
@@ -70,14 +70,18 @@ const attemptSchema = z.string().regex(/^[1-9]\d{0,8}$/);
 
 /** Reads the tip of a branch in a local repository. */
 export async function readLocalTip(gitDir: string, name: string): Promise<BranchTip> {
-  const trailer = (key: string): string => `%(trailers:key=${key},valueonly,separator=%x0A)`;
-  const names = ['Mesh-Task', 'Mesh-Attempt', 'Mesh-Event', 'Mesh-Verify', 'Mesh-Review'];
-  const format = `--format=%H${names.map((name) => `%x00${trailer(name)}`).join('')}%x1e`;
+  const trailerFormat = (key: string): string => `%(trailers:key=${key},valueonly,separator=%x0A)`;
+  const trailerKeys = ['Mesh-Task', 'Mesh-Attempt', 'Mesh-Event', 'Mesh-Verify', 'Mesh-Review'];
+  const format = `--format=%H${trailerKeys.map((name) => `%x00${trailerFormat(name)}`).join('')}%x1e`;
   const { stdout } = await git(['log', '--first-parent', `-${maxSearchDepth}`, format, name], { gitDir });
   const [tip = parseLogRecord(''), ...ancestors] = stdout.split('\x1e').map(parseLogRecord);
-  const below = tip.task === null ? ancestors.find(({ task }) => task !== null) : undefined;
+  const meshAncestor = tip.task === null ? ancestors.find(({ task }) => task !== null) : undefined;
   const commit = commitIdSchema.parse(tip.commit);
-  return { ...tip, commit, ...(below && { below: { task: below.task, event: below.event } }) };
+  return {
+    ...tip,
+    commit,
+    ...(meshAncestor && { meshAncestor: { task: meshAncestor.task, event: meshAncestor.event } }),
+  };
 }
 
 function parseLogRecord(line: string) {
@@ -88,12 +92,12 @@ function parseLogRecord(line: string) {
     task: taskIdSchema.safeParse(task).data ?? null,
     attempt: Number(attemptSchema.safeParse(attempt).data) || null,
     event: event || null,
-    verified: parseVerified(verified),
-    review: parseReview(review),
+    verified: parseVerifyTrailer(verified),
+    review: parseReviewTrailer(review),
   };
 }
 
-const leaseOption = (branch: string, expectedTip: CommitId | null): string =>
+const forceWithLeaseOption = (branch: string, expectedTip: CommitId | null): string =>
   `--force-with-lease=${branchRef(branch)}:${expectedTip ?? ''}`;
 
 const pushOptions = [
@@ -103,7 +107,7 @@ const pushOptions = [
 
 /**
  * Pushes with `--force-with-lease`, so the server itself rejects the push if the branch is not at the expected commit
- * (I3).
+ * (invariant I3).
  * @throws GitError `rejected` if the server rejects the push for another reason, which is in the message.
  */
 export async function pushBranch(
@@ -111,12 +115,18 @@ export async function pushBranch(
   { gitDir, commit, branch, expectedTip }: PushRequest,
 ): Promise<PushResult> {
   try {
-    const args = [...pushOptions, leaseOption(branch, expectedTip), '--', remote.url, `${commit}:${branchRef(branch)}`];
+    const args = [
+      ...pushOptions,
+      forceWithLeaseOption(branch, expectedTip),
+      '--',
+      remote.url,
+      `${commit}:${branchRef(branch)}`,
+    ];
     await git(args, { gitDir, remote });
     return { type: 'pushed' };
   } catch (error) {
     if (!(error instanceof GitError) || !ambiguousPushErrors.has(error.code)) throw error;
-    // Servers report a moved branch in many ways, so check the branch itself.
+    // Servers word the error for a moved branch in many ways, so read the branch to find out.
     const tip = await readBranchCommit(remote, branch);
     if (tip === commit) return { type: 'pushed' };
     if (tip !== expectedTip) return { type: 'moved' };
@@ -124,6 +134,7 @@ export async function pushBranch(
   }
 }
 
+/** Error codes that can also mean that the remote branch has moved. */
 const ambiguousPushErrors: ReadonlySet<GitErrorCode> = new Set(['failed', 'not-found', 'rejected', 'network']);
 
 /** Classifies a failed push to a branch that is readable and has not moved. */
@@ -133,7 +144,7 @@ function classifyPushError(error: GitError, { url }: GitRemote): GitError {
   const refusal = parsePushRejection(error);
   if (refusal !== null)
     return withCode(remedyFor(withCode('rejected', refusal))?.by === 'time' ? 'network' : 'rejected', refusal);
-  // The server's git accepts fetches but not pushes.
+  // The repository is readable, so `not-found` means that pushing is not allowed.
   if (error.code === 'not-found') return withCode('forbidden');
   return error.code === 'failed' && !isAbsolute(url) ? withCode('network') : error;
 }
@@ -149,7 +160,7 @@ export async function removeBranch(
   const gitDir = await makeTempFolder(scratchDir);
   try {
     await initBare(gitDir, commit);
-    await git([...pushOptions, leaseOption(branch, commit), '--', remote.url, `:${branchRef(branch)}`], {
+    await git([...pushOptions, forceWithLeaseOption(branch, commit), '--', remote.url, `:${branchRef(branch)}`], {
       gitDir,
       remote,
     });

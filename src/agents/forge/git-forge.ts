@@ -5,8 +5,8 @@ import type { BranchTip, Forge, PullRequestDraft, PushRequest, PushResult } from
 import { pushBranch, readTip } from './git-branches.ts';
 
 /**
- * A plain git remote, where the result is a pushed branch. git authenticates as it does for the user, with ssh or a
- * credential helper.
+ * The forge for a plain git remote. It only pushes a branch and opens no pull request. git uses the user's own SSH key
+ * or credential helper.
  */
 export class GitForge implements Forge {
   readonly opensPullRequests = false;
@@ -30,7 +30,7 @@ export class GitForge implements Forge {
   /** Does nothing: a plain git server reveals permissions only by rejecting a push. */
   async assertCanPublish(): Promise<void> {}
 
-  async pullTemplate(): Promise<null> {
+  async fetchPullTemplate(): Promise<null> {
     return null;
   }
 
@@ -42,15 +42,15 @@ export class GitForge implements Forge {
     return null;
   }
 
-  tip(branch: string): Promise<BranchTip | null> {
+  fetchTip(branch: string): Promise<BranchTip | null> {
     return readTip(this.#remote, branch, this.#scratchDir);
   }
 
-  push(push: PushRequest): Promise<PushResult> {
-    return pushBranch(this.#remote, push);
+  push(request: PushRequest): Promise<PushResult> {
+    return pushBranch(this.#remote, request);
   }
 
-  async reply(): Promise<void> {}
+  async postReplies(): Promise<void> {}
 
   async markReady(): Promise<void> {}
 

@@ -23,43 +23,49 @@ import type { BranchTip, Forge, PullRequestDraft, PushRequest, PushResult } from
 import { pushBranch, readTip, removeBranch } from './git-branches.ts';
 import { RefusalError, workaroundFor } from './refusal.ts';
 
-/** If listing the pull requests takes longer, the list is too stale to decide whether to open a new one. */
+/** Maximum time for finding a task's existing pull requests. An older result is too stale to rule out a duplicate. */
 const maxLookupAgeMs = 20_000;
 
-/** A request for the repository's current name, and its start time on both clocks. */
+/** A request for the repository's metadata, with its start time on the monotonic clock and the wall clock. */
 interface RepositoryLookup {
   readonly metadata: Promise<GitHubRepositoryInfo>;
-  readonly monoMs: number;
-  readonly wallMs: number;
+  readonly startMonoMs: number;
+  readonly startWallMs: number;
 }
 
-/** Uses the clock that has advanced more, because the monotonic clock stops while the machine is suspended (P4). */
-const elapsedMs = ({ monoMs, wallMs }: RepositoryLookup): number =>
-  Math.max(performance.now() - monoMs, Math.abs(Date.now() - wallMs));
+/**
+ * Returns the age of a lookup. Uses the clock that has advanced more, because the monotonic clock stops while the PC is
+ * suspended (P4).
+ */
+const elapsedMs = ({ startMonoMs, startWallMs }: RepositoryLookup): number =>
+  Math.max(performance.now() - startMonoMs, Math.abs(Date.now() - startWallMs));
 
 /**
- * A repository on GitHub. To ensure at most one pull request per task (I3), it searches pull requests in every state
- * for the task's work before it opens one. GitHub itself allows only one open pull request per branch and base.
+ * The forge for a repository on GitHub. A task must have at most one pull request (invariant I3), but GitHub rejects
+ * only a duplicate of an open one. So this class also searches merged and closed pull requests before it opens one.
  */
 export class GitHubForge implements Forge {
   readonly opensPullRequests = true;
   readonly #github: GitHub;
-  readonly #name: RepositoryName;
+  readonly #repository: RepositoryName;
   readonly #scratchDir: string;
   readonly #fork: Fork | null;
   #cachedMetadata: Promise<GitHubRepositoryInfo> | null = null;
-  /** A lookup started during the push, for use by the next step. */
+  /**
+   * A metadata request that `push` starts early, so that the following `openPullRequest` or `postReplies` need not wait
+   * for it.
+   */
   #prefetchedLookup: RepositoryLookup | null = null;
 
   constructor(github: GitHub, name: RepositoryName, scratchDir: string = tmpdir(), fork: Fork | null = null) {
     this.#fork = fork;
     this.#github = github;
-    this.#name = name;
+    this.#repository = name;
     this.#scratchDir = scratchDir;
   }
 
   get url(): string {
-    return this.#urlOf(this.#name);
+    return this.#urlOf(this.#repository);
   }
 
   #urlOf({ owner, name }: RepositoryName): string {
@@ -67,8 +73,8 @@ export class GitHubForge implements Forge {
   }
 
   /**
-   * Returns the remote that holds the branch, and the branch's name there. GitHub lets maintainers push to a fork with
-   * their own login.
+   * Returns the remote that holds the branch, and the branch's name there. A fork uses the same credentials, because
+   * GitHub lets maintainers push to it.
    */
   async #locateBranch(branch: string): Promise<{ readonly remote: GitRemote; readonly branch: string }> {
     const remote = await this.remote();
@@ -78,17 +84,17 @@ export class GitHubForge implements Forge {
   }
 
   async remote(): Promise<GitRemote> {
-    // Use the current name: GitHub redirects a renamed repository, but git must not follow a redirect with a token.
-    const { owner, name, default_branch: defaultBranch } = await this.#metadata();
-    const token = await this.#github.settings.login.token(this.#name);
-    const basic = token === null ? null : Buffer.from(`x-access-token:${token}`).toString('base64');
+    // Use the repository's current name: GitHub redirects an old name, and git must not follow a redirect with a token.
+    const { owner, name, default_branch: defaultBranch } = await this.#getMetadata();
+    const token = await this.#github.settings.login.token(this.#repository);
+    const basicCredentials = token === null ? null : Buffer.from(`x-access-token:${token}`).toString('base64');
     const url = this.#urlOf({ owner: owner.login, name });
-    return { url, authorization: basic === null ? null : `Basic ${basic}`, defaultBranch };
+    return { url, authorization: basicCredentials === null ? null : `Basic ${basicCredentials}`, defaultBranch };
   }
 
   /** Returns the cached repository metadata. Failures are not cached. */
-  #metadata(): Promise<GitHubRepositoryInfo> {
-    this.#cachedMetadata ??= this.#github.repository(this.#name).catch((error: unknown) => {
+  #getMetadata(): Promise<GitHubRepositoryInfo> {
+    this.#cachedMetadata ??= this.#github.fetchRepository(this.#repository).catch((error: unknown) => {
       this.#cachedMetadata = null;
       throw error;
     });
@@ -96,7 +102,7 @@ export class GitHubForge implements Forge {
   }
 
   async assertCanPublish(): Promise<void> {
-    const { owner, name, permissions, archived, has_pull_requests: hasPullRequests } = await this.#metadata();
+    const { owner, name, permissions, archived, has_pull_requests: hasPullRequests } = await this.#getMetadata();
     const slug = `${owner.login}/${name}`;
     if (archived === true)
       throw new RefusalError(`${slug} is archived, so nobody can push to it`, {
@@ -118,25 +124,25 @@ export class GitHubForge implements Forge {
       throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${permission}`, 403);
   }
 
-  async commitRules(branch: string, base: string | null): Promise<CommitRules> {
+  async fetchCommitRules(branch: string, base: string | null): Promise<CommitRules> {
     // This repository's rules do not apply to a fork.
     if (this.#fork !== null) return noCommitRules;
-    const { owner, name, default_branch } = await this.#metadata();
+    const { owner, name, default_branch } = await this.#getMetadata();
     return fetchCommitRules(this.#github.octokit, { owner: owner.login, name }, branch, base ?? default_branch);
   }
 
   /** The template is optional, so a ForgeError yields null. */
-  async pullTemplate(): Promise<string | null> {
-    const { owner, name } = await this.#metadata();
-    return this.#github.pullTemplate({ owner: owner.login, name }).catch((error: unknown) => {
+  async fetchPullTemplate(): Promise<string | null> {
+    const { owner, name } = await this.#getMetadata();
+    return this.#github.fetchPullTemplate({ owner: owner.login, name }).catch((error: unknown) => {
       if (error instanceof ForgeError) return null;
       throw error;
     });
   }
 
   /** The description is optional, so any error yields an empty string. */
-  pullDescription(pull: number): Promise<string> {
-    const { owner, name: repo } = this.#name;
+  fetchPullDescription(pull: number): Promise<string> {
+    const { owner, name: repo } = this.#repository;
     return this.#github.octokit.pulls.get({ owner, repo, pull_number: pull }).then(
       ({ data }) => `${data.title}\n\n${data.body ?? ''}`,
       () => '',
@@ -144,167 +150,169 @@ export class GitHubForge implements Forge {
   }
 
   fetchImage(issue: number, id: string): Promise<AttachedImage | null> {
-    return downloadImage(this.#github.octokit, this.#github.settings, this.#name, { id, issue });
+    return downloadImage(this.#github.octokit, this.#github.settings, this.#repository, { id, issue });
   }
 
   async fetchAttachment(url: string): Promise<Uint8Array | null> {
-    const { private: isPrivate } = await this.#metadata();
-    return downloadAttachment(this.#github.settings, { ...this.#name, isPrivate }, url);
+    const { private: isPrivate } = await this.#getMetadata();
+    return downloadAttachment(this.#github.settings, { ...this.#repository, isPrivate }, url);
   }
 
-  async tip(branch: string): Promise<BranchTip | null> {
+  async fetchTip(branch: string): Promise<BranchTip | null> {
     const location = await this.#locateBranch(branch);
-    return this.#withTokenErrors(readTip(location.remote, location.branch, this.#scratchDir));
+    return this.#translateGitErrors(readTip(location.remote, location.branch, this.#scratchDir));
   }
 
-  async push(push: PushRequest): Promise<PushResult> {
-    const { remote, branch } = await this.#locateBranch(push.branch);
+  async push(request: PushRequest): Promise<PushResult> {
+    const { remote, branch } = await this.#locateBranch(request.branch);
     this.#prefetchedLookup = this.#startLookup();
-    return this.#withTokenErrors(pushBranch(remote, { ...push, branch }));
+    return this.#translateGitErrors(pushBranch(remote, { ...request, branch }));
   }
 
   async openPullRequest(draft: PullRequestDraft): Promise<TaskResult> {
     const result = await this.#findOrCreatePull(draft);
     const { pullRequest } = result;
-    // The work is published even if the login may not label it.
+    // Labels are best effort: the work counts as published even if the login may not add them.
     if (pullRequest?.state === 'open') {
-      await new IssueClient(this.#github.octokit, this.#name).addLabels(pullRequest.number, draft.labels);
+      await new IssueClient(this.#github.octokit, this.#repository).addLabels(pullRequest.number, draft.labels);
     }
     return result;
   }
 
   #startLookup(): RepositoryLookup {
-    const metadata = this.#github.repository(this.#name);
-    // The caller that awaits the answer reports the error.
+    const metadata = this.#github.fetchRepository(this.#repository);
+    // Prevent an unhandled rejection. The caller that awaits `metadata` reports the error.
     metadata.catch(() => {});
-    return { metadata, monoMs: performance.now(), wallMs: Date.now() };
+    return { metadata, startMonoMs: performance.now(), startWallMs: Date.now() };
   }
 
   /** Returns the lookup that the last push started if it is still fresh, or starts a new one. */
-  #freshLookup(): RepositoryLookup {
+  #takeOrStartLookup(): RepositoryLookup {
     const lookup = this.#prefetchedLookup;
     this.#prefetchedLookup = null;
     return lookup !== null && elapsedMs(lookup) < maxLookupAgeMs / 2 ? lookup : this.#startLookup();
   }
 
   async #findOrCreatePull(draft: PullRequestDraft): Promise<TaskResult> {
-    const lookup = this.#freshLookup();
-    // A search for pull requests works only with the owner's current name.
+    const lookup = this.#takeOrStartLookup();
+    // The repository may have been transferred. GitHub finds pull requests only under the owner's current name.
     const { owner, name, default_branch } = await lookup.metadata;
     const currentName = { owner: owner.login, name };
     const existing = await this.#findExistingPull(currentName, draft);
-    if (existing !== null) return this.#adopt(existing, draft);
+    if (existing !== null) return this.#reuseExistingPull(existing, draft);
     if (elapsedMs(lookup) > maxLookupAgeMs) {
       throw new ForgeError('network', 'GitHub answers too slowly', 'try again later', null);
     }
-    const { branch, base, title, body, draft: isDraft } = draft;
+    const { branch, base, title, body, isDraft } = draft;
     const pull: NewPull = { head: branch, base: base ?? default_branch, title, body, draft: isDraft };
     try {
-      return resultOf(await this.#create(currentName, pull, default_branch), draft);
+      return toTaskResult(await this.#createPull(currentName, pull, default_branch), draft);
     } catch (error) {
       if (!(error instanceof ForgeError && error.status === 422)) throw error;
       // Another worker may have opened the pull request in the meantime.
       const concurrentPull = await this.#findExistingPull(currentName, draft);
       if (concurrentPull === null) throw error;
-      return this.#adopt(concurrentPull, draft);
+      return this.#reuseExistingPull(concurrentPull, draft);
     }
   }
 
-  /**
-   * Finds a pull request with this work: the newest open one, else the newest merged one, else the newest closed one.
-   */
+  /** Finds a pull request with this task's work. Prefers open over merged over closed, and then the newest. */
   async #findExistingPull(name: RepositoryName, draft: PullRequestDraft): Promise<Pull | null> {
-    const lists = await Promise.all(draft.branches.map((branch) => this.#github.listPullsFromBranch(name, branch)));
+    const lists = await Promise.all(
+      draft.candidateBranches.map((branch) => this.#github.listPullsFromBranch(name, branch)),
+    );
     const pulls = lists.flat();
     for (const state of statePriority) {
       for (const pull of pulls.filter((candidate) => pullStateOf(candidate) === state)) {
-        if (await this.#hasWorkOf(name, pull, draft)) return pull;
+        if (await this.#containsTaskWork(name, pull, draft)) return pull;
       }
     }
     return null;
   }
 
   /**
-   * Checks by its commits whether a pull request contains this task's work. The branch name proves nothing: a user or
-   * another mesh may have used it before. An open pull request on the pushed branch always contains the work.
+   * Checks by its commits whether a pull request contains this task's work. The branch name is not enough, because a
+   * user or another mesh may have used it before. An open pull request on the pushed branch always counts.
    */
-  async #hasWorkOf(name: RepositoryName, pull: Pull, draft: PullRequestDraft): Promise<boolean> {
+  async #containsTaskWork(name: RepositoryName, pull: Pull, draft: PullRequestDraft): Promise<boolean> {
     if (pull.head.sha === draft.commit || (pullStateOf(pull) === 'open' && pull.head.ref === draft.branch)) return true;
     const messages = await this.#github.listCommitMessages(name, pull.number);
     return messages.some((message) => isWorkOf(draft, message));
   }
 
-  async reply(pull: number, replies: readonly ReviewReply[]): Promise<void> {
-    const { owner, name } = await this.#freshLookup().metadata;
+  async postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void> {
+    const { owner, name } = await this.#takeOrStartLookup().metadata;
     const currentName = { owner: owner.login, name };
-    const reviewComments = await this.#github.reviewComments(currentName, pull);
+    const reviewComments = await this.#github.listReviewComments(currentName, pull);
     const issues = new IssueClient(this.#github.octokit, currentName);
-    const conversation = replies.length === 0 ? [] : await issues.comments(pull);
+    const conversation = replies.length === 0 ? [] : await issues.listComments(pull);
     const isInConversation = ({ marker }: ReviewReply): boolean =>
       conversation.some(({ body }) => body?.includes(marker));
     for (const reply of replies) {
-      const { comment, body, marker } = reply;
-      if (comment === null) {
-        if (!isInConversation(reply)) await issues.comment(pull, body);
+      const { threadId, body, marker } = reply;
+      if (threadId === null) {
+        if (!isInConversation(reply)) await issues.postComment(pull, body);
         continue;
       }
       const isInThread = reviewComments.some(
-        (posted) => posted.in_reply_to_id === comment && posted.body.includes(marker),
+        (posted) => posted.in_reply_to_id === threadId && posted.body.includes(marker),
       );
       if (isInThread || isInConversation(toConversationReply(reply))) continue;
       try {
         // A reviewer may have deleted the comment while the agent was working.
-        await nullIfNotFound(this.#github.reply(currentName, pull, comment, body));
+        await nullIfNotFound(this.#github.replyToReviewComment(currentName, pull, threadId, body));
       } catch (error) {
         if (workaroundFor(error) !== 'conversation') throw error;
-        await issues.comment(pull, toConversationReply(reply).body);
+        await issues.postComment(pull, toConversationReply(reply).body);
       }
     }
   }
 
-  /** Ignores a refusal by GitHub: the work is published anyway, and a user can mark it as ready. */
+  /**
+   * Marks a draft as ready for review. Ignores a refusal by GitHub: the work is published, and a user can do this step.
+   */
   async markReady(pull: number): Promise<void> {
-    const { owner, name } = await this.#github.repository(this.#name);
+    const { owner, name } = await this.#github.fetchRepository(this.#repository);
     await nullIfInaccessible(this.#github.markReady({ owner: owner.login, name }, pull));
   }
 
-  async #create(name: RepositoryName, pull: NewPull, defaultBranch: string): Promise<Pull> {
+  async #createPull(name: RepositoryName, pull: NewPull, defaultBranch: string): Promise<Pull> {
     try {
       return await this.#github.createPull(name, pull);
     } catch (error) {
-      const alternative = await this.#alternativePull(name, pull, defaultBranch, workaroundFor(error));
+      const alternative = await this.#applyWorkaround(name, pull, defaultBranch, workaroundFor(error));
       if (alternative === null) throw error;
-      return this.#create(name, alternative, defaultBranch);
+      return this.#createPull(name, alternative, defaultBranch);
     }
   }
 
-  /** Returns an alternative to a pull request that GitHub rejected, or null if nothing is left to try. */
-  async #alternativePull(
+  /** Returns a rejected pull request with the workaround applied, or null if the workaround does not apply. */
+  async #applyWorkaround(
     name: RepositoryName,
     pull: NewPull,
     defaultBranch: string,
     workaround: ReturnType<typeof workaroundFor>,
   ): Promise<NewPull | null> {
-    // The draft flag can go, because the description also says what is not ready.
+    // Dropping the draft flag is safe, because the description also says what is not ready.
     if (workaround === 'no-draft' && pull.draft) return { ...pull, draft: false };
     if (workaround !== 'other-base' || pull.base === defaultBranch) return null;
     const renamed = await this.#github.currentBranchName(name, pull.base);
     if (renamed !== null) return renamed === pull.base ? null : { ...pull, base: renamed };
-    // The base was probably merged. If not, this pull request includes the base's commits, so a user must check it
-    // first.
+    // The base branch was deleted, probably after a merge. If it was not merged, this pull request includes its
+    // commits, so open a draft for a user to check.
     const note = `**\`${pull.base}\` was deleted during the work,** so this goes to \`${defaultBranch}\`. Check its commits before you merge it.`;
     return { ...pull, base: defaultBranch, draft: true, body: `${note}\n\n${pull.body}` };
   }
 
   /**
-   * Uses an existing pull request as the result, without reopening a closed one. Deletes the branch that this attempt
-   * pushed if it is not needed, because the pull request has ended or uses another branch.
+   * Uses an existing pull request as the result, and never reopens it. If it is closed, merged or on another branch,
+   * the branch that this attempt pushed is deleted, unless it holds the pull request's head commit.
    */
-  async #adopt(pull: Pull, draft: PullRequestDraft): Promise<TaskResult> {
+  async #reuseExistingPull(pull: Pull, draft: PullRequestDraft): Promise<TaskResult> {
     const { ref: branch, sha: commit } = pull.head;
-    if (pullStateOf(pull) === 'open' && branch === draft.branch) return resultOf(pull, draft);
+    if (pullStateOf(pull) === 'open' && branch === draft.branch) return toTaskResult(pull, draft);
     if (commit !== draft.commit) await this.#removeUnneededBranch(draft);
-    return resultOf(pull, { branch, commit });
+    return toTaskResult(pull, { branch, commit });
   }
 
   async #removeUnneededBranch({ branch, commit }: PullRequestDraft): Promise<void> {
@@ -316,8 +324,8 @@ export class GitHubForge implements Forge {
     }
   }
 
-  /** Converts git errors into errors about the token. git itself does not know that the login is a token. */
-  async #withTokenErrors<T>(promise: Promise<T>): Promise<T> {
+  /** Converts git's access errors into errors that tell the user how to fix the GitHub token. */
+  async #translateGitErrors<T>(promise: Promise<T>): Promise<T> {
     try {
       return await promise;
     } catch (error) {
@@ -326,7 +334,7 @@ export class GitHubForge implements Forge {
   }
 
   #toForgeError(error: GitError): ForgeError | null {
-    const slug = `${this.#name.owner}/${this.#name.name}`;
+    const slug = `${this.#repository.owner}/${this.#repository.name}`;
     const { login } = this.#github.settings;
     switch (error.code) {
       case 'forbidden': {
@@ -349,7 +357,7 @@ export class GitHubForge implements Forge {
 
 const statePriority = ['open', 'merged', 'closed'] as const;
 
-const resultOf = (pull: Pull, { branch, commit }: Pick<PullRequestDraft, 'branch' | 'commit'>): TaskResult => ({
+const toTaskResult = (pull: Pull, { branch, commit }: Pick<PullRequestDraft, 'branch' | 'commit'>): TaskResult => ({
   branch,
   commit,
   pullRequest: { number: pull.number, url: pull.html_url, state: pullStateOf(pull) },

@@ -4,10 +4,10 @@ import { codeOf, isTransient } from '../../base/retry.ts';
 import type { GitError } from '../../git/git.ts';
 
 /**
- * Who can resolve a refusal by git or the API.
+ * How to resolve a request that the git server or the GitHub API refused. `by` says who or what resolves it:
  *
- * - `time`: the error is transient. The step is retried when the server allows it.
- * - `peer`: the peer tries the workaround in `way`. If that fails too, the user follows `fix`.
+ * - `time`: the error is transient. The request is retried when the server allows it.
+ * - `peer`: the peer tries `workaround`. If that fails too, the user follows `fix`.
  * - `agent`: the work itself was rejected. The next attempt tells its agent why, as for a failing test.
  * - `person`: the work stays saved, and `peer retry` publishes it after the user has followed `fix`.
  */
@@ -15,12 +15,12 @@ export type Remedy =
   | { readonly by: 'time' }
   | {
       readonly by: 'peer';
-      readonly way: 'merge-base' | 'other-base' | 'no-draft' | 'conversation';
+      readonly workaround: 'merge-base' | 'other-base' | 'no-draft' | 'conversation';
       readonly fix: string;
     }
   | { readonly by: 'agent' | 'person'; readonly fix: string };
 
-/** A refusal that the peer detected or predicted itself. */
+/** A refusal that the peer detected or predicted itself, without an error from the server. */
 export class RefusalError extends Error {
   override readonly name = 'Refusal';
   readonly remedy: Remedy;
@@ -31,14 +31,16 @@ export class RefusalError extends Error {
   }
 }
 
+/** Instruction for the user when the server requires signed commits. */
 export const signingFix = 'let git sign on that PC without a password: set `commit.gpgsign` and `user.signingkey`';
+/** Instruction for the user when the server rejects a commit's email address. */
 export const emailFix = 'set an allowed address on that PC with `git config --global user.email`';
 
 type RefusalRule = readonly [words: RegExp, remedy: Remedy];
 
 /**
- * Servers give their reasons only as text. The first matching rule applies. Rules for the user precede rules for the
- * agent, which cannot help until the user has acted.
+ * Rules that map the message of a rejected push to a remedy. The first match applies. Rules for the user come before
+ * rules for the agent, because the agent cannot help until the user has acted.
  */
 const pushRules: readonly RefusalRule[] = [
   [
@@ -49,8 +51,8 @@ const pushRules: readonly RefusalRule[] = [
   [/GH007|(?:author|committer)(?:'s)? email/i, { by: 'person', fix: emailFix }],
   [
     /refusing to allow .* workflow/i,
-    // Without that permission, GitHub accepts only workflow files that already exist on some branch.
-    { by: 'peer', way: 'merge-base', fix: 'let the GitHub login write workflows' },
+    // Without the permission to write workflows, GitHub accepts only workflow files that already exist on some branch.
+    { by: 'peer', workaround: 'merge-base', fix: 'let the GitHub login write workflows' },
   ],
   [/Commit message (?:must|does not|cannot)/i, { by: 'agent', fix: 'Change the message with `git commit --amend`.' }],
   [
@@ -67,9 +69,12 @@ const pushRules: readonly RefusalRule[] = [
 ];
 
 const apiRules: readonly RefusalRule[] = [
-  [/one pending review/i, { by: 'peer', way: 'conversation', fix: 'submit or delete your pending review' }],
-  [/Draft pull requests are not supported/i, { by: 'peer', way: 'no-draft', fix: 'allow drafts in the repository' }],
-  [/"field":"base"|invalid base/i, { by: 'peer', way: 'other-base', fix: 'restore the base branch' }],
+  [/one pending review/i, { by: 'peer', workaround: 'conversation', fix: 'submit or delete your pending review' }],
+  [
+    /Draft pull requests are not supported/i,
+    { by: 'peer', workaround: 'no-draft', fix: 'allow drafts in the repository' },
+  ],
+  [/"field":"base"|invalid base/i, { by: 'peer', workaround: 'other-base', fix: 'restore the base branch' }],
   [/\b(?:is|was) locked/i, { by: 'person', fix: 'unlock the conversation' }],
   [/was archived/i, { by: 'person', fix: 'unarchive the repository' }],
   [
@@ -89,12 +94,14 @@ export function remedyFor(error: unknown): Remedy | null {
 }
 
 /** Returns the peer's workaround for this error, or null if there is none. */
-export function workaroundFor(error: unknown): Extract<Remedy, { by: 'peer' }>['way'] | null {
+export function workaroundFor(error: unknown): Extract<Remedy, { by: 'peer' }>['workaround'] | null {
   const remedy = remedyFor(error);
-  return remedy?.by === 'peer' ? remedy.way : null;
+  return remedy?.by === 'peer' ? remedy.workaround : null;
 }
 
-/** Leaves room for the text that follows the message in a failure reason. */
+/**
+ * Maximum length of the quoted error message. It leaves room for the instructions that follow it in a failure reason.
+ */
 const maxMessageLength = 1_600;
 
 /** Tells the user what was refused, and what happens next. */
@@ -105,8 +112,10 @@ export function formatRefusal(error: unknown, remedy: Exclude<Remedy, { by: 'tim
     : `${message}. To go on, ${remedy.fix}, then run \`peer retry\`: finished work is published without an agent`;
 }
 
-/** Returns a note that asks the agent to fix the refusal. Rethrows any error that the agent cannot fix. */
-export function toAgentNoteOrThrow(error: unknown): string {
+/**
+ * Returns a message that asks the agent to fix the cause of a refusal. Rethrows any error that the agent cannot fix.
+ */
+export function toAgentMessageOrThrow(error: unknown): string {
   const remedy = remedyFor(error);
   if (remedy?.by !== 'agent') throw error;
   return `The work in this clone was finished, but it cannot be published: ${clip(messageOf(error), maxMessageLength)}\n  ${remedy.fix}`;

@@ -10,16 +10,18 @@ import { RepositoryError } from './errors.ts';
 /** The repository, branch and folder that a task changes. */
 export interface TaskTarget {
   readonly repository: Repository;
-  /** Null means the default branch. */
+  /** The branch to start from. Null means the default branch. */
   readonly base: string | null;
-  /** Null means the whole repository. */
+  /** The folder to work in. Null means the whole repository. */
   readonly path: string | null;
 }
 
 /**
- * The result of `checkTarget`. `there`: the target exists. `hidden`: the forge reports that the repository does not
- * exist. It may be private, and another PC may have access. `unasked`: the check could not be completed. `reason` is
- * one line.
+ * The result of `checkTarget`. `reason` is a single line.
+ *
+ * - `there`: the target exists.
+ * - `hidden`: the server reports no such repository. It may be private, and another PC may have access.
+ * - `unasked`: the check could not be completed, for example because of a timeout.
  */
 export type TargetCheckResult =
   | { readonly type: 'there' }
@@ -33,8 +35,8 @@ interface CheckTargetOptions {
 }
 
 /**
- * Checks that the repository, branch and folder exist, where that is cheap. A folder on a plain git server is not
- * checked.
+ * Checks that the repository, branch and folder exist. A folder on a plain git server is not checked, because that
+ * would be expensive.
  * @throws RepositoryError `not-there` if the repository has no such branch or folder.
  */
 export async function checkTarget(
@@ -45,8 +47,8 @@ export async function checkTarget(
   const { repository } = target;
   const signal = AbortSignal.timeout(timeoutMs);
   try {
-    if (repository.type === 'github') await checkGitHub(env, repository, target, signal);
-    else await checkGit(repository, target, signal);
+    if (repository.type === 'github') await checkGitHubTarget(env, repository, target, signal);
+    else await checkGitTarget(repository, target, signal);
     return { type: 'there' };
   } catch (error) {
     const result = classifyCheckError(error, env, target, formatError);
@@ -57,7 +59,7 @@ export async function checkTarget(
 
 type GitHubRepository = Extract<Repository, { type: 'github' }>;
 
-async function checkGitHub(
+async function checkGitHubTarget(
   env: Environment,
   repository: GitHubRepository,
   { base, path }: TaskTarget,
@@ -66,16 +68,16 @@ async function checkGitHub(
   const { GitHub } = await import('../../github/api/github.ts');
   // The check is optional, so failed requests are not retried.
   const github = new GitHub(gitHubSettings(env), { retryDelaysMs: [], signal });
-  const { owner, name } = await github.repository(repository);
+  const { owner, name } = await github.fetchRepository(repository);
   const currentName = { owner: owner.login, name };
   if (base !== null && !(await github.hasBranch(currentName, base)))
     throw noBranchError(`${repository.owner}/${repository.name}`, base);
   if (path === null) return;
-  const kind = await github.entryTypeAt(currentName, path, base);
-  if (kind === null || kind === 'file') throw noFolderError(`${repository.owner}/${repository.name}`, path);
+  const entryType = await github.entryTypeAt(currentName, path, base);
+  if (entryType === null || entryType === 'file') throw noFolderError(`${repository.owner}/${repository.name}`, path);
 }
 
-async function checkGit(
+async function checkGitTarget(
   repository: Exclude<Repository, GitHubRepository>,
   { base, path }: TaskTarget,
   signal: AbortSignal,
@@ -87,10 +89,10 @@ async function checkGit(
   if (repository.type === 'git' || path === null) return;
   const { stdout } = await git(['ls-tree', '--full-tree', `refs/heads/${branch}`, '--', path], {
     cwd: url,
-    asPerson: true,
+    loadsUserConfig: true,
     signal,
   });
-  // Accept a symlink (120000) too: it may point to a folder.
+  // Accept a folder (mode 040000) or a symlink (mode 120000), which may point to a folder.
   if (!/^(040000|120000) /.test(stdout)) throw noFolderError(url, path);
 }
 
@@ -107,7 +109,7 @@ function classifyCheckError(
   if (repository.type === 'git') {
     return { type: 'hidden', reason: `${repository.url} shows no repository: check its address` };
   }
-  // The peer may have a token even if the user's shell has none.
+  // Without a token, GitHub's `not-found` proves nothing. The peer may have a token even if the user's shell has none.
   const isHidden = repository.type === 'github' && gitHubSettings(env).login.isAvailable;
   return { type: isHidden ? 'hidden' : 'unasked', reason };
 }

@@ -18,7 +18,7 @@ export async function gitRootOf(folder: string): Promise<string> {
 }
 
 /**
- * Returns the URL of `origin`, or else of the only remote or the current branch's remote.
+ * Returns the URL of the remote `origin`. Falls back to the only remote, or to the current branch's remote.
  * @throws RepositoryError
  */
 export async function originUrlOf(folder: string): Promise<string> {
@@ -27,10 +27,13 @@ export async function originUrlOf(folder: string): Promise<string> {
   if (url !== null && url !== '') return url;
   const remotes = await tryGit(['remote'], root);
   const problem = remotes ? 'has several remotes, none of them named origin' : 'was not cloned from anywhere';
-  throw new RepositoryError('no-origin', (nameOf) => `${root} ${problem}: name the repository with ${nameOf('repo')}`);
+  throw new RepositoryError(
+    'no-origin',
+    (formatOption) => `${root} ${problem}: name the repository with ${formatOption('repo')}`,
+  );
 }
 
-/** Expands a short name as git does: by a remote of this repository, or by the user's `insteadOf` rules. */
+/** Expands a remote's name or an `insteadOf` shorthand to the full URL, as git does. Returns other text unchanged. */
 export const expandGitUrl = async (name: string, cwd: string): Promise<string> =>
   (await tryGit(['ls-remote', '--get-url', '--', name], cwd)) ?? name;
 
@@ -39,7 +42,7 @@ const noGitMessage = 'there is no `git` 2.31 or later on this PC: install it';
 /** Returns git's trimmed stdout, or null if git fails. */
 async function tryGit(args: readonly string[], cwd: string): Promise<string | null> {
   try {
-    return (await git(args, { cwd, asPerson: true })).stdout.trim();
+    return (await git(args, { cwd, loadsUserConfig: true })).stdout.trim();
   } catch (error) {
     if (!(error instanceof GitError)) throw error;
     if (error.code === 'no-git') throw new RepositoryError('not-usable', noGitMessage);
@@ -56,7 +59,7 @@ function unreadableRepositoryError(folder: string): RepositoryError {
   }
   return new RepositoryError(
     'not-a-repository',
-    (nameOf) => `${folder} is not a git repository: run \`git init\` there, or check ${nameOf('repo')}`,
+    (formatOption) => `${folder} is not a git repository: run \`git init\` there, or check ${formatOption('repo')}`,
   );
 }
 

@@ -11,7 +11,10 @@ import type { HostId } from '../../protocol/values/ids.ts';
 import { RepositoryError } from './errors.ts';
 import { expandGitUrl, gitRootOf, originUrlOf } from './folder.ts';
 
-/** Returns the user's setting for a repository, or null. Keys are a case-insensitive `owner/name`, a URL or a path. */
+/**
+ * Looks up a repository in a map of per-repository settings. Returns null if it has no entry. A key is a
+ * case-insensitive `owner/name`, a URL or a path.
+ */
 export function settingFor<Setting>(
   repository: Repository,
   settings: Readonly<Record<string, Setting>>,
@@ -27,28 +30,30 @@ export function settingFor<Setting>(
  * subprocess.
  */
 export function normalizeRepositoryName(text: string, env: Environment): string {
-  const input = withoutGitPlus(cleanPastedText(text)).replace(/^github:(?!\/\/)/, '');
+  const input = stripGitPlusPrefix(cleanPastedText(text)).replace(/^github:(?!\/\/)/, '');
   if (isPath(input)) return resolve(input.replace(/^~(?=\/|$)/, homedir()));
   const slug = input.replace(/\/$/, '');
   const repository = slugPattern.test(slug) ? toGitHubRepository(...slug.split('/')) : null;
   if (repository !== null) return formatRepository(repository);
   const { host = null, owner, name } = parseReference(input) ?? {};
-  const isOnGitHub = host !== null && [true, false].some((isHttp) => isGitHub(host, isHttp, env));
+  const isOnGitHub = host !== null && [true, false].some((isHttp) => isGitHubHost(host, isHttp, env));
   return isOnGitHub ? `${owner}/${name}` : input;
 }
 
 /** The context in which the user's input is resolved. */
 export interface InputContext {
   readonly cwd: string;
+  /** Identifies this PC. A repository that is given as a local path is tied to it. */
   readonly host: HostId;
-  /** GITHUB_SERVER_URL selects the GitHub server. */
+  /** The environment variables. GITHUB_SERVER_URL selects the GitHub server. */
   readonly env: Environment;
 }
 
-/** Allows `_`, because the names of enterprise-managed accounts end in `_<shortcode>`. */
+/** Matches `owner/name`. The owner may contain `_`, because enterprise-managed accounts end in `_<shortcode>`. */
 const slugPattern = /^[A-Za-z0-9][\w-]{0,98}\/[A-Za-z0-9._-]{1,100}$/;
 /** Matches a URL as browsers show it: `github.com/owner/name`. */
 const schemelessUrlPattern = /^[\w-]+(?:\.[\w-]+)+(?::\d+)?\/[^/\s]+\/\S+$/;
+/** Matches git's scp-like SSH syntax: `git@host:owner/name`. */
 const scpUrlPattern = /^(?:[\w.-]+@)?(?<host>\w[\w.-]*):(?!\/\/|:)(?<path>\S+)$/;
 
 /**
@@ -57,7 +62,7 @@ const scpUrlPattern = /^(?:[\w.-]+@)?(?<host>\w[\w.-]*):(?!\/\/|:)(?<path>\S+)$/
  */
 export async function parseRepository(text: string, context: InputContext): Promise<Repository> {
   if (isPath(text.trim())) return repositoryFromPath(text.trim(), context);
-  const input = withoutGitPlus(cleanPastedText(text));
+  const input = stripGitPlusPrefix(cleanPastedText(text));
   if (slugPattern.test(input)) return toGitHubRepository(...input.split('/')) ?? throwNotARepository(input);
   const url = input === '' || hasProtocol(input) ? input : stripCredentials(await expandGitUrl(input, context.cwd));
   if (hasProtocol(url)) return repositoryFromUrl(url, context);
@@ -71,8 +76,8 @@ export async function parseRepository(text: string, context: InputContext): Prom
   return schemelessUrlPattern.test(url) ? repositoryFromUrl(`https://${url}`, context) : throwNotARepository(input);
 }
 
-/** `package.json` puts `git+` before the URL. */
-const withoutGitPlus = (text: string): string => text.replace(/^git\+(?=(?:https?|ssh):)/i, '');
+/** Strips the `git+` prefix that repository URLs have in `package.json`. */
+const stripGitPlusPrefix = (text: string): string => text.replace(/^git\+(?=(?:https?|ssh):)/i, '');
 
 const hasProtocol = (text: string): boolean => /^(?:https?|ssh|git|file):\/\//i.test(text);
 
@@ -101,7 +106,8 @@ async function repositoryFromUrl(text: string, context: InputContext): Promise<R
       `the URL of ${url.host} contains a login, which every peer would see: ${fix}`,
     );
   }
-  // The port is part of an HTTP server's identity. ssh uses a different port on the same server, so ignore it there.
+  // Keep the port for HTTP, where it identifies the server. Drop it for SSH, which uses another port on the same
+  // server.
   return repositoryFromHost(isHttp ? url.host : url.hostname, url.pathname, text, context);
 }
 
@@ -113,11 +119,11 @@ async function repositoryFromHost(
   { env }: InputContext,
 ): Promise<Repository> {
   const isHttp = /^https?:/i.test(text);
-  const isRealHost = isHttp || isGitHub(host.toLowerCase(), isHttp, env);
-  const server = isRealHost ? host.toLowerCase() : await resolveSshAlias(host);
+  const skipsAliasLookup = isHttp || isGitHubHost(host.toLowerCase(), isHttp, env);
+  const server = skipsAliasLookup ? host.toLowerCase() : await resolveSshAlias(host);
   // npm writes `github:owner/name`. Accept that shorthand unless `github` is an ssh alias for another host.
   const isNpmShorthand = server === 'github' && text.startsWith('github:');
-  if (!isNpmShorthand && !isGitHub(server, isHttp, env)) return { type: 'git', url: text };
+  if (!isNpmShorthand && !isGitHubHost(server, isHttp, env)) return { type: 'git', url: text };
   const { owner, name } = parseReference(`https://${host}/${path.replace(/^\/+/, '')}`) ?? {};
   return toGitHubRepository(owner ?? '', name ?? '') ?? throwNotARepository(text);
 }
@@ -126,13 +132,13 @@ async function repositoryFromHost(
  * Resolves a host alias from the ssh configuration. Users with several GitHub accounts define one alias per account.
  */
 async function resolveSshAlias(alias: string): Promise<string> {
-  // ssh would parse this alias as an option.
+  // ssh would parse a leading `-` as an option.
   if (alias.startsWith('-')) return alias;
   const { stdout } = await run('ssh', ['-G', alias]);
   return /^hostname (\S+)$/m.exec(stdout)?.[1]?.toLowerCase() ?? alias;
 }
 
-function isGitHub(host: string, isHttp: boolean, env: Environment): boolean {
+function isGitHubHost(host: string, isHttp: boolean, env: Environment): boolean {
   const { serverUrl } = gitHubSettings(env);
   if (!URL.canParse(serverUrl)) return false;
   const server = new URL(serverUrl);
@@ -145,7 +151,10 @@ function isGitHub(host: string, isHttp: boolean, env: Environment): boolean {
 async function repositoryFromPath(text: string, { cwd, host }: InputContext): Promise<Repository> {
   const folder = resolve(cwd, text.replace(/^~(?=\/|$)/, homedir()));
   if (!isFolder(folder))
-    throw new RepositoryError('not-a-repository', (nameOf) => `there is no folder ${folder}: check ${nameOf('repo')}`);
+    throw new RepositoryError(
+      'not-a-repository',
+      (formatOption) => `there is no folder ${folder}: check ${formatOption('repo')}`,
+    );
   const path = await gitRootOf(folder);
   const id = folderId(path);
   return { type: 'path', path, host, ...(id !== null && { folder: id }) };
@@ -180,7 +189,7 @@ export interface IssueReference {
 /** Parses an issue number, `owner/name#7`, or an issue URL on the configured GitHub server. Throws RepositoryError. */
 export function parseIssue(text: string, env: Environment): IssueReference {
   const { host = null, owner = null, name = null, number = null, isPull = false } = parseReference(text) ?? {};
-  if (host !== null && !isGitHub(host, true, env)) {
+  if (host !== null && !isGitHubHost(host, true, env)) {
     const fix = `only ${gitHubSettings(env).serverUrl} is known here; set GITHUB_SERVER_URL for another`;
     throw new RepositoryError('not-an-issue', `${host} is not the GitHub in use: ${fix}`);
   }
@@ -194,7 +203,7 @@ export function parseIssue(text: string, env: Environment): IssueReference {
 function throwNotAnIssue(text: string): never {
   throw new RepositoryError(
     'not-an-issue',
-    (nameOf) =>
-      `"${text.slice(0, 200)}" is not an issue: give its number or URL, or say what to do with ${nameOf('prompt')}`,
+    (formatOption) =>
+      `"${text.slice(0, 200)}" is not an issue: give its number or URL, or say what to do with ${formatOption('prompt')}`,
   );
 }

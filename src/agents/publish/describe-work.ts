@@ -9,22 +9,31 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { labelsOf, titleFor } from './title.ts';
 
 /**
- * Collects what the pull request says about a commit: its title, the changed files, and any deleted or skipped tests. A
- * single commit supplies the title from its subject line. With several commits, the task's title is used.
+ * Collects the details of a commit for its pull request: the title, the changed files, and any deleted or skipped
+ * tests. The title is the subject line if the work is a single commit, and the task's title otherwise.
  */
 export async function describeWork(workspace: Workspace, commit: CommitId, task: Task, signal: AbortSignal) {
-  const { parents, base, custom, title, movedFrom, leftBehind } = workspace.originOf(commit);
+  const { parents, base, commitConventions, title, rewrittenBranch, excludedLeftovers } = workspace.originOf(commit);
   const options = { gitDir: workspace.publishDir, signal };
   const range = [commit, ...parents.map((parent) => `^${parent}`)];
   const [{ stdout }, files, weakened, lacksSignOff] = await awaitAll([
     git(['log', '--no-merges', '--format=%s', ...range], options),
     pathsChangedFromAllParents(parents, commit, options),
     findWeakenedTests(base, commit, options),
-    custom.signsOff && isSignedOff(commit, options).then((isSigned) => !isSigned),
+    commitConventions.usesSignOff && isSignedOff(commit, options).then((isSigned) => !isSigned),
   ]);
   const isSingleCommit = stdout !== '' && !stdout.includes('\n');
-  const pullTitle = isSingleCommit ? titleFor({ title: stdout, labels: labelsOf(task) }, custom.subjects) : title;
-  // Omit left-behind paths that the agent has committed since.
-  const stillLeftBehind = leftBehind.filter((path) => !files.some((file) => file.startsWith(path)));
-  return { title: pullTitle, files, weakened, lacksSignOff, rewritten: movedFrom, leftBehind: stillLeftBehind };
+  const pullTitle = isSingleCommit
+    ? titleFor({ title: stdout, labels: labelsOf(task) }, commitConventions.recentSubjects)
+    : title;
+  // `excludedLeftovers` lists stray files that were excluded from the work. Drop those that the agent has committed since.
+  const stillLeftBehind = excludedLeftovers.filter((path) => !files.some((file) => file.startsWith(path)));
+  return {
+    title: pullTitle,
+    files,
+    weakenedTests: weakened,
+    lacksSignOff,
+    rebasedOntoBranch: rewrittenBranch,
+    strayPaths: stillLeftBehind,
+  };
 }

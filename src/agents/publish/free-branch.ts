@@ -12,26 +12,26 @@ export interface PublishedResult {
 }
 
 /**
- * Checks that at least one of the task's branches can be pushed. Runs before the agent starts, so that no agent works
- * on a change that cannot be published. The mirror must be up to date.
+ * Checks that the task can push to at least one of its candidate branches. Call this with an up-to-date mirror before
+ * the agent starts, so that no agent works on a change that cannot be published.
  *
- * Returns the task's already published result, or null. The mesh normally knows about such a result, unless the
- * electors' PCs were restored from an older backup.
+ * Returns the result that the task has already pushed, or null. Such a result can exist if the mesh has lost track of
+ * it, for example after PCs were restored from a backup.
  * @throws WorkspaceError `branch-taken`.
  */
 export async function requireFreeBranch(
   { dir, branches }: Mirror,
-  { task, attempt, event }: { readonly task: Task; readonly attempt: number; readonly event: string },
+  { task, attempt, eventId: event }: { readonly task: Task; readonly attempt: number; readonly eventId: string },
 ): Promise<PublishedResult | null> {
   const candidates = candidateBranchesOf(task, event);
-  const [branch] = candidates;
+  const [preferredBranch] = candidates;
   const existingBranches = [...branches.keys()];
   // Git stores a branch as a file in a folder, so `peer` and `peer/issue-7` cannot both exist.
   const conflictingBranch = existingBranches.find(
-    (name) => branch.startsWith(`${name}/`) || name.startsWith(`${branch}/`),
+    (name) => preferredBranch.startsWith(`${name}/`) || name.startsWith(`${preferredBranch}/`),
   );
   if (conflictingBranch !== undefined) {
-    const message = `the repository has a branch \`${conflictingBranch}\`, so \`${branch}\` cannot be made: rename or delete \`${conflictingBranch}\``;
+    const message = `the repository has a branch \`${conflictingBranch}\`, so \`${preferredBranch}\` cannot be made: rename or delete \`${conflictingBranch}\``;
     throw new WorkspaceError('branch-taken', message);
   }
   let reason = '';

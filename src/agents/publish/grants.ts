@@ -1,35 +1,36 @@
 import type { PublishStep } from '../../protocol/agent.ts';
 
-/** The leader's time-limited permission to start one publish step. */
+/** A time-limited permission from the task's leader to start one publish step: pushing, or opening the pull request. */
 export interface Grant {
   isValid(): boolean;
 }
 
-export interface Clocks {
+/** The current time on the monotonic clock and on the wall clock. */
+export interface ClockReadings {
   readonly monoMs: number;
   readonly wallMs: number;
 }
-const readClocks = (): Clocks => ({ monoMs: performance.now(), wallMs: Date.now() });
+const readClocks = (): ClockReadings => ({ monoMs: performance.now(), wallMs: Date.now() });
 
 /**
- * Lets a job wait for the grant that it requested. A grant is dropped if no job is waiting for it. A grant expires by
- * the monotonic clock or the wall clock, because the monotonic clock stops while a laptop sleeps (P4).
+ * Passes a grant from the leader to the job that is waiting for it. A grant that nobody waits for is dropped. Expiry
+ * checks both clocks, because the monotonic clock stops while the PC is suspended (P4).
  */
 export class Grants {
-  readonly #readClocks: () => Clocks;
+  readonly #readClocks: () => ClockReadings;
   #waiter: { readonly step: PublishStep; readonly resolve: (grant: Grant) => void } | null = null;
 
-  constructor(clocks: () => Clocks = readClocks) {
+  constructor(clocks: () => ClockReadings = readClocks) {
     this.#readClocks = clocks;
   }
 
-  deliver(step: PublishStep, validMs: number): void {
+  deliver(step: PublishStep, ttlMs: number): void {
     if (this.#waiter?.step !== step) return;
     const grantedAt = this.#readClocks();
     this.#waiter.resolve({
       isValid: () => {
         const { monoMs, wallMs } = this.#readClocks();
-        return monoMs - grantedAt.monoMs < validMs && Math.abs(wallMs - grantedAt.wallMs) < validMs;
+        return monoMs - grantedAt.monoMs < ttlMs && Math.abs(wallMs - grantedAt.wallMs) < ttlMs;
       },
     });
     this.#waiter = null;

@@ -8,20 +8,24 @@ import type { Repository } from '../../protocol/record.ts';
 import { settingFor } from '../intake/repository.ts';
 
 /**
- * Returns the author of published commits: the user named in this PC's git configuration. Commits are signed if that
- * configuration enables signing. For a local repository, its own configuration applies too. Call this before an agent
- * runs, and never in the agent's clone.
+ * Reads the author of published commits, and the signing settings, from the user's git configuration. For a local
+ * repository, the repository's configuration applies too. Call this before an agent runs, and never in the agent's
+ * clone.
  */
 export async function readGitIdentity(
   repository: Repository,
-  signOff: Readonly<Record<string, boolean>> = {},
+  signOffByRepository: Readonly<Record<string, boolean>> = {},
 ): Promise<GitIdentity> {
   const cwd = repository.type === 'path' ? repository.path : '/';
   const settings = await readUserSettings(cwd);
   const name = settings.get('user.name') ?? '';
   const email = settings.get('user.email') ?? '';
   if (name === '' || email === '') return meshIdentity;
-  const identity = { name, email, ...(settingFor(repository, signOff) === true && { signsOff: true as const }) };
+  const identity = {
+    name,
+    email,
+    ...(settingFor(repository, signOffByRepository) === true && { signsOff: true as const }),
+  };
   if (!/^(?:true|yes|on|1)$/i.test(settings.get('commit.gpgsign') ?? 'no')) return identity;
   const signingSettings = [...settings].filter(([key]) => key === 'user.signingkey' || key.startsWith('gpg.'));
   const signingIdentity = {
@@ -32,7 +36,8 @@ export async function readGitIdentity(
 }
 
 /**
- * Tests signing with an empty commit. Signing fails if the key needs a passphrase, because nobody is there to enter it.
+ * Tests whether git can sign, by making an empty commit. A key that needs a passphrase fails, because the peer runs
+ * unattended.
  */
 async function canSign(identity: GitIdentity): Promise<boolean> {
   const gitDir = await mkdtemp(join(tmpdir(), 'signing-'));
@@ -53,10 +58,13 @@ async function canSign(identity: GitIdentity): Promise<boolean> {
 async function readUserSettings(cwd: string): Promise<ReadonlyMap<string, string>> {
   try {
     const keyPattern = '^(user\\.(name|email|signingkey)|commit\\.gpgsign|gpg\\..*)$';
-    const { stdout } = await git(['config', '-z', '--show-scope', '--get-regexp', keyPattern], { cwd, asPerson: true });
+    const { stdout } = await git(['config', '-z', '--show-scope', '--get-regexp', keyPattern], {
+      cwd,
+      loadsUserConfig: true,
+    });
     // Each entry is `<scope>`, then `<key>` and `<value>` separated by a newline. A key without a value means true.
     const entries = [...stdout.matchAll(/(\w+)\0([^\0\n]+)(?:\n([^\0]*))?\0/g)];
-    // Skip the `command` scope: it holds the settings that the peer itself passes to git.
+    // Skip git's `command` scope: it holds the `-c` settings that this process passes to git.
     const userEntries = entries.filter(([, scope]) => scope !== 'command');
     return new Map(
       userEntries.map(([, , key = '', value = 'true']) => [

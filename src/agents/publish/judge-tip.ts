@@ -1,11 +1,11 @@
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import type { BranchTip } from '../forge/forge.ts';
 
-/** An attempt and the commit that it wants to publish. `commit` is null before there is any work. */
+/** An attempt and the commit that it wants to publish. `commit` is null if the agent has not run yet. */
 interface AttemptWork {
   readonly task: TaskId;
   readonly attempt: number;
-  /** The event that the task responds to. See `eventOf`. */
+  /** Identifies the event that the task responds to, as in the `Mesh-Event` commit trailer. */
   readonly event: string;
   readonly commit: CommitId | null;
 }
@@ -15,15 +15,18 @@ export type TipVerdict =
   | { readonly type: 'push'; readonly expectedTip: CommitId | null }
   /** The branch already holds a result of this task, from this worker or another. */
   | { readonly type: 'there'; readonly commit: CommitId }
-  /** The branch holds foreign work. `duplicate` means a task of this mesh with the same key and round. */
+  /**
+   * The branch holds somebody else's commits. `by` is `duplicate` if they come from another task for the same event.
+   */
   | { readonly type: 'taken'; readonly by: 'duplicate' | 'others'; readonly reason: string };
 
 /**
- * Decides what to do with a branch, given its tip. I3: a push replaces only commits from an earlier attempt at the same
- * task. A result from the same or a later attempt is adopted. Any other tip means that the branch is taken.
+ * Decides whether to push to a branch, given its last commit. A push may replace only the commits of an earlier attempt
+ * at the same task (invariant I3). A commit of the same or a later attempt is accepted as the result. Any other commit
+ * means that the branch is taken.
  */
 export function judgeTip(
-  tip: Pick<BranchTip, 'commit' | 'task' | 'attempt' | 'event' | 'below'> | null,
+  tip: Pick<BranchTip, 'commit' | 'task' | 'attempt' | 'event' | 'meshAncestor'> | null,
   work: AttemptWork,
   branch: string,
 ): TipVerdict {
@@ -34,8 +37,9 @@ export function judgeTip(
       ? { type: 'push', expectedTip: tip.commit }
       : { type: 'there', commit: tip.commit };
   }
-  // A user may have pushed on top of a duplicate task's work before its pull request was opened.
-  const owningCommit = tip.below?.event === work.event && tip.below.task !== work.task ? tip.below : tip;
+  // Check the mesh's last commit too: a user may have pushed on top of a duplicate task's work.
+  const owningCommit =
+    tip.meshAncestor?.event === work.event && tip.meshAncestor.task !== work.task ? tip.meshAncestor : tip;
   const ownerText =
     owningCommit.task === null ? 'somebody else’s commit' : `the work of task ${shortTaskId(owningCommit.task)}`;
   return {
@@ -46,9 +50,9 @@ export function judgeTip(
 }
 
 /**
- * Like `judgeTip`, for the branch of an open pull request, which other users also push to. `start` is the tip that the
- * work is based on. `event` is the event that the work responds to. One commit per event is enough, whichever task made
- * it.
+ * Like `judgeTip`, but for the branch of an open pull request, which users also push to. `work.start` is the commit
+ * that the work is based on. Nothing is pushed if the tip already responds to `work.event`, even if another task made
+ * it. `gone` means that the branch was deleted, and `moved` that somebody else has pushed.
  */
 export function judgePullTip(
   tip: Pick<BranchTip, 'commit' | 'event'> | null,

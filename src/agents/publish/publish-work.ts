@@ -14,8 +14,10 @@ import { updateFromBase } from './update-from-base.ts';
 export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict'> {
   readonly review: Review | null;
   readonly commit: CommitId;
-  /** Whether the repository was fetched after the work was finished. */
-  readonly isCurrent: boolean;
+  /**
+   * Whether the repository was fetched after the agent finished, so that the local list of remote branches is fresh.
+   */
+  readonly isFreshlyFetched: boolean;
 }
 
 /** Maximum number of merges with the base branch, which may move again during each merge. */
@@ -31,27 +33,27 @@ interface PublishWorkDeps {
 }
 
 /**
- * Publishes the publishable part of the work.
- * @throws WorkspaceError if no part is publishable.
+ * Publishes the agent's commit. Changes to GitHub workflows are excluded unless the task allows them.
+ * @throws WorkspaceError if nothing else has changed.
  */
 export async function publishWork(
   { task, workspace, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
-  { commit: work, isCurrent, summary, verdict, review }: FinishedWork,
+  { commit: work, isFreshlyFetched, summary, verdict, review }: FinishedWork,
 ): Promise<PublishOutcome> {
   const isFollowUp = task.body.source.type === 'pull';
-  const [{ commit, leftOut }, isNewBranch] = await awaitAll([
+  const [{ commit, excludedChanges }, isNewBranch] = await awaitAll([
     workspace.prepareToPublish(work, signal),
-    isCurrent && !isFollowUp && workspace.isBranchMissing(publisher.branch, signal),
+    isFreshlyFetched && !isFollowUp && workspace.isBranchMissing(publisher.branch, signal),
   ]);
   if (commit === null) throw onlyWorkflowsError(task.id);
   reportProgress(`publishing ${commit.slice(0, 10)}`);
   const { publishDir, base } = workspace;
-  // Not awaited here: only the pull request's text needs the description, so the push can start first.
+  // Do not await the description here: only the pull request needs it, so the push can start first.
   const pendingDescription = describeWork(workspace, commit, task, signal).then((details) => ({
     summary,
     verdict,
     review,
-    leftOut,
+    leftOut: excludedChanges,
     lacksSignature: preflight.lacksSignature,
     ...details,
   }));
@@ -60,10 +62,10 @@ export async function publishWork(
     const description =
       mergeCount === 0
         ? pendingDescription
-        : Promise.resolve({ ...(await pendingDescription), mergedWith: baseBranch });
+        : Promise.resolve({ ...(await pendingDescription), mergedBaseBranch: baseBranch });
     try {
       return await (isFollowUp
-        ? publisher.addToPull(work, base.commit, publishDir, description)
+        ? publisher.pushToPullRequest(work, base.commit, publishDir, description)
         : publisher.publish(work, publishDir, description, isNewBranch));
     } catch (error) {
       if (workaroundFor(error) !== 'merge-base' || baseBranch === null || mergeCount >= maxMerges) throw error;
@@ -75,6 +77,6 @@ export async function publishWork(
       return publish(mergedCommit, mergeCount + 1);
     }
   };
-  const [published] = await awaitAll([publish(commit, 0), pendingDescription]);
-  return published;
+  const [outcome] = await awaitAll([publish(commit, 0), pendingDescription]);
+  return outcome;
 }

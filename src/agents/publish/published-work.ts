@@ -8,18 +8,21 @@ import type { PublishedResult } from './free-branch.ts';
 /** Work that the mesh has already published for a task. */
 export interface PublishedWork {
   readonly commit: CommitId;
-  /** Null if unknown. */
+  /** The test and review results from the commit's trailers. Null if unknown. */
   readonly checks: CommitChecks | null;
-  /** Defaults to the task's usual branch. */
+  /** The branch that holds the commit. Defaults to the task's usual branch. */
   readonly branch?: string;
 }
 
 /**
- * Returns the task's already published work, or null. For a follow-up task, that is a commit that responds to the same
- * event.
+ * Returns the work that is already published for a task, or null. For a task that follows up on a pull request, any
+ * commit that responds to `event` counts.
  */
 export async function findPublishedWork(
-  { workspace, result }: { readonly workspace: Workspace; readonly result: PublishedResult | null },
+  {
+    workspace,
+    publishedResult: result,
+  }: { readonly workspace: Workspace; readonly publishedResult: PublishedResult | null },
   { task, notes = [] }: Job,
   event: string,
   signal: AbortSignal,
@@ -28,7 +31,7 @@ export async function findPublishedWork(
     const commit = await findCommitForEvent(workspace.mirror.dir, workspace.base.commit, event, signal);
     return commit && { commit, checks: null };
   }
-  // I17: do not reuse the commit if the task has notes, because it is unknown which of them its agent received.
+  // Do not reuse the commit if users have sent notes to the task: its agent may have missed some (invariant I17).
   if (result === null || notes.length > 0) return null;
   return { commit: result.tip.commit, checks: result.tip, branch: result.branch };
 }

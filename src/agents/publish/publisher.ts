@@ -15,78 +15,82 @@ import { formatPullRequest, type WorkDescription } from './pull-request-text.ts'
 
 export interface PublisherDeps {
   readonly job: Job;
-  /** The event that the task responds to. See `eventOf`. */
+  /** Identifies the event that the task responds to, as in the `Mesh-Event` commit trailer. */
   readonly event: string;
   readonly forge: Forge;
   readonly grants: Grants;
   readonly report: (report: AgentReport) => void;
-  /**
-   * Returns the ids of comments that arrived while the agent worked. They get a reply, like the task's initial
-   * comments.
-   */
-  readonly comments: () => readonly number[];
-  /** The cost of this attempt so far. */
-  readonly costUsd: () => number | null;
+  /** Returns the ids of the GitHub comments that arrived while the agent worked. Each of them gets a reply. */
+  readonly getNewCommentIds: () => readonly number[];
+  /** Returns the cost of this attempt so far. */
+  readonly getCostUsd: () => number | null;
   /** Returns the models used across all attempts. */
-  readonly models?: () => readonly string[];
+  readonly getModels?: () => readonly string[];
   readonly backoffMs: readonly number[];
   readonly signal: AbortSignal;
 }
 
-/** The outcome of publishing. The job adds the cost. */
+/** The outcome of publishing. It does not include the cost, which the caller adds. */
 export type PublishOutcome = { readonly type: 'done'; readonly result: TaskResult } | AttemptResult;
 
-/** Maximum number of lost push races. After that, assume that someone else is using the branch. */
+/**
+ * Maximum number of pushes that may fail because the branch has moved. More suggest that someone else is using the
+ * branch.
+ */
 const maxLostRaces = 5;
 
-/** Pushes a commit, then opens the pull request or replies on it. Each step needs its own grant from the leader. */
+/**
+ * Pushes a commit, then opens the pull request or replies on it. Each step needs a grant: a short-lived permission from
+ * the task's leader.
+ */
 export class Publisher {
   readonly #deps: PublisherDeps;
-  readonly #branches: readonly [string, ...string[]];
+  readonly #candidateBranches: readonly [string, ...string[]];
+  /** Whether the task adds to an existing pull request. */
   readonly #isFollowUp: boolean;
   #branch: string;
 
   constructor(deps: PublisherDeps) {
     this.#deps = deps;
-    this.#branches = candidateBranchesOf(deps.job.task, deps.event);
-    this.#branch = this.#branches[0];
+    this.#candidateBranches = candidateBranchesOf(deps.job.task, deps.event);
+    this.#branch = this.#candidateBranches[0];
     this.#isFollowUp = deps.job.task.body.source.type === 'pull';
   }
 
-  /** The branch to publish on. Changes to the next candidate if the branch is taken. */
+  /** The branch to publish on. Changes to the next candidate if the branch holds somebody else's commits. */
   get branch(): string {
     return this.#branch;
   }
 
   /**
-   * If an earlier attempt has already pushed its commit, runs the remaining steps. Otherwise returns null. A follow-up
-   * also accepts another task's commit that responds to the same event.
+   * Finishes publishing a commit that an earlier attempt has pushed. Returns null if there is no such commit. A
+   * follow-up task also accepts another task's commit that responds to the same event.
    */
   async resumeEarlierPublish(): Promise<PublishOutcome | null> {
     const { job, event } = this.#deps;
     if (job.publication === null && !this.#isFollowUp) return null;
-    for (const branch of this.#branches) {
+    for (const branch of this.#candidateBranches) {
       const tip = await this.#readTip(branch);
       const isPushed = this.#isFollowUp ? tip?.event === event : tip?.commit === job.publication?.commit;
       if (!tip || !isPushed) continue;
       this.#branch = branch;
-      return this.adopt(tip.commit, tip);
+      return this.adoptCommit(tip.commit, tip);
     }
     return null;
   }
 
-  /** Accepts an already pushed commit as the result, and runs the remaining steps. */
-  adopt(commit: CommitId, checks: CommitChecks | null, branch = this.#branch): Promise<PublishOutcome> {
+  /** Accepts an already pushed commit as the result, and opens the pull request or replies on it. */
+  adoptCommit(commit: CommitId, checks: CommitChecks | null, branch = this.#branch): Promise<PublishOutcome> {
     this.#branch = branch;
     return this.#openPullRequest(commit, { summary: null, ...descriptionFromChecks(checks) });
   }
 
   /**
-   * Pushes the commit and opens the pull request. After a connection failure or a lost push race, rereads the branch
-   * and requests a new grant.
+   * Pushes the commit and opens the pull request. If the connection fails or the branch has moved, reads the branch
+   * again and retries with a new grant.
    *
-   * `isNewBranch` skips the first read, because the branch did not exist a moment ago. If it exists by now, the server
-   * rejects the push. `pendingDescription` is awaited only after the push.
+   * Set `isNewBranch` if the branch is known not to exist, to skip the first read. This is safe: if the branch exists
+   * after all, the server rejects the push.
    */
   async publish(
     commit: CommitId,
@@ -96,13 +100,13 @@ export class Publisher {
   ): Promise<PublishOutcome> {
     const { job, event, forge, backoffMs, signal } = this.#deps;
     const ourWork = { task: job.task.id, attempt: job.attempt, event, commit };
-    let isMissing = isNewBranch;
+    let shouldSkipRead = isNewBranch;
     for (let lostRaces = 0, failures = 0; lostRaces < maxLostRaces; ) {
-      const tip = isMissing ? null : await this.#readTip();
-      isMissing = false;
+      const tip = shouldSkipRead ? null : await this.#readTip();
+      shouldSkipRead = false;
       const verdict = judgeTip(tip, ourWork, this.#branch);
       if (verdict.type === 'taken') {
-        const nextBranch = this.#branches[this.#branches.indexOf(this.#branch) + 1];
+        const nextBranch = this.#candidateBranches[this.#candidateBranches.indexOf(this.#branch) + 1];
         if (verdict.by === 'duplicate' || nextBranch === undefined) return failedResult(verdict.reason, null, true);
         this.#branch = nextBranch;
         continue;
@@ -122,37 +126,37 @@ export class Publisher {
         if (pushResult.type === 'pushed') return this.#openPullRequest(commit, await pendingDescription);
         lostRaces += 1;
       } catch (error) {
-        const pauseMs = backoffMs[failures];
-        if (pauseMs === undefined) throw error;
+        const delayMs = backoffMs[failures];
+        if (delayMs === undefined) throw error;
         failures += 1;
-        await waitBeforeRetry(error, pauseMs, signal);
+        await waitBeforeRetry(error, delayMs, signal);
       }
     }
     return failedResult(`the branch \`${this.#branch}\` moved with every push`, null);
   }
 
   /**
-   * Pushes the commit to the branch of the task's pull request, on top of `start`. Never overwrites a commit: if
-   * someone else has pushed, the next attempt continues from the new tip.
+   * Pushes the commit to the branch of the task's pull request, on top of `startCommit`. Never overwrites a commit: if
+   * someone else has pushed, this attempt fails and the next one continues from the new tip.
    */
-  async addToPull(
+  async pushToPullRequest(
     commit: CommitId,
-    start: CommitId,
+    startCommit: CommitId,
     gitDir: string,
     pendingDescription: Promise<WorkDescription>,
   ): Promise<PublishOutcome> {
     const { event, forge, backoffMs, signal } = this.#deps;
     let tipCommit = commit;
     const push = async (): Promise<PublishOutcome | null> => {
-      const verdict = judgePullTip(await this.#readTip(), { event, commit, start });
+      const verdict = judgePullTip(await this.#readTip(), { event, commit, start: startCommit });
       if (verdict.type === 'gone') return failedResult(`the branch \`${this.#branch}\` was deleted`, null, true);
       if (verdict.type === 'there') {
         tipCommit = verdict.commit;
         return null;
       }
       if (verdict.type === 'push') {
-        await this.#acquireGrant('push', commit, start);
-        const pushResult = await forge.push({ gitDir, commit, branch: this.#branch, expectedTip: start });
+        await this.#acquireGrant('push', commit, startCommit);
+        const pushResult = await forge.push({ gitDir, commit, branch: this.#branch, expectedTip: startCommit });
         if (pushResult.type === 'pushed') return null;
       }
       return failedResult(
@@ -170,18 +174,18 @@ export class Publisher {
   }
 
   /** Replies to the reviewers. `commit` is the tip of the pull request's branch. */
-  async reply(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
+  async replyToReviewers(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
     const { job, event, forge, backoffMs, signal } = this.#deps;
     const { source } = job.task.body;
     if (source.type !== 'pull') throw new Error('bug: a reply without a pull request');
     const verified = isVerified(description.verdict);
     const changes = { commit, files: description.files ?? null };
-    const comments = [...(source.comments ?? []), ...this.#deps.comments()];
+    const comments = [...(source.comments ?? []), ...this.#deps.getNewCommentIds()];
     const replies = buildReplies({ ...source, comments }, splitReplies(description.summary), event, changes);
     const shouldMarkReady = verified === true && source.adopted !== true;
     const send = async (): Promise<void> => {
       await this.#acquireGrant('open', commit, commit);
-      await forge.reply(source.number, replies);
+      await forge.postReplies(source.number, replies);
       if (shouldMarkReady) await forge.markReady(source.number);
     };
     if (replies.length > 0 || shouldMarkReady) await withRetries(send, backoffMs, signal);
@@ -194,8 +198,8 @@ export class Publisher {
    * Opens the pull request, as a draft if the tests failed. A follow-up replies on its existing pull request instead.
    */
   async #openPullRequest(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
-    const { job, event, forge, costUsd, backoffMs, signal } = this.#deps;
-    if (this.#isFollowUp) return this.reply(commit, description);
+    const { job, event, forge, getCostUsd, backoffMs, signal } = this.#deps;
+    if (this.#isFollowUp) return this.replyToReviewers(commit, description);
     const verified = isVerified(description.verdict);
     const { review } = description;
     const checks = {
@@ -204,32 +208,33 @@ export class Publisher {
     };
     const toOutcome = (result: TaskResult): PublishOutcome => ({ type: 'done', result: { ...result, ...checks } });
     if (!forge.opensPullRequests) return toOutcome({ branch: this.#branch, commit, pullRequest: null });
-    const totalCostUsd = addUsd(job.earlierCostUsd, costUsd() ?? 0);
+    const totalCostUsd = addUsd(job.earlierCostUsd, getCostUsd() ?? 0);
     const agentText = splitReplies(description.summary);
     const { title, body } = formatPullRequest(
       job.task,
       job.attempt,
-      { ...description, summary: agentText.summary, models: this.#deps.models?.() ?? [] },
+      { ...description, summary: agentText.summary, models: this.#deps.getModels?.() ?? [] },
       totalCostUsd,
     );
-    const draft = verified === false;
+    const isDraft = verified === false;
     const open = async (): Promise<TaskResult> => {
       await this.#acquireGrant('open', commit, commit);
-      const opened = await forge.openPullRequest({
+      const result = await forge.openPullRequest({
         branch: this.#branch,
-        branches: this.#branches,
+        candidateBranches: this.#candidateBranches,
         task: job.task.id,
         event,
         base: job.task.body.base,
         title,
         body,
-        draft,
+        isDraft,
         labels: job.task.body.labels ?? [],
         commit,
       });
-      const replies = this.#buildIssueReplies(opened, agentText, { commit, files: description.files ?? null });
-      if (opened.pullRequest !== null && replies.length > 0) await forge.reply(opened.pullRequest.number, replies);
-      return opened;
+      const replies = this.#buildIssueReplies(result, agentText, { commit, files: description.files ?? null });
+      if (result.pullRequest !== null && replies.length > 0)
+        await forge.postReplies(result.pullRequest.number, replies);
+      return result;
     };
     return toOutcome(await withRetries(open, backoffMs, signal));
   }
@@ -240,7 +245,7 @@ export class Publisher {
    */
   #buildIssueReplies({ pullRequest }: TaskResult, agentText: ReturnType<typeof splitReplies>, changes: ChangeSummary) {
     const { source } = this.#deps.job.task.body;
-    const comments = [...this.#deps.comments()];
+    const comments = [...this.#deps.getNewCommentIds()];
     if (source.type !== 'issue' || pullRequest === null || comments.length === 0) return [];
     const replyTargets = { threads: [], comments, onIssue: { number: source.number, comments }, url: pullRequest.url };
     return buildReplies(replyTargets, agentText, this.#deps.event, changes);
@@ -256,9 +261,9 @@ export class Publisher {
     }
   }
 
-  #readTip(branch = this.#branch): ReturnType<Forge['tip']> {
+  #readTip(branch = this.#branch): ReturnType<Forge['fetchTip']> {
     const { forge, backoffMs, signal } = this.#deps;
-    return withRetries(() => forge.tip(branch), backoffMs, signal);
+    return withRetries(() => forge.fetchTip(branch), backoffMs, signal);
   }
 }
 

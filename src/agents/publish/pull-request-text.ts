@@ -8,35 +8,36 @@ import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
-import { type Review, reviewText } from '../review/review.ts';
-import { verdictText } from '../testing/verdict-text.ts';
+import { formatReviewSection, type Review } from '../review/review.ts';
+import { formatVerdictSection } from '../testing/verdict-text.ts';
 
 /** The details of the work that go into the pull request's description. */
 export interface WorkDescription {
-  /** Written by the agent. */
+  /** The agent's summary of its change. */
   readonly summary: string | null;
+  /** The result of the tests. */
   readonly verdict: Verdict;
-  /** Null if no review was requested. */
+  /** The review by a second agent. Null if no review was requested. */
   readonly review?: Review | null;
-  /** The workflow changes that were excluded from the commit. Null if all of the work is published. */
+  /** The changes to GitHub workflows that were excluded from the commit. Null if all of the work is published. */
   readonly leftOut?: ExcludedChanges | null;
   /** The commit's subject line. Defaults to the task's title. */
   readonly title?: string;
   /** The name of the base branch, if its history was rewritten during the work and the work was rebased onto it. */
-  readonly rewritten?: string | null;
+  readonly rebasedOntoBranch?: string | null;
   /** The name of the base branch, if its tip was merged into the finished work. */
-  readonly mergedWith?: string | null;
+  readonly mergedBaseBranch?: string | null;
   /** Whether the base branch requires signed commits and these commits are unsigned. */
   readonly lacksSignature?: boolean;
-  /** Files and folders that a tool or the agent left behind, and that are not published. */
-  readonly leftBehind?: readonly string[];
-  /** Whether the repository's commits are usually signed off, and this one is not. */
+  /** Files and folders that are not published, because a tool generated them or the agent did not commit them. */
+  readonly strayPaths?: readonly string[];
+  /** Whether this commit lacks the `Signed-off-by` trailer that most of the repository's commits have. */
   readonly lacksSignOff?: boolean;
   /** Tests that the change deletes or skips. Absent if unknown. */
-  readonly weakened?: WeakenedTests;
+  readonly weakenedTests?: WeakenedTests;
   /** The models that worked on the task, in order of use. Absent if unknown. */
   readonly models?: readonly string[];
-  /** The files that a follow-up changed. Absent if unknown. */
+  /** The files that the work changes. Absent if unknown. */
   readonly files?: readonly string[];
 }
 
@@ -47,33 +48,40 @@ export function formatPullRequest(
   description: WorkDescription,
   costUsd: number,
 ): { readonly title: string; readonly body: string } {
-  const { summary, verdict, leftOut = null, rewritten = null, lacksSignOff = false, weakened } = description;
-  const { title = task.body.title, leftBehind = [], review = null } = description;
+  const {
+    summary,
+    verdict,
+    leftOut = null,
+    rebasedOntoBranch = null,
+    lacksSignOff = false,
+    weakenedTests,
+  } = description;
+  const { title = task.body.title, strayPaths = [], review = null } = description;
   const { source } = task.body;
-  const verdictSection = verdictText(verdict);
+  const verdictSection = formatVerdictSection(verdict);
   const summarySection = summary === null ? '' : sanitizeSummary(summary);
   const sections = [
     ...(source.type === 'issue' ? [`Closes #${source.number}.`] : []),
     ...(verdictSection === null ? [] : [verdictSection]),
-    ...(review === null ? [] : [reviewText(review)]),
-    ...(rewritten === null ? [] : [rewrittenText(rewritten)]),
-    ...(description.mergedWith ? [mergedText(description.mergedWith)] : []),
+    ...(review === null ? [] : [formatReviewSection(review)]),
+    ...(rebasedOntoBranch === null ? [] : [formatRebaseNotice(rebasedOntoBranch)]),
+    ...(description.mergedBaseBranch ? [formatMergeNotice(description.mergedBaseBranch)] : []),
     ...(description.lacksSignature ? [missingSignatureText] : []),
     ...(lacksSignOff ? [missingSignOffText] : []),
-    ...(weakened === undefined ? [] : weakenedText(weakened)),
-    ...(leftBehind.length === 0 ? [] : [leftBehindText(leftBehind)]),
-    ...(leftOut === null ? [] : [leftOutText(leftOut, shortTaskId(task.id))]),
+    ...(weakenedTests === undefined ? [] : formatWeakenedTests(weakenedTests)),
+    ...(strayPaths.length === 0 ? [] : [formatStrayPaths(strayPaths)]),
+    ...(leftOut === null ? [] : [formatExcludedWorkflows(leftOut, shortTaskId(task.id))]),
     ...(summarySection === '' ? [] : [`### Summary by the agent\n\n${summarySection}`]),
     '---',
-    `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${modelsText(description)}.${costText(costUsd, attempt)}`,
+    `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
   ];
   return { title: sanitizeLineForForge(title, 250), body: sections.join('\n\n') };
 }
 
-const rewrittenText = (branch: string): string =>
+const formatRebaseNotice = (branch: string): string =>
   `Somebody replaced the history of \`${oneLine(branch, 200)}\` during the work. This change was then moved to the new history, and not tested there.`;
 
-const mergedText = (branch: string): string =>
+const formatMergeNotice = (branch: string): string =>
   `A workflow changed on \`${oneLine(branch, 200)}\` during the work. This change was then merged with that branch, and not tested again.`;
 
 const missingSignatureText = [
@@ -81,7 +89,7 @@ const missingSignatureText = [
   'or let git sign on your PCs: set `commit.gpgsign` and a `user.signingkey` that needs no password.',
 ].join(' ');
 
-const leftBehindText = (paths: readonly string[]): string =>
+const formatStrayPaths = (paths: readonly string[]): string =>
   `**Not included:** files that a tool wrote, or that the agent did not commit.\n\n${toCodeBlock(paths.join('\n'), 2_000)}`;
 
 const missingSignOffText = [
@@ -93,11 +101,11 @@ const missingSignOffText = [
  * Lists deleted and skipped tests. Removing a test is an easy way to make a suite pass, so reviewers should check these
  * first.
  */
-const weakenedText = ({ deleted, skipped }: WeakenedTests): readonly string[] => [
-  ...(deleted.length === 0 ? [] : [`**Deleted tests:**\n\n${toCodeBlock(deleted.join('\n'), 2_000)}`]),
-  ...(skipped.length === 0
+const formatWeakenedTests = ({ deletedFiles, filesWithNewSkips }: WeakenedTests): readonly string[] => [
+  ...(deletedFiles.length === 0 ? [] : [`**Deleted tests:**\n\n${toCodeBlock(deletedFiles.join('\n'), 2_000)}`]),
+  ...(filesWithNewSkips.length === 0
     ? []
-    : [`**Some tests in these files no longer run:**\n\n${toCodeBlock(skipped.join('\n'), 2_000)}`]),
+    : [`**Some tests in these files no longer run:**\n\n${toCodeBlock(filesWithNewSkips.join('\n'), 2_000)}`]),
 ];
 
 /** Maximum length of an inlined patch, in characters. GitHub allows 65,536 for the whole description. */
@@ -107,7 +115,7 @@ const maxPatchLength = 20_000;
  * Describes the excluded workflow changes. The patch is inlined verbatim so that it can be applied. The code fence is
  * longer than any run of backticks in the patch, so the patch cannot close the block.
  */
-function leftOutText({ files, patch }: ExcludedChanges, task: string): string {
+function formatExcludedWorkflows({ files, patch }: ExcludedChanges, taskId: string): string {
   const risk = 'would run with the secrets of this repository before anybody has reviewed them';
   const intro = `**Not included: changes to workflows**, which ${risk}.`;
   const backtickRuns = patch.slice(0, maxPatchLength).match(/`+/g) ?? [];
@@ -116,15 +124,15 @@ function leftOutText({ files, patch }: ExcludedChanges, task: string): string {
     return `${intro} To add them, apply this patch with \`git apply\`:\n\n${fence}diff\n${patch}${fence}`;
   }
   const list = toCodeBlock(files.join('\n'), 2_000);
-  return `${intro} The patch is too long for this page: \`peer logs ${task}\` shows it. It changes:\n\n${list}`;
+  return `${intro} The patch is too long for this page: \`peer logs ${taskId}\` shows it. It changes:\n\n${list}`;
 }
 
-const modelsText = ({ models = [] }: WorkDescription): string =>
+const formatModels = ({ models = [] }: WorkDescription): string =>
   models.length === 0 ? '' : `, with ${models.map((name) => `\`${name}\``).join(', then ')}`;
 
 /**
- * Returns an empty string if no agent reported a cost. The text omits the number of attempts, because some may never
- * have started.
+ * Formats the total cost, or returns an empty string if no agent reported one. Omits the number of attempts, because
+ * some attempts may never have started an agent.
  */
-const costText = (costUsd: number, attempt: number): string =>
+const formatCost = (costUsd: number, attempt: number): string =>
   costUsd === 0 ? '' : ` It cost ${formatUsd(costUsd)}${attempt > 1 ? ' over all attempts' : ''}.`;

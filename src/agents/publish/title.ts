@@ -10,11 +10,11 @@ export interface TitleInput {
 }
 
 /**
- * The title of a change, in the style of the repository. `subjects` are the first lines of its recent commits. If most
- * of them follow Conventional Commits, the title does too. Otherwise it stays as the issue's author wrote it.
+ * Returns the title for a change in the style of the repository. Uses the Conventional Commits format if most of
+ * `recentSubjects`, the subject lines of recent commits, use it. Otherwise returns the title unchanged.
  */
-export function titleFor({ title, labels }: TitleInput, subjects: readonly string[]): string {
-  const regularSubjects = subjects.filter((subject) => !/^(?:Merge|Revert) /.test(subject));
-  const areConventional = regularSubjects.filter(isConventional).length * 2 > regularSubjects.length;
-  return areConventional ? toConventionalTitle(title, labels) : title;
+export function titleFor({ title, labels }: TitleInput, recentSubjects: readonly string[]): string {
+  const nonMergeSubjects = recentSubjects.filter((subject) => !/^(?:Merge|Revert) /.test(subject));
+  const usesConventionalCommits = nonMergeSubjects.filter(isConventional).length * 2 > nonMergeSubjects.length;
+  return usesConventionalCommits ? toConventionalTitle(title, labels) : title;
 }

@@ -1,6 +1,6 @@
 import { mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { commitTree, type GitIdentity, readMessage } from '../../git/commit/commit.ts';
+import { commitTree, type GitIdentity, readCommitMessage } from '../../git/commit/commit.ts';
 import { applyChanges } from '../../git/commit/rewritten.ts';
 import { removeFolder } from '../../git/folders.ts';
 import { gitOutput, gitOutputOrNull } from '../../git/git-queries.ts';
@@ -17,7 +17,7 @@ interface UpdateFromBaseDeps {
 /**
  * Brings `commit` up to date with the tip of the base branch, and returns the new commit. A single commit is rebased.
  * Several commits get a merge commit. Returns null if `commit` already contains the tip.
- * @throws Refusal on a conflict.
+ * @throws RefusalError on a conflict.
  */
 export async function updateFromBase(
   { workspace, identity, signal }: UpdateFromBaseDeps,
@@ -26,7 +26,7 @@ export async function updateFromBase(
 ): Promise<CommitId | null> {
   const { publishDir, mirror } = workspace;
   const options = { gitDir: publishDir, signal };
-  await workspace.fetch(signal);
+  await workspace.refreshMirror(signal);
   const baseTip = await gitOutputOrNull(['rev-parse', '--verify', '--quiet', `refs/heads/${base}`], {
     gitDir: mirror.dir,
     signal,
@@ -46,11 +46,12 @@ export async function updateFromBase(
       fix: `Run \`git merge origin/${base}\`, and resolve the conflicts.`,
     });
   }
-  const show = (format: string): Promise<string> => gitOutput(['log', '-1', `--format=${format}`, commit], options);
-  const isSingleCommit = (await show('%P')) === mergeBase;
+  const readCommitField = (format: string): Promise<string> =>
+    gitOutput(['log', '-1', `--format=${format}`, commit], options);
+  const isSingleCommit = (await readCommitField('%P')) === mergeBase;
   // Copy the trailers to the merge commit: the tip's trailers identify the task that owns the branch.
   const message = isSingleCommit
-    ? await readMessage(commit, options)
-    : `Merge branch '${base}'\n\n${await show('%(trailers)')}`;
+    ? await readCommitMessage(commit, options)
+    : `Merge branch '${base}'\n\n${await readCommitField('%(trailers)')}`;
   return commitTree(identity, { message, trailers: [], tree, parents: isSingleCommit ? [to] : [commit, to] }, options);
 }

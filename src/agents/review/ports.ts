@@ -2,18 +2,24 @@ import type { Task } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/review.ts';
 
-/** Requests a review from the idle PCs that have the reviewing agent. Resolves to null if no PC reviewed the work. */
+/**
+ * Asks the idle PCs that have the requested agent for a review. Resolves to the final update, or to null if no PC
+ * reviewed the work.
+ */
 export type AskForReview = (
   request: ReviewRequest,
-  onNews: (news: ReviewUpdate) => void,
+  onUpdate: (update: ReviewUpdate) => void,
   signal: AbortSignal,
 ) => Promise<ReviewUpdate | null>;
 
-/** Reviews another PC's work. Returns null if this PC is busy or does not have the requested agent. */
-export type GiveReview = (
+/**
+ * Reviews another PC's work and resolves to the final update. Returns null if this PC is busy or lacks the requested
+ * agent.
+ */
+export type ReviewRequestHandler = (
   task: Task,
   request: ReviewRequest,
-  from: PeerId,
-  onNews: (news: ReviewUpdate) => void,
+  requester: PeerId,
+  onUpdate: (update: ReviewUpdate) => void,
   signal: AbortSignal,
 ) => Promise<ReviewUpdate> | null;

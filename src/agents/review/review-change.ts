@@ -7,7 +7,7 @@ import type { AgentRuns } from '../attempt/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
 import type { AskForReview } from './ports.ts';
-import { parseRemarks, reviewPrompt, reviewer as specialist } from './remarks.ts';
+import { buildReviewPrompt, parseRemarks, reviewerSpecialist as specialist } from './remarks.ts';
 import type { Review } from './review.ts';
 
 const reviewTimeoutMs = 15 * 60_000;
@@ -15,29 +15,29 @@ const reviewTimeoutMs = 15 * 60_000;
 export interface ReviewChangeDeps {
   readonly reviewer: Reviewer;
   /**
-   * Opens a separate sandbox for the reviewer, because the authoring agent has left files in its own sandbox's home
+   * Opens a fresh sandbox for the reviewer, so that it does not see the files that the first agent left in its home
    * folder.
    */
   readonly openSandbox: () => Sandbox;
   readonly workspace: Workspace;
-  readonly runs: AgentRuns;
+  readonly agentRuns: AgentRuns;
   readonly askForReview: AskForReview;
-  /** The checkpoint that holds the change, for a review on another PC. Null if the checkpoint could not be saved. */
-  readonly work: ReviewRequest['work'] | null;
-  /** The task as it appeared in the authoring agent's prompt. */
+  /** The saved copy of the change, for a review on another PC. Null if saving failed. */
+  readonly checkpoint: ReviewRequest['work'] | null;
+  /** The task description given to the agent that made the change. */
   readonly taskText: string;
   readonly signal: AbortSignal;
 }
 
 /**
- * Has a second agent review a finished change. The reviewer works in a copy, so it cannot modify the commit. If the
- * review fails, the change is published unreviewed.
+ * Runs a second agent to review a finished change. The reviewer works in a copy, so it cannot modify the commit. A
+ * failed review does not throw, so that the change can still be published.
  */
 export async function reviewChange(deps: ReviewChangeDeps, commit: CommitId): Promise<Review> {
-  const { reviewer, runs, signal } = deps;
-  const { name: by } = reviewer;
-  const notReviewed = (reason: string): Review => ({ by, remarks: null, said: reason });
-  if (!runs.canContinue) return notReviewed('had no time or budget left');
+  const { reviewer, agentRuns, signal } = deps;
+  const { name: reviewerName } = reviewer;
+  const failedReview = (reason: string): Review => ({ by: reviewerName, remarks: null, details: reason });
+  if (!agentRuns.canContinue) return failedReview('had no time or budget left');
   const executor = 'reason' in reviewer ? createRemoteExecutor(deps, reviewer) : reviewer;
   const outcome = await runReviewer(deps, executor, commit).catch((error: unknown): ExecutorOutcome => {
     signal.throwIfAborted();
@@ -47,33 +47,33 @@ export async function reviewChange(deps: ReviewChangeDeps, commit: CommitId): Pr
   switch (outcome.type) {
     case 'finished': {
       const remarks = parseRemarks(outcome.summary);
-      if (remarks === null) return notReviewed('did not say what it found');
-      return { by, remarks: remarks.length, said: remarks.map((remark) => `- ${remark}`).join('\n') };
+      if (remarks === null) return failedReview('did not say what it found');
+      return { by: reviewerName, remarks: remarks.length, details: remarks.map((remark) => `- ${remark}`).join('\n') };
     }
     case 'failed':
-      return notReviewed(`failed: ${outcome.reason}`);
+      return failedReview(`failed: ${outcome.reason}`);
     case 'quota':
-      return notReviewed(
+      return failedReview(
         outcome.why.code === 'api-down' ? 'could not reach its model' : 'has reached its usage limit, or cannot log in',
       );
     case 'asked':
     case 'interrupted':
-      return notReviewed('did not finish');
+      return failedReview('did not finish');
   }
 }
 
-/** Creates a stand-in executor for an agent that this PC lacks. The executor delegates the review to another PC. */
+/** Creates an executor that delegates the review to another PC, because this PC does not have the reviewing agent. */
 const createRemoteExecutor = (
-  { askForReview, work }: ReviewChangeDeps,
+  { askForReview, checkpoint }: ReviewChangeDeps,
   { name, reason }: NoExecutor & { readonly name: string },
 ): Executor => ({
   name,
-  session: null,
-  // The other PC's daily budget applies, not this PC's.
+  sessionFormat: null,
+  // The cost counts against the other PC's daily budget, not against this PC's.
   isPrepaid: true,
-  usable: async () => ({ usable: true }),
+  checkUsability: async () => ({ isUsable: true }),
   run: async ({ task, prompt, limits, signal }, onEvent) => {
-    const onNews = ({ progress, costUsd, by: peer }: ReviewUpdate): void => {
+    const onUpdate = ({ progress, costUsd, by: peer }: ReviewUpdate): void => {
       if (progress !== '') onEvent({ type: 'progress', text: progress });
       if (costUsd !== null)
         onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd, review: { agent: name, peer, costUsd } });
@@ -85,19 +85,20 @@ const createRemoteExecutor = (
       prompt,
       limits: { wallMs: Math.ceil(limits.wallMs), idleMs, costUsd },
     };
-    // One deadline covers all the PCs that are asked in turn.
+    // PCs are asked one after another, and all of them share this deadline.
     const deadlineSignal = AbortSignal.any([signal, AbortSignal.timeout(request.limits.wallMs)]);
-    const finalUpdate = work === null ? null : await askForReview({ ...request, work }, onNews, deadlineSignal);
+    const finalUpdate =
+      checkpoint === null ? null : await askForReview({ ...request, work: checkpoint }, onUpdate, deadlineSignal);
     if (finalUpdate?.end === undefined)
       return { type: 'failed', reason: `no free PC has it, and the one that did the work cannot run it: ${reason}` };
-    onNews(finalUpdate);
+    onUpdate(finalUpdate);
     const { said, trouble } = finalUpdate.end;
     return trouble === null ? { type: 'finished', summary: said } : { type: 'failed', reason: trouble };
   },
 });
 
 async function runReviewer(
-  { openSandbox, workspace, runs, taskText, signal }: ReviewChangeDeps,
+  { openSandbox, workspace, agentRuns, taskText, signal }: ReviewChangeDeps,
   executor: Executor,
   commit: CommitId,
 ): Promise<ExecutorOutcome> {
@@ -106,13 +107,13 @@ async function runReviewer(
     return await workspace.withDisposableClone(
       commit,
       (copy) =>
-        runs.run(executor, {
+        agentRuns.run(executor, {
           ...copy,
           sandbox,
           specialist,
-          prompt: reviewPrompt(workspace.base.commit, taskText),
+          prompt: buildReviewPrompt(workspace.base.commit, taskText),
           followUp: null,
-          maxMs: reviewTimeoutMs,
+          timeoutMs: reviewTimeoutMs,
           isReview: true,
         }),
       signal,

@@ -15,15 +15,15 @@ import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/review.t
 import { AgentRuns } from '../attempt/agent-runs.ts';
 import type { JobDeps } from '../attempt/job-deps.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
-import { reviewer as specialist } from './remarks.ts';
+import { reviewerSpecialist as specialist } from './remarks.ts';
 
 export interface RemoteReviewJob {
   readonly task: Task;
   readonly request: ReviewRequest;
-  /** The PC that did the work and holds its checkpoint. */
-  readonly from: PeerId;
+  /** The peer that made the change. The change is downloaded from it. */
+  readonly requester: PeerId;
   readonly executor: Executor;
-  readonly onNews: (update: ReviewUpdate) => void;
+  readonly onUpdate: (update: ReviewUpdate) => void;
   readonly signal: AbortSignal;
 }
 
@@ -34,51 +34,51 @@ export async function reviewForPeer(deps: RemoteReviewDeps, job: RemoteReviewJob
   let latest: ReviewUpdate = { progress: '', costUsd: null };
   const sendUpdate = (update: Partial<ReviewUpdate>): void => {
     latest = { ...latest, ...update };
-    job.onNews(secrets.redactDeep(latest));
+    job.onUpdate(secrets.redactDeep(latest));
   };
-  const finalUpdate = (summary: string | null, errorMessage: string | null): ReviewUpdate =>
+  const toFinalUpdate = (summary: string | null, errorMessage: string | null): ReviewUpdate =>
     secrets.redactDeep({ ...latest, end: { said: summary, trouble: errorMessage } });
   try {
     const outcome = await runReview(deps, job, sendUpdate);
-    if (outcome.type === 'finished') return finalUpdate(clip(outcome.summary ?? '', Limits.prompt / 2), null);
+    if (outcome.type === 'finished') return toFinalUpdate(clip(outcome.summary ?? '', Limits.prompt / 2), null);
     const reason = outcome.type === 'failed' ? outcome.reason : 'it has reached its usage limit, or cannot go on';
-    return finalUpdate(null, oneLine(reason, Limits.reason));
+    return toFinalUpdate(null, oneLine(reason, Limits.reason));
   } catch (error) {
-    return finalUpdate(null, oneLine(messageOf(error), Limits.reason));
+    return toFinalUpdate(null, oneLine(messageOf(error), Limits.reason));
   }
 }
 
 async function runReview(
   { home, files, forgeFor, sandboxes, mirrors, processTagPrefix }: RemoteReviewDeps,
-  { task, request, from, executor, signal }: RemoteReviewJob,
+  { task, request, requester, executor, signal }: RemoteReviewJob,
   sendUpdate: (update: Partial<ReviewUpdate>) => void,
 ): Promise<ExecutorOutcome> {
   const { repository, source } = task.body;
   const forge = forgeFor(repository, source.type === 'pull' ? source.fork : undefined);
   if ('noAccess' in forge) return { type: 'failed', reason: 'cannot read the repository there' };
-  // If the peer is killed, the next start cleans up this folder.
+  // If this process is killed, it cleans up the `work` folder at its next start.
   const folder = join(home, 'work');
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const root = await mkdtemp(join(folder, 'review-'));
   const sandbox = sandboxes.open(() => {});
-  let release = (): void => {};
+  let releaseMirror = (): void => {};
   try {
     const remote = await forge.remote();
     const mirror = await mirrors.acquire(remote, signal);
-    release = mirror.release;
+    releaseMirror = mirror.release;
     const mirrorDir = mirror.dir;
     const { blob, base, commit } = request.work;
-    const file = await files.fetch(task.id, blob, [from], signal);
+    const file = await files.fetch(task.id, blob, [requester], signal);
     await fetchCommit(mirrorDir, remote, base, signal);
     const gitDir = join(root, 'saved.git');
     const scratch = join(root, 'scratch');
     await mkdir(scratch);
     await unpackCheckpoint({ file, gitDir, mirrorDir, base, commit, sessionDir: null, scratch, signal });
-    const copy = await createDisposableClone({
+    const clone = await createDisposableClone({
       root,
-      name: cloneFolderName(repository),
+      repositoryName: cloneFolderName(repository),
       mirrorDir,
-      from: gitDir,
+      sourceGitDir: gitDir,
       commit,
       signal,
     });
@@ -100,10 +100,10 @@ async function runReview(
         if (event.type === 'usage') sendUpdate({ costUsd: event.costUsd });
       },
     });
-    return await runs.run(executor, { ...copy, specialist, prompt: request.prompt, followUp: null });
+    return await runs.run(executor, { ...clone, specialist, prompt: request.prompt, followUp: null });
   } finally {
     await sandbox.close();
     await removeFolder(root);
-    release();
+    releaseMirror();
   }
 }

@@ -8,25 +8,28 @@ export interface Review extends ReviewTrailer {
    * The text of the remarks, or the reason why there was no review. Absent if the review happened in an earlier
    * attempt.
    */
-  readonly said?: string;
-  /** Whether the authoring agent finished another pass after receiving the remarks. Absent if unknown. */
+  readonly details?: string;
+  /** Whether the agent that made the change has responded to the remarks. Absent if unknown. */
   readonly isAnswered?: boolean;
 }
 
 /** Formats the review as one log line. */
-export function describeReview({ by, remarks, said = '' }: Review): string {
-  if (remarks === null) return `not reviewed: ${by} ${said}`;
+export function describeReview({ by, remarks, details = '' }: Review): string {
+  if (remarks === null) return `not reviewed: ${by} ${details}`;
   return remarks === 0
     ? `${by} found nothing to correct`
-    : `${by} has ${remarksText(remarks)}: ${said.replaceAll('\n', ' ')}`;
+    : `${by} has ${formatRemarkCount(remarks)}: ${details.replaceAll('\n', ' ')}`;
 }
 
 const maxReasonLength = 500;
 
-/** Formats the review for a pull request. The reviewer's text is sanitized so that GitHub does not act on it. */
-export function reviewText({ by, remarks, said, isAnswered }: Review): string {
+/**
+ * Formats the review for a pull request. The reviewer's text is sanitized, so that it cannot mention users or close
+ * issues.
+ */
+export function formatReviewSection({ by, remarks, details, isAnswered }: Review): string {
   if (remarks === null) {
-    const reason = sanitizeLineForForge(said ?? 'could not do it in an earlier attempt', maxReasonLength).replace(
+    const reason = sanitizeLineForForge(details ?? 'could not do it in an earlier attempt', maxReasonLength).replace(
       /\.$/,
       '',
     );
@@ -38,8 +41,8 @@ export function reviewText({ by, remarks, said, isAnswered }: Review): string {
     false: ', which the agent has **not** answered',
     unknown: '',
   };
-  const sentence = `Reviewed by ${by}: ${remarksText(remarks)}${answerSuffixes[`${isAnswered ?? 'unknown'}`]}`;
-  return said === undefined ? `${sentence}.` : `${sentence}:\n\n${toCodeBlock(sanitizeForForge(said))}`;
+  const sentence = `Reviewed by ${by}: ${formatRemarkCount(remarks)}${answerSuffixes[`${isAnswered ?? 'unknown'}`]}`;
+  return details === undefined ? `${sentence}.` : `${sentence}:\n\n${toCodeBlock(sanitizeForForge(details))}`;
 }
 
-const remarksText = (count: number): string => (count === 1 ? '1 remark' : `${count} remarks`);
+const formatRemarkCount = (count: number): string => (count === 1 ? '1 remark' : `${count} remarks`);

@@ -7,7 +7,7 @@ import {
   readRepositorySpecialists,
   readUserSpecialists,
 } from './folder.ts';
-import { chooseModel, type ModelSetting } from './model.ts';
+import { chooseModel, type ModelSelectionOptions } from './model.ts';
 import { parseSpecialist } from './parse.ts';
 import {
   defaultSpecialist,
@@ -15,29 +15,34 @@ import {
   type LoadedSpecialist,
   noSpecialists,
   type Specialist,
-  type SpecialistFolder,
   SpecialistOrigins,
   type SpecialistProblem,
+  type SpecialistReadResult,
 } from './specialist.ts';
 
 /** The name of the fallback specialist, used when no other matches the task. */
 const fallbackName = 'general';
 
-/** This PC's specialists: built-in and user-defined. */
-export type SpecialistCatalogue = SpecialistFolder;
+/**
+ * This PC's built-in and user-defined specialists. A specialist is the prompt, model and tools for one kind of work.
+ */
+export type SpecialistCatalogue = SpecialistReadResult;
 
-/** Reads the specialists of this PC. `home` is the peer's state folder. It need not exist. */
+/** Reads this PC's specialists. `home` is the peer's state folder, which need not exist. */
 export async function readCatalogue(home: string): Promise<SpecialistCatalogue> {
   return mergeSpecialistFolders(await readBuiltInSpecialists(), await readUserSpecialists(home));
 }
 
-export const mergeSpecialistFolders = (...folders: readonly SpecialistFolder[]): SpecialistFolder => ({
+export const mergeSpecialistFolders = (...folders: readonly SpecialistReadResult[]): SpecialistReadResult => ({
   specialists: folders.flatMap(({ specialists }) => specialists),
   problems: folders.flatMap(({ problems }) => problems),
-  skipped: folders.flatMap(({ skipped }) => skipped),
+  skippedFiles: folders.flatMap(({ skippedFiles }) => skippedFiles),
 });
 
-/** Resolves name clashes. A repository's file wins over the user's file, which wins over the built-in specialist. */
+/**
+ * Indexes specialists by name. If names clash, the repository's file wins over the user's file, which wins over the
+ * built-in one.
+ */
 export function resolveSpecialists(specialists: readonly LoadedSpecialist[]): ReadonlyMap<string, LoadedSpecialist> {
   const rank = ({ origin }: LoadedSpecialist): number => SpecialistOrigins.indexOf(origin);
   return new Map([...specialists].sort((a, b) => rank(a) - rank(b)).map((specialist) => [specialist.name, specialist]));
@@ -45,11 +50,11 @@ export function resolveSpecialists(specialists: readonly LoadedSpecialist[]): Re
 
 export interface SpecialistChoice {
   readonly specialist: Specialist;
-  /** For the attempt's log: which specialist was chosen, and which of the repository's files were ignored. */
-  readonly notes: readonly string[];
+  /** Lines for the attempt's log: the chosen specialist, and any files that were ignored. */
+  readonly logLines: readonly string[];
 }
 
-/** Returns the specialist for the first specialty that has one. Falls back to `general`. */
+/** Returns the first specialist that is named after one of `specialties`. Falls back to `general`. */
 function findSpecialist(
   specialties: readonly string[],
   specialists: readonly LoadedSpecialist[],
@@ -62,21 +67,26 @@ function findSpecialist(
 export async function chooseSpecialist(
   task: Task,
   catalogue: SpecialistCatalogue,
-  repository: string,
-  setting: ModelSetting = { model: null, hasFailed: false },
+  repositoryDir: string,
+  setting: ModelSelectionOptions = { model: null, hasFailed: false },
 ): Promise<SpecialistChoice> {
   const { specialties } = task.body.requires;
-  const localFolder = { ...noSpecialists, specialists: [...specialistsOfTask(task), ...catalogue.specialists] };
-  const merged = mergeSpecialistFolders(localFolder, await readRepositorySpecialists(repository));
-  const specialist = findSpecialist(specialties, merged.specialists);
+  const localSpecialists = {
+    ...noSpecialists,
+    specialists: [...parseEmbeddedSpecialist(task), ...catalogue.specialists],
+  };
+  const allSpecialists = mergeSpecialistFolders(localSpecialists, await readRepositorySpecialists(repositoryDir));
+  const specialist = findSpecialist(specialties, allSpecialists.specialists);
   const isMissing = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
   const choiceText =
-    specialist === undefined ? 'no specialist' : `specialist ${specialist.name} (${originText(specialist)})`;
+    specialist === undefined
+      ? 'no specialist'
+      : `specialist ${specialist.name} (${formatSpecialistOrigin(specialist)})`;
   return {
     specialist: { ...(specialist ?? defaultSpecialist), ...chooseModel(task, specialist, setting) },
-    notes: [
-      ...merged.problems.map((problem) => `left out: ${formatSpecialistProblem(problem)}`),
-      ...merged.skipped.map(formatSpecialistProblem),
+    logLines: [
+      ...allSpecialists.problems.map((problem) => `left out: ${formatSpecialistProblem(problem)}`),
+      ...allSpecialists.skippedFiles.map(formatSpecialistProblem),
       ...(specialist?.warnings ?? []).map(formatSpecialistProblem),
       ...(isMissing ? [`neither this PC nor the task has a specialist for ${specialties.join(', ')}`] : []),
       choiceText,
@@ -85,17 +95,18 @@ export async function chooseSpecialist(
 }
 
 /**
- * Parses the specialist that the submitter sent with the task. This PC's own file of the same name is listed later, so
- * it wins.
+ * Parses the specialist file that is embedded in the task, if any. A user's file of the same name on this PC takes
+ * precedence.
  */
-function specialistsOfTask({ body: { requires } }: Task): readonly LoadedSpecialist[] {
+function parseEmbeddedSpecialist({ body: { requires } }: Task): readonly LoadedSpecialist[] {
   const parsed = requires.specialist && parseSpecialist(requires.specialist.file, requires.specialist.name);
   if (parsed === undefined || !('specialist' in parsed)) return [];
   return [{ ...parsed.specialist, origin: 'home', path: 'sent with the task', warnings: [] }];
 }
 
 /**
- * Embeds the user-defined specialist in a task's requirements, so that every PC can use it. `home` is the state folder.
+ * Embeds the user's matching specialist file in a task's requirements, so that every PC can use it. `home` is the
+ * peer's state folder.
  */
 export async function embedUserSpecialist(
   requires: Draft['requires'],
@@ -104,17 +115,21 @@ export async function embedUserSpecialist(
 ): Promise<Draft['requires']> {
   const specialist = findSpecialist(requires.specialties, (await readCatalogue(home)).specialists);
   if (specialist?.origin !== 'home') return requires;
-  const { text: file } = await readText(specialist.path, { limit: maxSpecialistFileBytes });
+  const { text: file } = await readText(specialist.path, { maxBytes: maxSpecialistFileBytes });
   if (Buffer.byteLength(file) <= Limits.specialist) return { ...requires, specialist: { name: specialist.name, file } };
   warn(`${specialist.path} is larger than ${Limits.specialist / 1_024} KiB, so only PCs that have this file use it`);
   return requires;
 }
 
 /** Returns the skipped files and the warnings about the loaded files. */
-export const specialistWarningsOf = ({ specialists, skipped }: SpecialistFolder): readonly SpecialistProblem[] => [
-  ...skipped,
+export const specialistWarningsOf = ({
+  specialists,
+  skippedFiles,
+}: SpecialistReadResult): readonly SpecialistProblem[] => [
+  ...skippedFiles,
   ...specialists.flatMap(({ warnings }) => warnings),
 ];
 
 /** Returns `built in`, or the path of the file. */
-export const originText = ({ origin, path }: LoadedSpecialist): string => (origin === 'built-in' ? 'built in' : path);
+export const formatSpecialistOrigin = ({ origin, path }: LoadedSpecialist): string =>
+  origin === 'built-in' ? 'built in' : path;

@@ -7,7 +7,7 @@ import { readText, TextError } from '../../base/user-input/text-file.ts';
 import { compareStrings } from '../../protocol/values/ids.ts';
 import { resolveInstalledFile } from '../../sandbox/processes/install-snapshot.ts';
 import { type ParsedSpecialist, parseSpecialist, type SkippedSpecialistFile } from './parse.ts';
-import type { LoadedSpecialist, SpecialistFolder, SpecialistOrigin, SpecialistProblem } from './specialist.ts';
+import type { LoadedSpecialist, SpecialistOrigin, SpecialistProblem, SpecialistReadResult } from './specialist.ts';
 
 /**
  * Maximum size of a specialist file. The prompt may be passed as one command-line argument, which Linux limits to 128
@@ -18,37 +18,44 @@ const maxFiles = 1_000;
 /** Maximum number of directory entries to visit. A symlink could otherwise lead the walk across a whole disk. */
 const maxEntries = 10_000;
 
-/** A folder of specialist files, and the limit on where its symlinks may point. */
+/** A folder to read specialist files from. */
 interface SpecialistSource {
   readonly folder: string;
   readonly origin: SpecialistOrigin;
-  /** Symlinks that point outside this folder are not followed. Null allows all symlinks. */
-  readonly root: string | null;
+  /** Symlinks that point outside `symlinkRoot` are not followed. Null allows all symlinks. */
+  readonly symlinkRoot: string | null;
 }
 
-export const readBuiltInSpecialists = (): Promise<SpecialistFolder> =>
-  readSource({ folder: resolveInstalledFile(join(import.meta.dirname, 'builtin')), origin: 'built-in', root: null });
+export const readBuiltInSpecialists = (): Promise<SpecialistReadResult> =>
+  readSource({
+    folder: resolveInstalledFile(join(import.meta.dirname, 'builtin')),
+    origin: 'built-in',
+    symlinkRoot: null,
+  });
 
 /** Reads the user's specialists from the peer's state folder. Symlinks may point anywhere. */
-export const readUserSpecialists = (home: string): Promise<SpecialistFolder> =>
-  readSource({ folder: join(home, 'agents'), origin: 'home', root: null });
+export const readUserSpecialists = (home: string): Promise<SpecialistReadResult> =>
+  readSource({ folder: join(home, 'agents'), origin: 'home', symlinkRoot: null });
 
 /** Reads a repository's specialists from a clone or checkout. These files are untrusted. */
-export const readRepositorySpecialists = (root: string): Promise<SpecialistFolder> =>
-  readSource({ folder: join(root, '.claude', 'agents'), origin: 'repository', root });
+export const readRepositorySpecialists = (root: string): Promise<SpecialistReadResult> =>
+  readSource({ folder: join(root, '.claude', 'agents'), origin: 'repository', symlinkRoot: root });
 
 type WithPath<Result> = Result & { readonly path: string };
 
 /** Reads all specialist files of a source. Never rejects: an unreadable file is reported as a problem in the result. */
-async function readSource(source: SpecialistSource): Promise<SpecialistFolder> {
+async function readSource(source: SpecialistSource): Promise<SpecialistReadResult> {
   const paths: string[] = [];
   const results: (WithPath<ParsedSpecialist | SkippedSpecialistFile> | SpecialistProblem)[] = [];
-  for await (const pathOrProblem of walkMarkdownFiles(source.folder, source, { folders: new Set(), entries: 0 })) {
+  for await (const pathOrProblem of walkMarkdownFiles(source.folder, source, {
+    visitedFolders: new Set(),
+    entryCount: 0,
+  })) {
     if (typeof pathOrProblem !== 'string') results.push(pathOrProblem);
     else if (paths.push(pathOrProblem) > maxFiles) break;
   }
   const hasTooManyFiles = paths.length > maxFiles;
-  // Too many files in the user's folder keeps the peer from starting, so there is no point in reading them.
+  // Skip reading if the user's folder has too many files, because that error prevents the peer from starting anyway.
   const shouldRead = !hasTooManyFiles || source.origin === 'repository';
   for (const path of shouldRead ? paths.slice(0, maxFiles) : []) results.push(await readSpecialistFile(path, source));
   if (hasTooManyFiles) results.push(tooManyFilesProblem(source, maxFiles));
@@ -68,7 +75,7 @@ const tooManyFilesProblem = (source: SpecialistSource, limit: number): Specialis
 function groupResults(
   results: readonly (WithPath<ParsedSpecialist | SkippedSpecialistFile> | SpecialistProblem)[],
   origin: SpecialistOrigin,
-): SpecialistFolder {
+): SpecialistReadResult {
   const specialists = new Map<string, LoadedSpecialist>();
   const problems: SpecialistProblem[] = [];
   const skipped: SpecialistProblem[] = [];
@@ -86,7 +93,7 @@ function groupResults(
         });
     }
   }
-  return { specialists: [...specialists.values()], problems, skipped };
+  return { specialists: [...specialists.values()], problems, skippedFiles: skipped };
 }
 
 const toLoadedSpecialist = (
@@ -99,20 +106,17 @@ const toLoadedSpecialist = (
   warnings: warnings.map((warning) => ({ ...warning, path })),
 });
 
-const toDisplayPath = (path: string, { root }: SpecialistSource): string =>
-  root === null ? path : relative(root, path);
+const toDisplayPath = (path: string, { symlinkRoot }: SpecialistSource): string =>
+  symlinkRoot === null ? path : relative(symlinkRoot, path);
 
 /** The state of a directory walk. */
 interface WalkState {
   /** Real paths of the visited folders, to detect symlink cycles. */
-  readonly folders: Set<string>;
-  entries: number;
+  readonly visitedFolders: Set<string>;
+  entryCount: number;
 }
 
-/**
- * Recursively yields the paths of Markdown files, and any problems. Skips hidden files, which belong to editors and
- * git.
- */
+/** Recursively yields the paths of Markdown files, and a problem for each unreadable folder. Skips hidden files. */
 async function* walkMarkdownFiles(
   folder: string,
   source: SpecialistSource,
@@ -120,12 +124,12 @@ async function* walkMarkdownFiles(
 ): AsyncIterable<string | SpecialistProblem> {
   const entries: Dirent[] = [];
   try {
-    const realPath = await resolveWithin(folder, source.root);
-    if (walk.folders.has(realPath) || walk.entries > maxEntries) return;
-    walk.folders.add(realPath);
+    const realPath = await resolveWithin(folder, source.symlinkRoot);
+    if (walk.visitedFolders.has(realPath) || walk.entryCount > maxEntries) return;
+    walk.visitedFolders.add(realPath);
     for await (const entry of await opendir(realPath)) {
-      walk.entries += 1;
-      if (walk.entries > maxEntries) return yield tooManyFilesProblem(source, maxEntries);
+      walk.entryCount += 1;
+      if (walk.entryCount > maxEntries) return yield tooManyFilesProblem(source, maxEntries);
       if (!entry.name.startsWith('.')) entries.push(entry);
     }
   } catch (error) {
@@ -149,7 +153,9 @@ async function readSpecialistFile(
 ): Promise<WithPath<ParsedSpecialist | SkippedSpecialistFile> | SpecialistProblem> {
   const displayPath = toDisplayPath(path, source);
   try {
-    const { text, warning } = await readText(await resolveWithin(path, source.root), { limit: maxSpecialistFileBytes });
+    const { text, warning } = await readText(await resolveWithin(path, source.symlinkRoot), {
+      maxBytes: maxSpecialistFileBytes,
+    });
     const parsed = parseSpecialist(text, basename(path, extname(path)));
     if (warning === null || !('specialist' in parsed)) return { ...parsed, path: displayPath };
     return { ...parsed, warnings: [{ line: 1, message: warning }, ...parsed.warnings], path: displayPath };

@@ -36,8 +36,8 @@ type Fields = Omit<FrontMatter, 'body'>;
 
 /** Parses the YAML as a whole. If that fails, falls back to parsing each known field separately. */
 function parseFields(yaml: readonly string[], firstLine: number): Fields {
-  const strict = toFields(parseYaml(yaml.join('\n'), firstLine));
-  if (strict !== null) return strict;
+  const strictFields = toFields(parseYaml(yaml.join('\n'), firstLine));
+  if (strictFields !== null) return strictFields;
   const parsedBlocks = splitFieldBlocks(yaml, firstLine).map(parseFieldBlock);
   return {
     values: Object.fromEntries(parsedBlocks.flatMap(({ values }) => Object.entries(values))),
@@ -51,31 +51,32 @@ function toFields(parsed: ParsedYaml): Fields | null {
 }
 
 /**
- * Matches a line that starts one of Claude Code's fields. Any other `word:` may be part of a description, such as
- * `user: "Fix it"`.
+ * Matches a line that starts a field of Claude Code's subagent format. Only known field names match, because a
+ * description may contain lines such as `user: "Fix it"`.
  */
 const fieldStartPattern =
   /^\s?(?:name|description|tools|disallowedTools|model|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt)[:：]/;
 
+/** The lines of the front matter that belong to one field. */
 interface FieldBlock {
-  readonly line: number;
+  readonly startLine: number;
   readonly lines: readonly string[];
 }
 
 function splitFieldBlocks(yaml: readonly string[], firstLine: number): readonly FieldBlock[] {
   const starts = yaml.flatMap((line, index) => (fieldStartPattern.test(line) ? [index] : []));
-  return starts.map((start, index) => ({ line: firstLine + start, lines: yaml.slice(start, starts[index + 1]) }));
+  return starts.map((start, index) => ({ startLine: firstLine + start, lines: yaml.slice(start, starts[index + 1]) }));
 }
 
 /**
  * Leniently parses a single field. Descriptions often contain colons, quotes and examples that are not valid YAML, so
  * the fallback is the raw text.
  */
-function parseFieldBlock({ line, lines }: FieldBlock): Fields {
+function parseFieldBlock({ startLine, lines }: FieldBlock): Fields {
   const text = lines.join('\n').trimStart();
   const [, name = '', value = ''] = /^(\w+)[:：]\s*(.*)$/s.exec(text) ?? [];
-  const parsed = toFields(parseYaml(text, line));
+  const parsed = toFields(parseYaml(text, startLine));
   if (parsed !== null && name !== 'description') return parsed;
   const fieldValue = parsed?.values[name] ?? (name === 'description' ? value : (value.split('\n', 1)[0] ?? '')).trim();
-  return { values: { [name]: fieldValue }, lineOf: (field) => (field === name ? line : null) };
+  return { values: { [name]: fieldValue }, lineOf: (field) => (field === name ? startLine : null) };
 }

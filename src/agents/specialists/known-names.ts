@@ -1,6 +1,6 @@
 /**
- * The tools of Claude Code, including those of earlier versions. Other executors use the same names. Any other name is
- * probably a typo, which would silently deny the agent a tool.
+ * The tool names of Claude Code, including those of earlier versions. Specialist files use these names for every agent.
+ * An unknown name is probably a typo, which would silently deny the agent a tool.
  */
 const knownTools: readonly string[] = [
   'Bash',

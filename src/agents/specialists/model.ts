@@ -3,9 +3,10 @@ import type { Task } from '../../protocol/record.ts';
 import type { LoadedSpecialist, Specialist } from './specialist.ts';
 
 /** The inputs to model selection besides the task and its specialist. */
-export interface ModelSetting {
+export interface ModelSelectionOptions {
   /** The model set in config.json. */
   readonly model: string | null;
+  /** Whether an agent has already failed at this work. */
   readonly hasFailed: boolean;
 }
 
@@ -13,14 +14,14 @@ export interface ModelSetting {
 const smallModelPattern = /haiku|-(?:luna|mini|nano)\b/i;
 
 /**
- * Selects the model. Order of precedence: the task, a specialist from the user or repository, config.json, a built-in
- * specialist. After a failure, a specialist's small model is replaced by the configured or default model. Any other
- * model was chosen explicitly, so it stays.
+ * Selects the model. Precedence, highest first: the task, a specialist from the user or repository, config.json, a
+ * built-in specialist. After a failure, the configured or default model replaces a specialist's small model. Other
+ * models never change.
  */
 export function chooseModel(
   { body }: Task,
   specialist: LoadedSpecialist | undefined,
-  { model, hasFailed }: ModelSetting,
+  { model, hasFailed }: ModelSelectionOptions,
 ): Pick<Specialist, 'model' | 'modelAfterFailure'> {
   const specialistModel = specialist?.model ?? null;
   if (body.model !== undefined) return { model: body.model };
@@ -30,15 +31,15 @@ export function chooseModel(
 }
 
 /**
- * Whether an agent has already failed at this work: in an earlier attempt, in the previous round, or in GitHub's
- * checks.
+ * Whether an agent has already failed at this work: an earlier attempt failed, the user retried the task, or GitHub's
+ * checks failed.
  */
 export function hasFailedBefore({ failures = 0, task: { body } }: Job): boolean {
-  const isAnswer = (body.answers?.at(-1)?.question ?? '') !== '';
-  const isRetry = (body.savedWork ?? body.unsavedWork) !== undefined && !isAnswer;
+  const resumesAfterQuestion = (body.answers?.at(-1)?.question ?? '') !== '';
+  const isRetry = (body.savedWork ?? body.unsavedWork) !== undefined && !resumesAfterQuestion;
   return failures > 0 || isRetry || (body.source.type === 'pull' && body.source.why === 'checks');
 }
 
-/** Returns the specialist with its `modelAfterFailure` applied, for fixing failed work. */
+/** Returns the specialist with its model replaced by `modelAfterFailure`, if that is set. */
 export const withModelAfterFailure = (specialist: Specialist): Specialist =>
   specialist.modelAfterFailure === undefined ? specialist : { ...specialist, model: specialist.modelAfterFailure };

@@ -10,12 +10,15 @@ import type { Specialist } from './specialist.ts';
 const maxDescriptionLength = 10_000;
 const maxTools = 200;
 
-/** Also accepts `{read: true}`, the format that other agent CLIs use for tools. */
+/** A list of tools. Also accepts a map such as `{read: true}`, the format of other agent CLIs. */
 const toolsSchema = z.union([z.string(), z.array(z.string()), z.record(z.string(), z.boolean())]).nullish();
 /** Matches a tool map that only disables tools, optionally after `"*": true`. */
 const disabledToolsSchema = z.object({ '*': z.literal(true).optional() }).catchall(z.literal(false));
 
-/** Claude Code has more fields (color, hooks, permissionMode, …). They are allowed here, but have no effect. */
+/**
+ * The front matter fields that are used. Claude Code's other fields (color, hooks, permissionMode, …) are allowed but
+ * ignored.
+ */
 export const fieldsSchema = z.object({
   name: z.coerce.string().nullish(),
   description: z.coerce.string().nullish(),
@@ -26,6 +29,7 @@ export const fieldsSchema = z.object({
 
 export interface ParsedSpecialist {
   readonly specialist: Specialist;
+  /** The line number of the `name` field, for error messages. */
   readonly nameLine: number;
   /** Warnings about values that were ignored, changed or are probably a mistake. */
   readonly warnings: readonly ParseProblem[];
@@ -39,14 +43,14 @@ export interface SkippedSpecialistFile {
 const skipFile = (line: number, message: string): SkippedSpecialistFile => ({ skipped: { line, message } });
 
 /**
- * Parses a specialist file: Markdown with YAML front matter, in the format of Claude Code's subagents. Parsing is
- * lenient: most invalid fields only produce a warning. `fileName` is the name without its extension.
+ * Parses a specialist file: Markdown with YAML front matter, in the format of Claude Code's subagents. Most invalid
+ * fields only produce a warning. `fileName` has no extension, and is the specialist's default name.
  */
 export function parseSpecialist(
-  file: string,
+  fileText: string,
   fileName: string,
 ): ParsedSpecialist | SkippedSpecialistFile | ParseProblem {
-  const frontMatter = readFrontMatter(file);
+  const frontMatter = readFrontMatter(fileText);
   if (frontMatter === null) return skipFile(1, 'left out: it does not begin with --- and the name of a specialist');
   if ('message' in frontMatter) return frontMatter;
   const warnings: ParseProblem[] = [];
@@ -60,8 +64,8 @@ export function parseSpecialist(
     return skipFile(lineOf('name'), `name: left out, because it has no letters from a to z: ${nameFormatHint}`);
   const { data: disabledTools } = disabledToolsSchema.safeParse(frontMatter.values.tools);
   const tools = disabledTools === undefined ? parseTools(frontMatter, 'tools', warn) : null;
-  const denied = parseTools(frontMatter, 'disallowedTools', warn);
-  if (tools === undefined || denied === undefined) {
+  const deniedTools = parseTools(frontMatter, 'disallowedTools', warn);
+  if (tools === undefined || deniedTools === undefined) {
     const field = tools === undefined ? 'tools' : 'disallowedTools';
     return { line: lineOf(field), message: `${field}: names expected, separated by commas or as a list: Read, Grep` };
   }
@@ -75,7 +79,7 @@ export function parseSpecialist(
     });
   const description = parseDescription(frontMatter, prompt, warn);
   const disallowedTools = [
-    ...(denied ?? []),
+    ...(deniedTools ?? []),
     ...Object.keys(disabledTools ?? {}).flatMap((tool) => normalizeToolRule(tool) ?? []),
   ];
   const specialist = { name, description, prompt, model: parseModel(frontMatter, warn), tools, disallowedTools };
@@ -83,13 +87,13 @@ export function parseSpecialist(
 }
 
 /**
- * Returns `[key, intended field]` for each misspelled key. Skills use `allowed-tools`, and other CLIs use `Tools`. If
- * such a key were ignored silently, the agent would get all tools.
+ * Returns `[key, intended field]` for each misspelled key, such as `allowed-tools` or `Tools` for `tools`. Ignoring
+ * such a key silently would give the agent all tools.
  */
 const findMisspelledKeys = ({ values }: FrontMatter): readonly (readonly [string, string])[] =>
   Object.keys(values).flatMap((key) => {
-    const letters = key.toLowerCase().replaceAll(/[^a-z]|^allowed/g, '');
-    const field = Object.keys(fieldsSchema.shape).find((fieldName) => fieldName.toLowerCase() === letters);
+    const normalizedKey = key.toLowerCase().replaceAll(/[^a-z]|^allowed/g, '');
+    const field = Object.keys(fieldsSchema.shape).find((fieldName) => fieldName.toLowerCase() === normalizedKey);
     return field === undefined || field in values ? [] : [[key, field]];
   });
 
@@ -98,8 +102,8 @@ type Warn = (field: string, message: string) => void;
 const nameFormatHint = 'names have up to 40 lower-case letters, digits and dashes';
 
 /**
- * Returns the specialist's name, normalized to a valid specialty because tasks request specialists by name. Falls back
- * to the file name, then to null.
+ * Returns the specialist's name as a valid specialty (lower-case letters, digits and dashes), because tasks select
+ * specialists by specialty. Falls back to the file name. Returns null if neither is usable.
  */
 function parseName({ values }: FrontMatter, fileName: string, warn: Warn): string | null {
   const rawValue = fieldsSchema.shape.name.safeParse(values.name).data ?? '';
@@ -124,8 +128,8 @@ const toSpecialty = (text: string): string =>
     .replace(/-$/, '');
 
 /**
- * Returns the description, which is for display only, so any text is valid. Unescapes the newlines that generated files
- * contain.
+ * Returns the description, or the first line of the prompt if there is none. Unescapes newlines, which generated files
+ * often escape.
  */
 function parseDescription({ values }: FrontMatter, prompt: string, warn: Warn): string {
   const rawValue = fieldsSchema.shape.description.safeParse(values.description).data ?? '';
@@ -143,7 +147,7 @@ function parseTools({ values }: FrontMatter, field: 'tools' | 'disallowedTools',
   const parsed = fieldsSchema.shape[field].safeParse(values[field]);
   if (!parsed.success) return undefined;
   const rules = toToolRules(parsed.data ?? '');
-  // Claude Code shows `All tools` for agents without this field.
+  // Accept `All tools` too: Claude Code displays that text for an unrestricted agent.
   const allowsAllTools = rules.includes('*') || /^all(?: tools)?$/i.test(rules.join(' '));
   if (parsed.data == null || parsed.data === '' || (field === 'tools' && allowsAllTools)) return null;
   const unknownRules = rules.filter((rule) => !isSafeToolRule(rule) || normalizeToolRule(rule) === null);

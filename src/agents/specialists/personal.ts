@@ -18,29 +18,29 @@ export type McpServer =
   | { readonly type: 'http' | 'sse'; readonly url: string; readonly headers: StringMap };
 
 /**
- * The parts of the user's own Claude Code and Codex configuration that agents receive, as selected by the setting
- * `personal`.
+ * The parts of the user's own Claude Code and Codex configuration that are passed to agents. The `personal` setting
+ * lists which parts.
  */
-export interface PersonalConfig extends Pick<SandboxNeeds, 'readable' | 'hosts'> {
+export interface PersonalConfig extends Pick<SandboxNeeds, 'readablePaths' | 'hosts'> {
+  /** The text of the user's CLAUDE.md or AGENTS.md. */
   readonly instructions: string;
-  /** The folder of each skill. */
-  readonly skills: readonly string[];
-  readonly servers: Readonly<Record<string, McpServer>>;
-  /** Items of the setting that were not found on this PC. */
-  readonly missing: readonly string[];
+  readonly skillDirs: readonly string[];
+  readonly mcpServers: Readonly<Record<string, McpServer>>;
+  /** Items of the `personal` setting that were not found on this PC. */
+  readonly missingItems: readonly string[];
 }
 
 export const emptyPersonalConfig: PersonalConfig = {
   instructions: '',
-  skills: [],
-  servers: {},
-  readable: [],
+  skillDirs: [],
+  mcpServers: {},
+  readablePaths: [],
   hosts: [],
-  missing: [],
+  missingItems: [],
 };
 
 const stringMapSchema = z.record(z.string(), z.string()).default({});
-/** Accepts both Claude Code's and Codex's fields. */
+/** An MCP server definition, in Claude Code's or Codex's format. */
 const serverSchema = z.union([
   z.object({
     command: z.string(),
@@ -60,8 +60,8 @@ const serverMapSchema = z.record(z.string(), z.unknown()).default({});
 const configSchema = z.object({ mcpServers: serverMapSchema, mcp_servers: serverMapSchema });
 
 /**
- * Reads the requested items of the user's configuration. Prefers the files of the agent's own CLI, and falls back to
- * those of the other CLI.
+ * Reads the requested items of the user's configuration: `instructions`, `skills` or `mcp:<name>`. Prefers Codex's
+ * files if `agent` is `codex`, and Claude Code's files otherwise.
  */
 export async function readPersonalConfig(
   requestedItems: readonly string[],
@@ -77,7 +77,7 @@ export async function readPersonalConfig(
   const files = requestedItems.includes('instructions')
     ? inPreferredOrder(join(claudeDir, 'CLAUDE.md'), join(codexDir, 'AGENTS.md'))
     : [];
-  const texts = await Promise.all(files.map((file) => readText(file, { limit: 256 * 1024 }).catch(() => null)));
+  const texts = await Promise.all(files.map((file) => readText(file, { maxBytes: 256 * 1024 }).catch(() => null)));
   const instructions = texts.find((entry) => entry !== null)?.text.trim() ?? '';
   const folders = [...inPreferredOrder(claudeDir, codexDir), join(home, '.agents')].map((folder) =>
     join(folder, 'skills'),
@@ -101,14 +101,16 @@ export async function readPersonalConfig(
     skills.length > 0 && 'skills',
     ...serverEntries.map(([name]) => `mcp:${name}`),
   ];
-  const commandWords = serverEntries.flatMap(([, entry]) => ('command' in entry ? [entry.command, ...entry.args] : []));
+  const commandLineArgs = serverEntries.flatMap(([, entry]) =>
+    'command' in entry ? [entry.command, ...entry.args] : [],
+  );
   return {
     instructions,
-    skills,
-    servers: Object.fromEntries(serverEntries),
-    readable: await findCommandLinePaths(commandWords.map((word) => `'${word}'`).join(' '), home),
+    skillDirs: skills,
+    mcpServers: Object.fromEntries(serverEntries),
+    readablePaths: await findCommandLinePaths(commandLineArgs.map((word) => `'${word}'`).join(' '), home),
     hosts: serverEntries.flatMap(([, entry]) => ('url' in entry ? [new URL(entry.url).host] : [])),
-    missing: requestedItems.filter((item) => !availableItems.includes(item)),
+    missingItems: requestedItems.filter((item) => !availableItems.includes(item)),
   };
 }
 
@@ -157,7 +159,7 @@ function parseMcpServer(definition: unknown, env: Env): McpServer | null {
 }
 
 /** Copies the skills for an agent, so that it cannot modify the user's originals. Skips unreadable skills. */
-export async function copySkills({ skills }: PersonalConfig, targetDir: string): Promise<void> {
-  for (const skill of skills)
+export async function copySkills({ skillDirs }: PersonalConfig, targetDir: string): Promise<void> {
+  for (const skill of skillDirs)
     await cp(skill, join(targetDir, basename(skill)), { recursive: true, dereference: true }).catch(() => {});
 }

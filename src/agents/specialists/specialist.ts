@@ -8,18 +8,22 @@ export interface Specialist {
   readonly prompt: string;
   /** `sonnet`, `opus`, `haiku`, or a model's id; null for the executor's default. */
   readonly model: string | null;
-  /** The model that replaces a small `model` after its work has failed. If absent, the model never changes. */
+  /**
+   * The model to switch to after a failure. Set only if `model` is a small model. Null means the executor's default.
+   */
   readonly modelAfterFailure?: string | null;
   /**
-   * Allowlist of tools. Null allows all of the executor's tools. The list can remove tools but never add any, because
-   * it may come from an untrusted repository.
+   * Allowlist of tools. Null allows all tools. The list can only restrict the executor's tools, because it may come
+   * from an untrusted repository.
    */
   readonly tools: readonly string[] | null;
   /** Denylist of tools. Takes precedence over `tools`. */
   readonly disallowedTools: readonly string[];
 }
 
-/** Where specialists come from. If names clash, the later origin in this list wins. */
+/**
+ * Where specialists come from. `home` means the user's own files. If names clash, the later origin in this list wins.
+ */
 export const SpecialistOrigins = ['built-in', 'home', 'repository'] as const;
 export type SpecialistOrigin = (typeof SpecialistOrigins)[number];
 
@@ -44,15 +48,16 @@ export interface SpecialistProblem {
 export const formatSpecialistProblem = ({ path, line, message }: SpecialistProblem): string =>
   `${formatFileLocation(path, line)}: ${message}`;
 
-export interface SpecialistFolder {
+/** The result of reading one or more folders of specialist files. */
+export interface SpecialistReadResult {
   readonly specialists: readonly LoadedSpecialist[];
   /** Errors in files that the user must fix. */
   readonly problems: readonly SpecialistProblem[];
   /** Files that define no specialist, such as a README, each with the reason. */
-  readonly skipped: readonly SpecialistProblem[];
+  readonly skippedFiles: readonly SpecialistProblem[];
 }
 
-export const noSpecialists: SpecialistFolder = { specialists: [], problems: [], skipped: [] };
+export const noSpecialists: SpecialistReadResult = { specialists: [], problems: [], skippedFiles: [] };
 
 /** The fallback if no specialist matches the task. */
 export const defaultSpecialist: Specialist = {

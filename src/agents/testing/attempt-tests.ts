@@ -14,10 +14,10 @@ import { composeProjectName, removeComposeProject } from '../../sandbox/processe
 import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
 import { cannotTestCause } from '../attempt-result.ts';
 import { projectSettingsFor } from './project-settings.ts';
-import { createShellLogger, setupLogLines, setupNotes } from './setup-text.ts';
+import { createShellLogger, formatSetupLogLines, formatSetupNotes } from './setup-text.ts';
 import { unpublishedFilesVerdict } from './verdict-text.ts';
 
-export interface TestContext extends StepDeps, Pick<JobDeps, 'setup' | 'verify' | 'warm' | 'baseResults'> {
+export interface TestContext extends StepDeps, Pick<JobDeps, 'setup' | 'verify' | 'warmCache' | 'baseResultCache'> {
   readonly task: Task;
 }
 
@@ -27,15 +27,15 @@ export interface ChangeUnderTest {
   /** Null if tests are disabled. */
   readonly plan: TestPlan | null;
   /** Hash of the commit's files. Two commits with identical files have the same hash. */
-  readonly content: string;
-  readonly paths: readonly string[];
+  readonly contentHash: string;
+  readonly changedPaths: readonly string[];
 }
 
-/** Sets up an attempt's clone before the agent starts, and tests the agent's changes. */
+/** Sets up the project in an attempt's clone before the agent starts, and runs the tests on the agent's changes. */
 export class AttemptTests {
   readonly checkout: Checkout;
-  /** Notes about the setup for the agent's prompt. */
-  notes: readonly string[] = [];
+  /** Notes about the project setup, for the agent's prompt. */
+  setupNotes: readonly string[] = [];
   readonly #context: TestContext;
   /** The test plan for the task's folder, as it was before the agent started. */
   readonly #initialPlan: TestPlan | null;
@@ -50,14 +50,20 @@ export class AttemptTests {
     const { workspace, sandbox } = context;
     const options = toCheckoutOptions(context, {
       sandbox,
-      places: workspace.places,
+      paths: workspace.sandboxPaths,
       files: await workspace.listInitialFiles(context.signal),
     });
-    const checkout = await Checkout.open({ ...options, baseline: (await workspace.baseline(context.signal)).files });
+    const checkout = await Checkout.open({
+      ...options,
+      baselineFiles: (await workspace.getBaseline(context.signal)).files,
+    });
     return new AttemptTests(context, checkout, await checkout.planTests([`${options.folder}/`]));
   }
 
-  /** The test commands as one shell line, for the agent's prompt. Null if there are no tests yet. */
+  /**
+   * The test commands as one shell line, for the agent's prompt. Null if the project had no tests when the attempt
+   * began.
+   */
   get commandLine(): string | null {
     const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
     const lines = (this.#initialPlan?.suites ?? [])
@@ -76,28 +82,32 @@ export class AttemptTests {
 
   /** Runs the project's setup. If a step fails, the agent still starts, and its prompt mentions the failure. */
   async setUp(): Promise<void> {
-    const { task, workspace, freeBytes, warm, signal, reportProgress } = this.#context;
-    const { missing } = this.checkout.toolchain;
-    if (missing !== null) reportProgress(`the repository asks for ${missing.subject}, which is not on this PC`);
+    const { task, workspace, freeBytes, warmCache, signal, reportProgress } = this.#context;
+    const { missingVersion } = this.checkout.toolchain;
+    if (missingVersion !== null)
+      reportProgress(`the repository asks for ${missingVersion.subject}, which is not on this PC`);
     if (!this.checkout.needsSetup) return;
-    const spaceWatch = new DiskSpaceMonitor(workspace.folder, freeBytes);
-    const deadline = createSetupDeadline(task.body.limits, AbortSignal.any([signal, spaceWatch.signal]));
-    // The setup is untrusted if a pull request, an earlier attempt or the agent that wrote the base branch may have
-    // changed its commands.
+    const diskMonitor = new DiskSpaceMonitor(workspace.executorDir, freeBytes);
+    const deadline = createSetupDeadline(task.body.limits, AbortSignal.any([signal, diskMonitor.signal]));
+    // Trust the setup commands only if no pull request and no agent can have changed them. Agents write the `peer/`
+    // branches.
     const isTrusted =
-      task.body.source.type !== 'pull' && !workspace.isContinued && !workspace.base.branch.startsWith('peer/');
+      task.body.source.type !== 'pull' && !workspace.hasEarlierWork && !workspace.base.branch.startsWith('peer/');
     try {
-      const { lent, steps } = await workspace.prepare(() => this.checkout.setUp(isTrusted, deadline), signal);
-      await workspace.recordSetup(lent.files, signal);
-      for (const line of setupLogLines(lent, steps)) reportProgress(line);
-      this.notes = setupNotes(workspace.clone, lent, steps);
+      const { lendResult, steps } = await workspace.runSetupStep(
+        () => this.checkout.setUp(isTrusted, deadline),
+        signal,
+      );
+      await workspace.recordSetup(lendResult.files, signal);
+      for (const line of formatSetupLogLines(lendResult, steps)) reportProgress(line);
+      this.setupNotes = formatSetupNotes(workspace.clone, lendResult, steps);
     } catch (error) {
-      if (spaceWatch.reason === null || signal.aborted) throw error;
-      throw new HostFaultError({ code: 'disk-full', said: spaceWatch.reason }, spaceWatch.reason);
+      if (diskMonitor.abortReason === null || signal.aborted) throw error;
+      throw new HostFaultError({ code: 'disk-full', said: diskMonitor.abortReason }, diskMonitor.abortReason);
     } finally {
-      spaceWatch.close();
+      diskMonitor.close();
     }
-    warm.refillInBackground(task.body.repository);
+    warmCache.refillInBackground(task.body.repository);
   }
 
   /**
@@ -106,53 +116,59 @@ export class AttemptTests {
   async planChange(commit: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
     const { workspace } = this.#context;
     const tree = Tree.of(workspace.clone, await listTreeFiles(commit, { gitDir: workspace.publishDir, signal }));
-    const paths = tree.changedSince(Tree.of(workspace.clone, (await workspace.baseline(signal)).files));
+    const paths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
     const plan = await this.checkout.planTests(paths, tree);
-    return { commit, content: tree.hash(), paths, plan };
+    return { commit, contentHash: tree.hash(), changedPaths: paths, plan };
   }
 
   /**
-   * Runs the tests for a change. If the change seems to depend on unpublished files, the tests must also pass without
-   * those files.
+   * Runs the tests for a change. If the change seems to depend on files that will not be published, such as git-ignored
+   * files, the tests must also pass without them.
    */
   async verify(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
     const { workspace, reportProgress } = this.#context;
     const { plan, commit } = change;
     if (plan === null) return { type: 'not-run', reason: 'it is switched off for this repository' };
-    const verdictFor = (results: readonly SuiteResult[], base = new Map<string, CommandFailure>()): Verdict =>
-      computeVerdict({ plan, results, base, suspect: this.checkout.suspectedObstacle });
+    const verdictFor = (results: readonly SuiteResult[], baseFailures = new Map<string, CommandFailure>()): Verdict =>
+      computeVerdict({ plan, results, baseFailures, suspectedObstacle: this.checkout.suspectedObstacle });
     if (plan.suites.length === 0) return verdictFor([]);
-    const test = () => this.checkout.runTests(plan, deadline).finally(() => workspace.makeReadable());
-    const unpublished = await workspace.findUnpublishedFiles(commit, deadline.signal);
-    const results = await test();
-    const verdict = verdictFor(results, await this.#failuresOnBase(change, results, deadline));
-    if (verdict.type !== 'passed' || unpublished.length === 0) return verdict;
-    reportProgress(`once more without files that are not published, such as ${unpublished[0]}`);
-    const cleanVerdict = verdictFor(await workspace.withoutFiles(unpublished, test));
+    const runTests = () => this.checkout.runTests(plan, deadline).finally(() => workspace.makeReadable());
+    const unpublishedFiles = await workspace.findUnpublishedFiles(commit, deadline.signal);
+    const results = await runTests();
+    const verdict = verdictFor(results, await this.#findFailuresOnBase(change, results, deadline));
+    if (verdict.type !== 'passed' || unpublishedFiles.length === 0) return verdict;
+    reportProgress(`once more without files that are not published, such as ${unpublishedFiles[0]}`);
+    const cleanVerdict = verdictFor(await workspace.withoutFiles(unpublishedFiles, runTests));
     return cleanVerdict.type === 'passed'
       ? cleanVerdict
-      : unpublishedFilesVerdict(verdict.command, unpublished, cleanVerdict);
+      : unpublishedFilesVerdict(verdict.command, unpublishedFiles, cleanVerdict);
   }
 
-  /** Runs the failed suites on the base commit, and returns their failures there by suite id. Results are cached. */
-  async #failuresOnBase(
-    { paths }: ChangeUnderTest,
+  /**
+   * Reruns the failed suites on the base commit, without the agent's change. Returns the failures by suite id. Results
+   * are cached.
+   */
+  async #findFailuresOnBase(
+    { changedPaths }: ChangeUnderTest,
     results: readonly SuiteResult[],
     deadline: Deadline,
   ): Promise<Map<string, CommandFailure>> {
-    const { task, workspace, baseResults } = this.#context;
+    const { task, workspace, baseResultCache } = this.#context;
     const resultsToCompare = results.filter(
       (result) => result.type === 'failed' && this.#shouldCompareWithBase(result.failure),
     );
-    const { commit } = await workspace.baseline(deadline.signal);
-    const keyOf = (id: string): string => `${formatRepository(task.body.repository)} ${commit} ${task.body.path} ${id}`;
-    const uncachedIds = resultsToCompare.map(({ id }) => id).filter((id) => baseResults.get(keyOf(id)) === undefined);
+    const { commit } = await workspace.getBaseline(deadline.signal);
+    const cacheKeyOf = (id: string): string =>
+      `${formatRepository(task.body.repository)} ${commit} ${task.body.path} ${id}`;
+    const uncachedIds = resultsToCompare
+      .map(({ id }) => id)
+      .filter((id) => baseResultCache.get(cacheKeyOf(id)) === undefined);
     const freshResults =
       uncachedIds.length === 0
         ? []
-        : await this.checkout.withFreePorts(() => this.#testBase(paths, uncachedIds, deadline), deadline);
-    // A timeout on the base is not a failure if the attempt had already run out of time.
-    const hadTimeLeft = deadline.limits().wallMs > 1;
+        : await this.checkout.withFreePorts(() => this.#testBase(changedPaths, uncachedIds, deadline), deadline);
+    // A timeout on the base commit counts as a failure only if the attempt still had time left.
+    const hadTimeLeft = deadline.remainingLimits().wallMs > 1;
     const failures = new Map<string, CommandFailure>();
     for (const { id } of resultsToCompare) {
       const result = freshResults.find((candidate) => candidate.id === id);
@@ -160,53 +176,54 @@ export class AttemptTests {
         ? result?.type === 'failed'
           ? result.failure
           : null
-        : baseResults.get(keyOf(id));
-      // Do not cache a run that hit this attempt's time limit: it says nothing about the next attempt.
-      if (uncachedIds.includes(id) && failure?.code !== null) baseResults.set(keyOf(id), failure ?? null);
-      if (failure && (failure.code !== null || hadTimeLeft)) failures.set(id, failure);
+        : baseResultCache.get(cacheKeyOf(id));
+      // Do not cache a timeout (`code` is null): the next attempt may have more time.
+      if (uncachedIds.includes(id) && failure?.exitCode !== null) baseResultCache.set(cacheKeyOf(id), failure ?? null);
+      if (failure && (failure.exitCode !== null || hadTimeLeft)) failures.set(id, failure);
     }
     return failures;
   }
 
   /**
-   * Whether a failure must be compared with the base. The task's own `verify` command usually need not be: it is the
-   * goal, so it is expected to fail before the change.
+   * Whether to check if a failure also occurs on the base commit. Usually false for the task's own `verify` command,
+   * which is expected to fail until the task is done.
    */
-  #shouldCompareWithBase({ stage, code, obstacle }: CommandFailure): boolean {
+  #shouldCompareWithBase({ stage, exitCode, obstacle }: CommandFailure): boolean {
     if (stage === 'install' && obstacle?.code === 'blocked-host') return false;
-    return this.#context.task.body.verify === null || obstacle !== null || code === commandNotFoundCode;
+    return this.#context.task.body.verify === null || obstacle !== null || exitCode === commandNotFoundCode;
   }
 
   /** Runs suites on the base commit, in a separate clone and sandbox that the agent never had access to. */
   async #testBase(
     paths: readonly string[],
-    ids: readonly string[],
+    suiteIds: readonly string[],
     deadline: Deadline,
   ): Promise<readonly SuiteResult[]> {
-    const { task, workspace, warm, openSandbox } = this.#context;
+    const { task, workspace, warmCache, openSandbox } = this.#context;
     const sandbox = openSandbox();
     try {
-      return await workspace.withBaseline(async ({ places, files }) => {
-        const options = toCheckoutOptions(this.#context, { sandbox, places, files });
-        const base = await Checkout.open({
+      return await workspace.withBaselineClone(async ({ sandboxPaths, files }) => {
+        const options = toCheckoutOptions(this.#context, { sandbox, paths: sandboxPaths, files });
+        const baseCheckout = await Checkout.open({
           ...options,
           onEvent: createShellLogger(this.#context, 'without the change, '),
         });
-        const plan = await base.planTests(paths);
-        const suites = plan?.suites.filter(({ id }) => ids.includes(id)) ?? [];
+        const plan = await baseCheckout.planTests(paths);
+        const suites = plan?.suites.filter(({ id }) => suiteIds.includes(id)) ?? [];
         if (plan === null || suites.length === 0) return [];
         try {
-          const { steps } = await base.setUp(false, deadline);
-          warm.refillInBackground(task.body.repository);
-          // If the install that all suites need has failed, report that failure: a second install would fail too.
-          const failed = steps.filter((step) => step.type === 'failed');
-          const failure = failed.find(({ command }) =>
+          const { steps } = await baseCheckout.setUp(false, deadline);
+          warmCache.refillInBackground(task.body.repository);
+          // If an install command that all suites need has failed, report its failure. Running the suites would only
+          // repeat it.
+          const failedSteps = steps.filter((step) => step.type === 'failed');
+          const failure = failedSteps.find(({ command }) =>
             suites.every(({ project }) => project?.install === command),
           )?.failure;
           if (failure !== undefined) return suites.map((suite): SuiteResult => ({ ...suite, type: 'failed', failure }));
-          return await base.runTests({ projects: plan.projects, suites }, deadline);
+          return await baseCheckout.runTests({ projects: plan.projects, suites }, deadline);
         } finally {
-          await base.close();
+          await baseCheckout.close();
         }
       }, deadline.signal);
     } finally {
@@ -230,9 +247,9 @@ export class AttemptTests {
 
 function toCheckoutOptions(
   context: TestContext,
-  overrides: Pick<CheckoutOptions, 'sandbox' | 'places'> & { readonly files: readonly IndexFile[] },
+  overrides: Pick<CheckoutOptions, 'sandbox' | 'paths'> & { readonly files: readonly IndexFile[] },
 ): CheckoutOptions {
-  const { task, workspace, warm, processTagPrefix } = context;
+  const { task, workspace, warmCache, processTagPrefix } = context;
   const { repository, verify } = task.body;
   const settings = projectSettingsFor(repository, context);
   return {
@@ -240,7 +257,7 @@ function toCheckoutOptions(
     repository,
     folder: relative(workspace.clone, workspace.cwd),
     settings: { ...settings, verify: verify ?? settings.verify },
-    warm,
+    warmCache,
     tagPrefix: processTagPrefix,
     onEvent: createShellLogger(context),
   };

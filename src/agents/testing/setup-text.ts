@@ -7,7 +7,7 @@ import type { ShellEvent } from '../../project/shell/shell.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 
-/** Maximum number of characters of a failed step's output that the agent is shown. */
+/** Maximum number of characters of a failed setup step's output in the agent's prompt. */
 const maxOutputTailLength = 1_000;
 
 export const formatWithFolder = (name: string, folder: string): string =>
@@ -29,7 +29,7 @@ export const createShellLogger =
       return;
     }
     if (event.stage !== 'install') return;
-    const duration = formatElapsed(event.tookMs);
+    const duration = formatElapsed(event.durationMs);
     if (event.failure !== null)
       return reportProgress(
         `${prefix}the setup has failed after ${duration}: \`${name}\` ${event.failure.exitDescription}`,
@@ -40,10 +40,10 @@ export const createShellLogger =
   };
 
 /**
- * Returns log lines for what the shell events do not cover: missing user-provided files, restored setups and skipped
- * steps.
+ * Returns log lines for setup results that produce no shell event: user-provided files that are missing, steps restored
+ * from the cache, and skipped steps.
  */
-export const setupLogLines = ({ missing }: LendResult, steps: readonly SetupStep[]): readonly string[] => [
+export const formatSetupLogLines = ({ missing }: LendResult, steps: readonly SetupStep[]): readonly string[] => [
   ...missing.map(({ path, why }) => `\`${path}\` is not lent: ${why}`),
   ...steps.flatMap(({ type, command: { name, folder, program } }) => {
     if (type === 'restored') return [`set up from an earlier task: ${formatWithFolder(name, folder)}`];
@@ -52,8 +52,8 @@ export const setupLogLines = ({ missing }: LendResult, steps: readonly SetupStep
 ];
 
 /** Returns notes about the setup for the agent's prompt. */
-export const setupNotes = (
-  clone: string,
+export const formatSetupNotes = (
+  cloneDir: string,
   { files, missing }: LendResult,
   steps: readonly SetupStep[],
 ): readonly string[] => [
@@ -62,17 +62,17 @@ export const setupNotes = (
       `\`${path}\` is a copy of a file that is not part of the repository. You can read it, but never commit it or its values.`,
   ),
   ...missing
-    .filter(({ path }) => !existsSync(join(clone, path)))
+    .filter(({ path }) => !existsSync(join(cloneDir, path)))
     .map(({ path }) => `\`${path}\` is missing on this PC.`),
-  ...steps.flatMap((step) => stepNote(clone, step) ?? []),
+  ...steps.flatMap((step) => formatStepNote(cloneDir, step) ?? []),
 ];
 
-function stepNote(clone: string, step: SetupStep): string | null {
+function formatStepNote(cloneDir: string, step: SetupStep): string | null {
   const { name, folder } = step.command;
   const location = folder === '' ? 'here' : `in \`${folder}\``;
   if (step.type === 'lacks-program') return null;
   if (step.type !== 'failed') {
-    const venv = existsSync(join(clone, folder, '.venv')) ? ' Python packages are in `.venv`.' : '';
+    const venv = existsSync(join(cloneDir, folder, '.venv')) ? ' Python packages are in `.venv`.' : '';
     return `\`${name}\` has already run ${location}.${venv}`;
   }
   const { exitDescription, tail } = step.failure;

@@ -3,10 +3,10 @@
  * which Node 24 has but Node 22 lacks.
  */
 export class DisposeStack implements AsyncDisposable {
-  readonly #closers: (() => unknown)[] = [];
+  readonly #disposers: (() => unknown)[] = [];
 
   defer(close: () => unknown): void {
-    this.#closers.push(close);
+    this.#disposers.push(close);
   }
 
   adopt<T>(resource: T, close: (resource: T) => unknown): T {
@@ -19,7 +19,7 @@ export class DisposeStack implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const close = this.#closers.pop();
+    const close = this.#disposers.pop();
     if (close === undefined) return;
     try {
       await close();
@@ -30,8 +30,8 @@ export class DisposeStack implements AsyncDisposable {
 }
 
 /**
- * Unwraps the original error. If disposal also fails, JavaScript wraps the original in a `SuppressedError` without a
- * message.
+ * Returns the original error inside a `SuppressedError`. JavaScript throws that wrapper, which has no message, if
+ * disposal fails while another error is propagating.
  */
 export const unwrapSuppressedError = (error: unknown): unknown =>
   error instanceof Error && error.name === 'SuppressedError' && 'suppressed' in error

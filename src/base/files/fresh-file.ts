@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 
 /**
- * Writes a file in a folder that an agent had write access to. Deletes whatever is at the path first, because it could
+ * Writes a file in a folder that an untrusted agent could write to. Deletes any existing entry first, because it could
  * be a symlink to a user's file. Call this only while no agent process is running.
  */
 export async function writeFreshFile(path: string, text: string): Promise<void> {

@@ -9,4 +9,4 @@ export function parseSubfolder(text: string): string | null {
     : segments.join('/');
 }
 
-export const expectedFolder = 'expected a folder within the repository, such as packages/web';
+export const invalidFolderMessage = 'expected a folder within the repository, such as packages/web';

@@ -1,11 +1,11 @@
-/** Token and key formats of well-known services. These secrets are recognized without having been registered. */
+/** Token and key formats of well-known services. These patterns find secrets that were never registered by value. */
 const tokenPatterns: readonly RegExp[] = [
   // GitHub
   /\b(?:gh[oprsu]_|github_pat_)\w{10,}/,
   // Anthropic, OpenAI, Stripe
   /\bsk-(?:ant|proj)-[\w-]{16,}|\b[rs]k_(?:live|test)_\w{16,}/,
-  // Other `sk-` keys, npm, PyPI, Hugging Face. Requires a long random run, to skip ordinary names such as
-  // `pypi-package-template`.
+  // Other `sk-` keys, npm, PyPI, Hugging Face. Requires a long sequence of random characters, so that ordinary names
+  // such as `pypi-package-template` do not match.
   /\b(?:sk-|npm_|pypi-|hf_)[\w-]{0,60}?(?:[A-Za-z\d]{20}|[\da-f]{8}-[\da-f]{4}-)[\w-]*/,
   // GitLab, Slack, Google, AWS
   /\b(?:glpat-|xox[abeoprs]-|AIza)[\w-]{16,}|\b(?:AKIA|ASIA)[A-Z\d]{16}\b/,

@@ -1,6 +1,6 @@
 import { isOrdinaryText, minSecretLength } from './values.ts';
 
-/** One encoding of a secret, and the secret's name. */
+/** One way to write a secret, such as plain, URL-encoded or base64. `name` tells where the secret came from. */
 export interface SecretVariant {
   readonly text: string;
   readonly name: string;
@@ -12,67 +12,71 @@ export interface MatchRange {
   readonly name: string;
 }
 
-/** Length of an edge: the prefix or suffix by which a variant is indexed. */
-const edgeLength = minSecretLength;
+/** Length of the prefix and of the suffix by which each variant is indexed. "Affix" means either of them. */
+const affixLength = minSecretLength;
+/** Length of the substrings (n-grams) that the search hashes to filter out non-matching text. */
 const gramLength = 4;
-const step = edgeLength - gramLength + 1;
-const gramBits = 16;
+const stride = affixLength - gramLength + 1;
+const gramHashBits = 16;
 
 /** Hashes the four characters at `offset`. */
-const gramAt = (text: string, offset: number): number =>
+const hashGramAt = (text: string, offset: number): number =>
   ((text.charCodeAt(offset) << 12) ^
     (text.charCodeAt(offset + 1) << 8) ^
     (text.charCodeAt(offset + 2) << 4) ^
     text.charCodeAt(offset + 3)) &
-  ((1 << gramBits) - 1);
+  ((1 << gramHashBits) - 1);
 
 /**
- * Finds hundreds of secret variants in one pass. The search hashes a 4-character gram at every fifth offset. Each
- * 8-character prefix or suffix of a variant contains such a gram, so most text is rejected cheaply.
+ * Finds hundreds of secret variants in one pass. The search hashes 4 characters at every fifth offset. Any 8-character
+ * prefix or suffix of a variant covers one such sample, so most text is rejected cheaply.
  *
- * Output arrives in chunks, and long text gets truncated. A variant's prefix therefore also matches if the text is cut
- * right after it, and its suffix if the text is cut right before it.
+ * Also finds partial secrets, because text may be split into chunks or truncated. A variant's prefix matches if the
+ * text breaks off right after it. A suffix matches if the text starts right before it.
  */
 export class SecretMatcher {
-  readonly #gramFilter = new Uint8Array(1 << gramBits);
-  readonly #edges = new Map<string, { readonly form: SecretVariant; readonly at: number }[]>();
+  readonly #gramFilter = new Uint8Array(1 << gramHashBits);
+  readonly #variantsByAffix = new Map<string, { readonly variant: SecretVariant; readonly at: number }[]>();
 
   constructor(variants: readonly SecretVariant[]) {
     for (const variant of variants)
-      for (const at of new Set([0, variant.text.length - edgeLength])) this.#add(variant, at);
+      for (const at of new Set([0, variant.text.length - affixLength])) this.#add(variant, at);
   }
 
-  #add(variant: SecretVariant, at: number): void {
-    const edge = variant.text.slice(at, at + edgeLength);
-    const entries = this.#edges.get(edge);
-    if (entries === undefined) this.#edges.set(edge, [{ form: variant, at }]);
-    else entries.push({ form: variant, at });
-    for (let i = 0; i < step; i += 1) this.#gramFilter[gramAt(edge, i)] = 1;
+  #add(variant: SecretVariant, affixOffset: number): void {
+    const affix = variant.text.slice(affixOffset, affixOffset + affixLength);
+    const entries = this.#variantsByAffix.get(affix);
+    if (entries === undefined) this.#variantsByAffix.set(affix, [{ variant: variant, at: affixOffset }]);
+    else entries.push({ variant: variant, at: affixOffset });
+    for (let i = 0; i < stride; i += 1) this.#gramFilter[hashGramAt(affix, i)] = 1;
   }
 
   /** Yields the matches in order. A truncated match must have at least `minPartialLength` characters. */
   *findAll(text: string, minPartialLength: number): Iterable<MatchRange> {
     let previousEnd = 0;
-    for (let gram = step - 1; gram + gramLength <= text.length; gram += step) {
-      if (this.#gramFilter[gramAt(text, gram)] === 0) continue;
-      for (let at = Math.max(previousEnd, gram - step + 1); at <= gram; at += 1) {
-        const match = this.#matchAt(text, at, previousEnd, minPartialLength);
+    for (let gramOffset = stride - 1; gramOffset + gramLength <= text.length; gramOffset += stride) {
+      if (this.#gramFilter[hashGramAt(text, gramOffset)] === 0) continue;
+      for (let offset = Math.max(previousEnd, gramOffset - stride + 1); offset <= gramOffset; offset += 1) {
+        const match = this.#matchAt(text, offset, previousEnd, minPartialLength);
         if (match === null) continue;
         yield match;
         previousEnd = match.to;
-        at = previousEnd - 1;
+        offset = previousEnd - 1;
       }
     }
   }
 
-  #matchAt(text: string, at: number, previousEnd: number, minPartialLength: number): MatchRange | null {
+  #matchAt(text: string, offset: number, previousEnd: number, minPartialLength: number): MatchRange | null {
     let longest: MatchRange | null = null;
-    for (const { form: variant, at: edgeOffset } of this.#edges.get(text.slice(at, at + edgeLength)) ?? []) {
+    for (const { variant, at: affixOffset } of this.#variantsByAffix.get(text.slice(offset, offset + affixLength)) ??
+      []) {
       const match =
-        edgeOffset === 0 ? extendPrefixMatch(text, at, variant) : extendSuffixMatch(text, at, previousEnd, variant);
+        affixOffset === 0
+          ? extendPrefixMatch(text, offset, variant)
+          : extendSuffixMatch(text, offset, previousEnd, variant);
       const length = match.to - match.from;
       const isFullMatch = length === variant.text.length;
-      if (!isFullMatch && (length < minPartialLength || !isTruncatedMatch(text, match, edgeOffset === 0))) continue;
+      if (!isFullMatch && (length < minPartialLength || !isTruncatedMatch(text, match, affixOffset === 0))) continue;
       if (longest === null || length > longest.to - longest.from) longest = match;
     }
     return longest;
@@ -80,19 +84,19 @@ export class SecretMatcher {
 }
 
 function extendPrefixMatch(text: string, from: number, { text: variant, name }: SecretVariant): MatchRange {
-  let length = edgeLength;
+  let length = affixLength;
   while (length < variant.length && text[from + length] === variant[length]) length += 1;
   return { from, to: from + length, name };
 }
 
 function extendSuffixMatch(
   text: string,
-  at: number,
+  suffixStart: number,
   previousEnd: number,
   { text: variant, name }: SecretVariant,
 ): MatchRange {
-  let length = edgeLength;
-  const to = at + edgeLength;
+  let length = affixLength;
+  const to = suffixStart + affixLength;
   while (
     length < variant.length &&
     to - length > previousEnd &&
@@ -103,12 +107,12 @@ function extendSuffixMatch(
 }
 
 /**
- * Whether the text ends or was truncated on the incomplete side of a partial match. Returns false if the match is an
- * ordinary word.
+ * Whether a partial match looks like a truncated secret: a text boundary, line break or ellipsis stands where the rest
+ * of the secret would be. Returns false if the match is an ordinary word.
  */
 function isTruncatedMatch(text: string, { from, to }: MatchRange, isPrefix: boolean): boolean {
-  const isAtCut = isPrefix
+  const isAtTruncation = isPrefix
     ? /^(?:$|[\r\n…\\]|\.\.\.)/.test(text.slice(to, to + 3))
     : /(?:^|[\r\n…]|\\n|\.\.\.)$/.test(text.slice(Math.max(0, from - 3), from));
-  return isAtCut && !isOrdinaryText(text.slice(from, to));
+  return isAtTruncation && !isOrdinaryText(text.slice(from, to));
 }

@@ -5,13 +5,13 @@ import { base64Variants, encodingsOf, minSecretLength, secretsInVariable, splitS
 /** The replacement for a redacted secret. */
 const mask = '***';
 /**
- * Maximum number of secrets kept per name. Tokens rotate hourly, so the oldest have expired. A private key needs about
- * 50 entries, one per line.
+ * Maximum number of secrets kept per source name. Dropping the oldest is safe: tokens rotate hourly, and a private key
+ * needs only about 50 entries, one per line.
  */
 const maxSecretsPerName = 200;
 /**
- * Minimum length of a partial match in a file. A shorter match could be just the prefix that all tokens of a service
- * share.
+ * When scanning a file, a truncated secret must have at least this many characters to count. A shorter match could be
+ * just the prefix that all tokens of a service share.
  */
 const minPartialLengthInFile = 24;
 
@@ -42,11 +42,11 @@ const identifierFields = new Set([
 /** A registry of secrets that must not leave this PC, each named after its source. Finds and redacts them in text. */
 export class Secrets {
   readonly #variantsByName = new Map<string, readonly (readonly string[])[]>();
-  readonly #registered = new Set<string>();
+  readonly #registeredSecrets = new Set<string>();
   #matcher: SecretMatcher | null = null;
 
   get isEmpty(): boolean {
-    return this.#registered.size === 0;
+    return this.#registeredSecrets.size === 0;
   }
 
   /** Registers the environment variables that count as secrets by the rule in docs/sandbox.md. */
@@ -64,8 +64,8 @@ export class Secrets {
   }
 
   #add(name: string, secret: string, getVariants: () => readonly string[]): void {
-    if (this.#registered.has(secret)) return;
-    this.#registered.add(secret);
+    if (this.#registeredSecrets.has(secret)) return;
+    this.#registeredSecrets.add(secret);
     this.#variantsByName.set(
       name,
       [...(this.#variantsByName.get(name) ?? []), getVariants()].slice(-maxSecretsPerName),
@@ -73,7 +73,10 @@ export class Secrets {
     this.#matcher = null;
   }
 
-  /** Redacts only registered secrets. Use this for text that tools or agents process. */
+  /**
+   * Redacts registered secrets, but not other text that looks like a token. Use this for text that tools or agents
+   * process.
+   */
   redactRegistered(text: string): string {
     let redacted = '';
     let from = 0;

@@ -12,7 +12,7 @@ const numberPattern = /^[\d.,:+-]+$/;
 const pathPattern = /^(?:~|\.{1,2})?\//;
 const urlPattern = /^[a-z][a-z\d+.-]*:\/\//i;
 
-/** Whether the text has a run of 16 or more alphanumeric characters that mixes letters and digits. */
+/** Whether the text has 16 or more consecutive alphanumeric characters that mix letters and digits. */
 const looksRandom = (text: string): boolean =>
   (text.match(/[a-z\d]{16,}/gi) ?? []).some((run) => /\d/.test(run) && /[a-z]/i.test(run));
 
@@ -22,8 +22,8 @@ export const isOrdinaryText = (text: string): boolean =>
   (pathPattern.test(text) && !looksRandom(text));
 
 /**
- * Returns the secrets in an environment variable's value. That is usually the whole value or nothing: `CI`, `NODE_ENV`
- * and `PORT` are not secrets. See docs/sandbox.md for the rule.
+ * Returns the secrets in an environment variable's value: usually the whole value, or nothing for variables such as
+ * `CI` and `PORT`. See docs/sandbox.md for the rule.
  */
 export function secretsInVariable(name: string, value: string): readonly string[] {
   // `docker run --env-file` keeps the quotes around a value.
@@ -36,8 +36,8 @@ export function secretsInVariable(name: string, value: string): readonly string[
 }
 
 /**
- * Splits a secret into the strings to search for. In a multi-line value such as a private key, each line is a separate
- * secret, even if the newlines are escaped. In structured text, so is each random-looking token.
+ * Splits a secret into the strings to search for. Each line of a multi-line value, such as a private key, is searched
+ * for separately, even if the newlines are escaped. Each random-looking token inside a line is also searched for.
  */
 export function splitSecret(text: string): readonly string[] {
   const lines = text.split(/\r?\n|\\r|\\n/).map((line) => line.trim());
@@ -53,8 +53,11 @@ export function splitSecret(text: string): readonly string[] {
  */
 function secretsInUrl(text: string): readonly string[] {
   const [, password = ''] = /:\/\/[^/@\s]*?:([^/@\s]+)@/.exec(text) ?? [];
-  const keys = text.split(/[/?&=#:@]+/).filter(looksRandom);
-  return uniqueWithMinLength([...(isOrdinaryText(password) ? [] : [password, tryDecodeUri(password)]), ...keys]);
+  const randomSegments = text.split(/[/?&=#:@]+/).filter(looksRandom);
+  return uniqueWithMinLength([
+    ...(isOrdinaryText(password) ? [] : [password, tryDecodeUri(password)]),
+    ...randomSegments,
+  ]);
 }
 
 const uniqueWithMinLength = (parts: readonly string[]): readonly string[] => [
@@ -83,7 +86,10 @@ export function encodingsOf(text: string): readonly string[] {
   return [...new Set(variants)];
 }
 
-/** Returns, for each byte alignment, the substring that any base64 text containing these bytes must include. */
+/**
+ * Returns the base64 forms of `bytes` at each of the three byte alignments. The characters at both ends that depend on
+ * neighbouring bytes are dropped, so the forms also match inside longer base64 text.
+ */
 export const base64Variants = (bytes: Uint8Array): readonly string[] =>
   [0, 1, 2].flatMap((alignment) => {
     const padded = Buffer.concat([Buffer.alloc(alignment), bytes]);

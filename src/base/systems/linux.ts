@@ -1,2 +1,2 @@
-/** Only Linux has /proc, namespaces and cgroups. Also true on WSL 2. */
+/** True on Linux, including WSL 2. Guards the use of /proc, namespaces and cgroups. */
 export const isLinux = process.platform === 'linux';

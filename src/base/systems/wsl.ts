@@ -23,11 +23,11 @@ const mountedDrives = (mounts: string) =>
   mounts.split('\n').flatMap((line) => {
     const [source = '', path = '', type, options = ''] = line.split(' ');
     const isDrive = type === 'drvfs' || options.includes('aname=drvfs');
-    return isDrive ? [{ path: path.replaceAll('\\040', ' '), isC: /^C:(?:\\134)?$/i.test(source) }] : [];
+    return isDrive ? [{ path: path.replaceAll('\\040', ' '), isDriveC: /^C:(?:\\134)?$/i.test(source) }] : [];
   });
 
 /** Returns a predicate that tests whether a path is on a Windows drive. The predicate is always false outside WSL. */
-export function createWindowsPathTest(
+export function createWindowsPathPredicate(
   env: Environment = process.env,
   mounts = readFileOrEmpty('/proc/mounts'),
 ): (path: string) => boolean {
@@ -38,14 +38,16 @@ export function createWindowsPathTest(
 }
 
 /**
- * Returns the mount point of C:, or null outside WSL. WSL's own disk is a file on C:, and reports 1 TB regardless of
- * the free space there.
+ * Returns the mount point of drive C:, or null outside WSL. Check free disk space there: WSL's virtual disk is a file
+ * on C: and always claims a size of 1 TB.
  */
 export function systemDrive(env: Environment = process.env, mounts = readFileOrEmpty('/proc/mounts')): string | null {
-  return isWsl(env, mounts) ? (mountedDrives(mounts).find(({ isC }) => isC)?.path ?? '/mnt/c') : null;
+  return isWsl(env, mounts) ? (mountedDrives(mounts).find(({ isDriveC }) => isDriveC)?.path ?? '/mnt/c') : null;
 }
 
-/** Whether WSL uses NAT networking. A WSL without `wslinfo` predates mirrored mode, so it does. */
+/**
+ * Whether WSL uses NAT networking. If `wslinfo` fails, this WSL version is assumed to be too old for any other mode.
+ */
 export async function isBehindWslNat(env: Environment): Promise<boolean> {
   if (!isWsl(env)) return false;
   const { failed, stdout } = await run('wslinfo', ['--networking-mode'], { env });
@@ -62,4 +64,4 @@ export const wslShutdownWarning =
  * The command that opens a URL in the Windows browser. Unlike `cmd.exe /c start`, it does not interpret special
  * characters in the URL.
  */
-export const windowsOpener = ['rundll32.exe', 'url.dll,FileProtocolHandler'] as const;
+export const windowsOpenUrlCommand = ['rundll32.exe', 'url.dll,FileProtocolHandler'] as const;

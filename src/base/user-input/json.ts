@@ -12,15 +12,15 @@ export interface LenientJsonResult extends Omit<ParsedYaml, 'problems'> {
 const lenientSyntaxPattern = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|(?<!\S)#.*|[^\S\n\r\t ]|[“”„]/g;
 
 /**
- * Turns a non-JSON escape into the invalid `\?`, which forces a parse error. YAML has more escapes than JSON, so
- * `"C:\agent"` would otherwise silently contain a bell character.
+ * Rewrites an escape sequence that JSON does not allow to the invalid `\?`, to force a parse error. The text is parsed
+ * as YAML, which has more escapes and would silently read the `\a` in `"C:\agent"` as a bell character.
  */
 const invalidateYamlEscape = (escapeSequence: string, character: string): string =>
   '"\\/bfnrtu'.includes(character) ? escapeSequence : `\\?${character}`;
 
 /**
- * Leniently parses hand-written JSON and reports every problem. The YAML parser behind it is slow to load, so try
- * `JSON.parse` first.
+ * Parses hand-written JSON leniently, using a YAML parser, and reports every problem. The YAML parser is slow to load,
+ * so callers should try `JSON.parse` first.
  */
 export function parseLenientJson(text: string): LenientJsonResult {
   const normalized = text.replaceAll(lenientSyntaxPattern, (match) => {
@@ -32,7 +32,7 @@ export function parseLenientJson(text: string): LenientJsonResult {
     const message = text.trim() === '' ? 'the file is empty' : 'it must begin with {';
     return { value: undefined, lineOf: () => null, firstUnreliableLine: 0, problems: [{ line: null, message }] };
   }
-  const { lines, forgotten: lineEndProblems } = repairLineEnds(normalized.split('\n'));
+  const { lines, lineEndProblems } = repairLineEnds(normalized.split('\n'));
   const parsed = parseYaml(lines.join('\n'));
   const reportedLines = new Set(lineEndProblems.map(({ line }) => line));
   return {
@@ -45,8 +45,8 @@ const stringPattern = /"(?:\\.|[^"\\])*"|'[^']*'/g;
 const keyPattern = /^\s*(?:"[^"]*"|'[^']*'|\w+)\s*:/;
 
 /**
- * Adds and reports missing quotes and commas at line ends. The parser would otherwise report these errors several lines
- * too late.
+ * Inserts the quotes and commas that are missing at line ends, and reports each as a problem. The parser would report
+ * these errors several lines too late.
  */
 function repairLineEnds(originalLines: readonly string[]) {
   const lineEndProblems: ParseProblem[] = [];
@@ -63,5 +63,5 @@ function repairLineEnds(originalLines: readonly string[]) {
     }
     if (line.trim() !== '') nextLine = line;
   }
-  return { lines, forgotten: lineEndProblems };
+  return { lines, lineEndProblems: lineEndProblems };
 }

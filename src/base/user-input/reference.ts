@@ -7,11 +7,14 @@ export interface Reference {
   /** The issue or pull request number. Null for a reference to the repository itself. */
   readonly number: number | null;
   readonly isPull: boolean;
-  /** The `<branch>/<folder>` of a tree or blob URL. Not split, because branch names can contain slashes. */
+  /**
+   * The path after `/tree/` or `/blob/` in a URL, as `<branch>/<folder>`. Not split, because branch names can contain
+   * slashes.
+   */
   readonly tree: string | null;
 }
 
-/** Longer text is never a reference, and matching the link patterns against it would be slow. */
+/** Longer text is rejected without parsing, because matching the link patterns against it would be slow. */
 const maxReferenceLength = 2_000;
 
 /**
@@ -48,8 +51,8 @@ const emptyReference = { host: null, owner: null, name: null, number: null, isPu
 /** `git@host:path` → `ssh://git@host/path`, `host.name/path` → `https://host.name/path` */
 function withProtocol(input: string): string | null {
   if (/^(?:https?|ssh|git):\/\//i.test(input)) return input;
-  const [, login, path] = /^([\w.-]+@\w[\w.-]*):(?!\/)(\S+)$/.exec(input) ?? [];
-  if (login !== undefined) return `ssh://${login}/${path}`;
+  const [, userAndHost, path] = /^([\w.-]+@\w[\w.-]*):(?!\/)(\S+)$/.exec(input) ?? [];
+  if (userAndHost !== undefined) return `ssh://${userAndHost}/${path}`;
   return /^(?:[\w-]+(?:\.[\w-]+)+|localhost)(?::\d+)?\/[^/\s]+\/\S+$/.test(input) ? `https://${input}` : null;
 }
 
@@ -59,42 +62,47 @@ const pagePathPattern =
 function parseReferenceUrl(input: string): Reference | null {
   const address = withProtocol(input);
   // Also accept a URL without its host, such as `acme/widgets/issues/7`.
-  const isPartial = address === null && /^[\w-]+\/[\w.-]+\/(?:issues|pull)\/\d/.test(input);
-  const fullUrl = isPartial ? `https://host/${input}` : address;
+  const isHostOmitted = address === null && /^[\w-]+\/[\w.-]+\/(?:issues|pull)\/\d/.test(input);
+  const fullUrl = isHostOmitted ? `https://host/${input}` : address;
   if (fullUrl === null || !URL.canParse(fullUrl)) return null;
   const { protocol, hostname, host, pathname, searchParams } = new URL(fullUrl);
   const {
     owner = null,
     name = null,
     kind = '',
-    rest = '',
+    rest: subPath = '',
   } = pagePathPattern.exec(stripApiPrefix(pathname))?.groups ?? {};
   // Drop the port of an ssh or git URL: it differs from the server's web port.
   const server = protocol.startsWith('http') ? host : hostname;
-  const hostReference = { ...emptyReference, host: isPartial ? null : server.toLowerCase() };
+  const hostReference = { ...emptyReference, host: isHostOmitted ? null : server.toLowerCase() };
   // Issue lists and project boards open an issue in a side panel: `?issue=acme%7Cwidgets%7C22`. That issue takes
   // precedence over the page behind it.
-  const panel = /^([\w-]+)\|([\w.-]+)\|([1-9]\d{0,8})$/.exec(searchParams.get('issue') ?? '');
-  if (panel !== null)
-    return { ...hostReference, owner: panel[1] ?? null, name: panel[2] ?? null, number: Number(panel[3]) };
+  const panelIssueMatch = /^([\w-]+)\|([\w.-]+)\|([1-9]\d{0,8})$/.exec(searchParams.get('issue') ?? '');
+  if (panelIssueMatch !== null)
+    return {
+      ...hostReference,
+      owner: panelIssueMatch[1] ?? null,
+      name: panelIssueMatch[2] ?? null,
+      number: Number(panelIssueMatch[3]),
+    };
   if (owner === null) return null;
   const isPull = kind.startsWith('pull');
-  const [number = null] = /^[1-9]\d{0,8}(?=\/|$)/.exec(isPull || kind.startsWith('issue') ? rest : '') ?? [];
+  const [number = null] = /^[1-9]\d{0,8}(?=\/|$)/.exec(isPull || kind.startsWith('issue') ? subPath : '') ?? [];
   return {
     ...hostReference,
     owner,
     name,
     number: number === null ? null : Number(number),
     isPull,
-    tree: treeOf(kind, rest),
+    tree: treePathOf(kind, subPath),
   };
 }
 
 const stripApiPrefix = (pathname: string): string => pathname.replace(/^(?:\/api\/v3)?\/repos(?=\/[^/]+\/)/, '');
 
 /** Returns the `<branch>/<folder>` of a tree or blob URL. For a file, that is its parent folder. */
-function treeOf(kind: string, rest: string): string | null {
-  const path = kind === 'blob' ? rest.replace(/\/[^/]*$/, '') : rest;
+function treePathOf(kind: string, subPath: string): string | null {
+  const path = kind === 'blob' ? subPath.replace(/\/[^/]*$/, '') : subPath;
   if ((kind !== 'tree' && kind !== 'blob') || /%(?![\da-f]{2})/i.test(path)) return null;
   return decodeURIComponent(path).replace(/\/+$/, '');
 }

@@ -36,20 +36,20 @@ const documentSignatures = ['{\\rtf', '%PDF-', 'PK\x03\x04'];
 const guessedEncodingWarning = 'not UTF-8, so it is read as Western European text (Windows-1252): save it as UTF-8';
 
 /**
- * Decodes UTF-8 or UTF-16 (with or without a byte-order mark), or Windows-1252, a superset of Latin-1. `limit` is the
- * maximum size of the text in UTF-8 bytes.
+ * Decodes UTF-8 or UTF-16 (with or without a byte-order mark), or Windows-1252, a superset of Latin-1. `maxBytes`
+ * limits the size of the text in UTF-8.
  * @throws TextError
  */
-export function decodeText(bytes: Uint8Array, limit: number): DecodedText {
-  const start = Buffer.from(bytes.subarray(0, 8)).toString('latin1');
-  if (documentSignatures.some((signature) => start.startsWith(signature)))
+export function decodeText(bytes: Uint8Array, maxBytes: number): DecodedText {
+  const header = Buffer.from(bytes.subarray(0, 8)).toString('latin1');
+  if (documentSignatures.some((signature) => header.startsWith(signature)))
     throw new TextError('a document with formatting (RTF, PDF or DOCX): save it as plain text');
   const encoding = detectEncoding(bytes);
   const isGuessed = encoding === 'windows-1252';
   if (isGuessed) assertWesternText(bytes);
   const text = new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
   if (text.includes('\0')) throw new TextError('not a text file (it contains NUL characters): save it as UTF-8');
-  if (Buffer.byteLength(text) > limit) throw tooLargeError(limit);
+  if (Buffer.byteLength(text) > maxBytes) throw tooLargeError(maxBytes);
   return { text, warning: isGuessed ? guessedEncodingWarning : null };
 }
 
@@ -62,8 +62,8 @@ function detectEncoding(bytes: Uint8Array): string {
 }
 
 /**
- * Throws unless the bytes are plausible Windows-1252. Western words rarely have several accented letters in a row. A
- * longer run means another alphabet or corrupt UTF-8, which would silently decode to the wrong letters.
+ * Throws unless the bytes are plausible Windows-1252. Western words rarely have several accented letters in a row. Such
+ * a sequence indicates another alphabet or corrupt UTF-8, which would silently decode to the wrong letters.
  */
 function assertWesternText(bytes: Uint8Array): void {
   const lines = Buffer.from(bytes)
@@ -75,45 +75,47 @@ function assertWesternText(bytes: Uint8Array): void {
   if (badLineIndex >= 0) throw new TextError('not UTF-8: save the file as UTF-8', { line: badLineIndex + 1 });
 }
 
-const tooLargeError = (limit: number): TextError =>
-  new TextError(`larger than ${limit < 1024 ** 2 ? `${limit / 1024} KiB` : `${limit / 1024 ** 2} MiB`}: shorten it`);
+const tooLargeError = (maxBytes: number): TextError =>
+  new TextError(
+    `larger than ${maxBytes < 1024 ** 2 ? `${maxBytes / 1024} KiB` : `${maxBytes / 1024 ** 2} MiB`}: shorten it`,
+  );
 
-/** UTF-16 with CRLF line endings takes at most this many times the bytes of the same text in UTF-8. */
+/** Worst-case ratio of input size to decoded UTF-8 size: a CRLF in UTF-16 takes 4 bytes and decodes to 1. */
 const maxExpansionFactor = 4;
 
 /**
- * Reads and decodes a stream. Stops early once the text is certain to exceed `limit`.
+ * Reads and decodes a stream. Stops early once the text is certain to exceed `maxBytes`.
  * @throws TextError
  */
-export async function readTextStream(source: AsyncIterable<Uint8Array>, limit: number): Promise<DecodedText> {
+export async function readTextStream(source: AsyncIterable<Uint8Array>, maxBytes: number): Promise<DecodedText> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of source) {
     chunks.push(chunk);
     length += chunk.length;
-    if (length > maxExpansionFactor * limit) throw tooLargeError(limit);
+    if (length > maxExpansionFactor * maxBytes) throw tooLargeError(maxBytes);
   }
-  return decodeText(Buffer.concat(chunks), limit);
+  return decodeText(Buffer.concat(chunks), maxBytes);
 }
 
 interface ReadTextOptions {
-  /** See `decodeText`. */
-  readonly limit: number;
+  /** Maximum size of the decoded text, in UTF-8 bytes. */
+  readonly maxBytes: number;
   /** Allows pipes, such as a shell's `<(command)`. Reading a pipe may block forever. */
-  readonly mayBePipe?: boolean;
+  readonly allowsPipe?: boolean;
 }
 
 /**
  * Reads a text file that the user named or wrote. Follows symlinks.
  * @throws TextError
  */
-export async function readText(path: string, { limit, mayBePipe = false }: ReadTextOptions): Promise<DecodedText> {
+export async function readText(path: string, { maxBytes, allowsPipe = false }: ReadTextOptions): Promise<DecodedText> {
   try {
-    if (mayBePipe && !(await stat(path)).isFile()) return await readTextStream(createReadStream(path), limit);
+    if (allowsPipe && !(await stat(path)).isFile()) return await readTextStream(createReadStream(path), maxBytes);
     // O_NONBLOCK: opening a pipe must not block until a writer appears.
     await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     if (!(await file.stat()).isFile()) throw new TextError('not a regular file');
-    return await readTextStream(file.createReadStream({ autoClose: false }), limit);
+    return await readTextStream(file.createReadStream({ autoClose: false }), maxBytes);
   } catch (error) {
     throw error instanceof TextError ? error : await toTextError(path, error);
   }

@@ -5,8 +5,8 @@ import { decodeText } from './text-file.ts';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Variables that hold a token, key or id, none of which can contain a space. Excludes the Claude subscription token,
- * which only Claude Code reads.
+ * Variables that hold a token, key or id, none of which can contain a space. The Claude subscription token is not
+ * listed, because only Claude Code reads it.
  */
 const tokenVariables: readonly string[] = [
   'GH_TOKEN',
@@ -32,9 +32,9 @@ const pathVariables: readonly string[] = ['GITHUB_APP_PRIVATE_KEY_FILE', 'CLAUDE
 const maxSecretBytes = 16 * 1024;
 
 /**
- * Returns the environment with issue-mesh's own variables cleaned up. `.env` files, `docker run --env-file` and pasted
- * shell lines leave quotes, newlines, comments and `export NAME=` in the value. A secret's value may also be the path
- * of a file that contains the secret, as with Docker and systemd.
+ * Returns the environment with issue-mesh's variables cleaned up. Removes the quotes, newlines, comments and `export
+ * NAME=` that `.env` files and pasted shell lines leave in a value. If a secret variable holds a file path, as with
+ * Docker and systemd secrets, the file's content replaces it.
  */
 export function normalizeEnv(env: Environment): Environment {
   const mapVariables = (names: readonly string[], transform: (value: string, name: string) => string): Environment =>
@@ -57,13 +57,16 @@ export function normalizeEnv(env: Environment): Environment {
 const expandTilde = (path: string): string => path.replace(/^~(?=\/)/, () => homedir());
 
 /**
- * Normalizes the value of PEER_HOME. An existing folder is used as is, because earlier versions created folders with a
- * literal `~` or quotes in the name.
+ * Normalizes the value of PEER_HOME, the path of the state folder. If a folder with exactly that name exists, the path
+ * is used as is: earlier versions created folders with a literal `~` or quotes in the name.
  */
 export const normalizeHomePath = (path: string): string =>
   existsSync(path) ? path : expandTilde(cleanValue('PEER_HOME', path));
 
-/** Cleans up a value: `export NAME="value"` becomes `value`. For a token, so does `Bearer value # comment`. */
+/**
+ * Cleans up a value: `export NAME="value"` becomes `value`. Token variables also lose a `Bearer` prefix and a trailing
+ * `# comment`.
+ */
 function cleanValue(name: string, text: string): string {
   const value = text
     .replaceAll(/^[\s\uFEFF\u200B]+|[\s\uFEFF\u200B]+$/g, '')
@@ -75,8 +78,8 @@ function cleanValue(name: string, text: string): string {
 const unquote = (text: string): string => text.replace(/^(["'`“])(.*)(?:\1|”)$/s, '$2').trim();
 
 /**
- * Reads a secret from a file. Returns null if there is no such file, because a random secret can also begin with a
- * slash.
+ * Reads a secret from a file. Returns null if there is no such file: `path` may be a random secret that happens to
+ * begin with a slash.
  */
 function readSecretFile(path: string, name: string): string | null {
   const stats = statSync(path, { throwIfNoEntry: false });

@@ -20,10 +20,10 @@ export interface ParsedYaml {
 
 /** Parses YAML, which also covers lenient JSON. `firstLine` is the line of the file on which the YAML begins. */
 export function parseYaml(yaml: string, firstLine = 1): ParsedYaml {
-  const counter = new LineCounter();
-  const lineAt = (offset: number): number => counter.linePos(offset).line + firstLine - 1;
+  const lineCounter = new LineCounter();
+  const lineAt = (offset: number): number => lineCounter.linePos(offset).line + firstLine - 1;
   // Disable the parser's duplicate key check, which takes quadratic time. `findInvalidKeys` replaces it.
-  const options = { lineCounter: counter, prettyErrors: false, logLevel: 'error', uniqueKeys: false } as const;
+  const options = { lineCounter: lineCounter, prettyErrors: false, logLevel: 'error', uniqueKeys: false } as const;
   const document = parseDocument(yaml, options);
   const errors = document.errors.toSorted((a, b) => a.pos[0] - b.pos[0]);
   // Only a bad escape is recoverable. After any other error, the parser may misread the rest of the file.
@@ -76,16 +76,16 @@ function findInvalidKeys(document: ReturnType<typeof parseDocument>) {
 }
 
 /** The source offset and the value node of each key or item in a collection. */
-type ChildIndex = ReadonlyMap<PropertyKey, { readonly offset: number | null; readonly inside: unknown }>;
+type ChildIndex = ReadonlyMap<PropertyKey, { readonly offset: number | null; readonly valueNode: unknown }>;
 
 function indexChildren(node: unknown): ChildIndex {
   const items = isCollection(node) ? node.items : [];
   return new Map(
     items.map((item, index) => {
-      const [name, positionNode, inside] = isPair(item)
+      const [name, positionNode, valueNode] = isPair(item)
         ? [keyName(item.key), item.key, item.value]
         : [index, item, item];
-      return [name, { offset: isNode(positionNode) ? (positionNode.range?.[0] ?? null) : null, inside }];
+      return [name, { offset: isNode(positionNode) ? (positionNode.range?.[0] ?? null) : null, valueNode }];
     }),
   );
 }
@@ -109,7 +109,7 @@ function createOffsetFinder(
       const child = children.get(key);
       if (child === undefined) return offset;
       offset = child.offset ?? offset;
-      node = child.inside;
+      node = child.valueNode;
     }
     return offset;
   };

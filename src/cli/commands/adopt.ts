@@ -6,7 +6,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { hasLostMajority, isEnded } from '../../view/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
-import { parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
+import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
@@ -16,11 +16,11 @@ interface Flags {
   readonly json?: boolean;
 }
 
-export function addAdopt(program: Command, context: Context): void {
+export function addAdoptCommand(program: Command, context: Context): void {
   program
     .command('adopt')
     .description('continue a task after most of the PCs that store it are gone for good')
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option('--yes', 'do not ask')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer adopt 3f9a\n  peer adopt 3f9a --yes')
@@ -29,9 +29,9 @@ export function addAdopt(program: Command, context: Context): void {
       const task = await client.task(await resolveTaskArgument(context, client, id));
       const shortId = task.id.slice(0, 8);
       if (isEnded(task)) throw alreadyEndedError(shortId);
-      const question = adoptionWarning(task);
-      if (question === null) throw hasQuorumError(shortId);
-      if (flags.yes !== true) await confirm(context, question);
+      const warning = adoptionWarning(task);
+      if (warning === null) throw hasQuorumError(shortId);
+      if (flags.yes !== true) await confirmOrThrow(context, warning);
       const reply = await withProgress(context, 'waiting for the PCs that store the task', client.adopt(task.id));
       switch (reply.type) {
         case 'adopted': {
@@ -51,8 +51,8 @@ export function addAdopt(program: Command, context: Context): void {
 }
 
 /**
- * Returns the warning that the user must confirm before adopting the task. Null if a majority of its electors is still
- * reachable.
+ * Returns the warning that the user must confirm before adopting the task. Returns null if no adoption is needed,
+ * because most of the task's electors (the PCs that store it) are reachable.
  */
 function adoptionWarning(task: TaskJson): string | null {
   if (!hasLostMajority(task)) return null;
@@ -67,9 +67,9 @@ function adoptionWarning(task: TaskJson): string | null {
   );
 }
 
-async function confirm(context: Context, question: string): Promise<void> {
-  if (context.ask === null) throw usageError(`${question.replaceAll('\n', ' ')} Add --yes to continue`);
-  context.err(question);
+async function confirmOrThrow(context: Context, warning: string): Promise<void> {
+  if (context.ask === null) throw usageError(`${warning.replaceAll('\n', ' ')} Add --yes to continue`);
+  context.err(warning);
   const answer = await context.ask('Continue? [y/N] ');
   if (!/^y(es)?$/i.test(answer.trim())) throw new CliError(ExitCodes.failed, 'nothing was changed');
 }

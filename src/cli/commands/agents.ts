@@ -15,7 +15,7 @@ Examples:
 The exit code is 0 if all files are valid, else 2. An unknown tool or model, or
 an empty text, is only a warning.`;
 
-export function addAgents(program: Command, context: Context): void {
+export function addAgentsCommand(program: Command, context: Context): void {
   program
     .command('agents')
     .description('list the specialists and where they come from')

@@ -7,7 +7,7 @@ import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
 import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
-import { collectTaskHandles, taskArgumentHelp } from '../option-parsers.ts';
+import { collectTaskReferences, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
@@ -16,21 +16,21 @@ interface Flags {
   readonly json?: boolean;
 }
 
-export function addCancel(program: Command, context: Context): void {
+export function addCancelCommand(program: Command, context: Context): void {
   program
     .command('cancel')
     .description('cancel tasks, except those whose result is already being published')
-    .argument('<id...>', taskArgumentHelp, collectTaskHandles)
+    .argument('<id...>', taskArgumentHelp, collectTaskReferences)
     .option('--json', 'as JSON, one line for each task')
     .addHelpText('after', '\nExamples:\n  peer cancel 3f9a\n  peer cancel 12 14 15')
     .action((ids: readonly string[], flags: Flags) => forEachTask(context, ids, 'cancel', flags, cancel));
 }
 
-export function addDismiss(program: Command, context: Context): void {
+export function addDismissCommand(program: Command, context: Context): void {
   program
     .command('dismiss')
     .description('take tasks off the list of what needs you: they failed or ask, and nothing more is to be done')
-    .argument('<id...>', taskArgumentHelp, collectTaskHandles)
+    .argument('<id...>', taskArgumentHelp, collectTaskReferences)
     .option('--json', 'as JSON, one line for each task')
     .addHelpText('after', '\nExamples:\n  peer dismiss 3f9a\n  peer dismiss 12 14')
     .action((ids: readonly string[], flags: Flags) => forEachTask(context, ids, 'dismiss', flags, dismiss));
@@ -42,7 +42,7 @@ type TaskAction = (context: Context, client: ControlClient, id: string, flags: F
 async function forEachTask(
   context: Context,
   ids: readonly string[],
-  command: string,
+  commandName: string,
   flags: Flags,
   action: TaskAction,
 ) {
@@ -52,22 +52,23 @@ async function forEachTask(
     try {
       await action(context, connection.client, id, flags);
     } catch (error) {
-      const { exitCode, message } = toExitReport(error, command);
-      // Without a peer, the remaining tasks would fail too.
+      const { exitCode, message } = toExitReport(error, commandName);
+      // If no peer is reachable, the remaining tasks would fail too.
       if (ids.length === 1 || exitCode === ExitCodes.noPeer) throw error;
       context.err(`peer: ${message}`);
       failureCodes.push(exitCode);
     }
   }
   const [firstCode = ExitCodes.done] = failureCodes;
-  // On partial success, exit with the generic failure code: the usage code would imply that nothing was changed.
-  context.exit(failureCodes.length === 0 || failureCodes.length === ids.length ? firstCode : ExitCodes.failed);
+  // If only some tasks failed, exit with the generic failure code. Their own code, such as a usage error, could imply
+  // that nothing was changed.
+  context.setExitCode(failureCodes.length === 0 || failureCodes.length === ids.length ? firstCode : ExitCodes.failed);
 }
 
 async function dismiss(context: Context, client: ControlClient, id: string, { json }: Flags): Promise<void> {
   const { type, task, title } = await client.dismiss(await resolveTaskArgument(context, client, id));
-  const printed = { id: task, title, result: type } satisfies JsonOutput['dismiss'];
-  context.out(json === true ? JSON.stringify(printed) : `dismissed ${taskName(await client.task(task))}`);
+  const jsonOutput = { id: task, title, result: type } satisfies JsonOutput['dismiss'];
+  context.out(json === true ? JSON.stringify(jsonOutput) : `dismissed ${taskName(await client.task(task))}`);
 }
 
 /**
@@ -110,8 +111,8 @@ async function alreadyEndedError(client: ControlClient, task: TaskJson): Promise
   const { id, status, retriedAs } = task;
   const shortId = id.slice(0, 8);
   const retryTask = retriedAs === null ? null : await client.task(retriedAs);
-  const errorWithHint = (fix: string): CliError =>
-    new CliError(ExitCodes.failed, `${taskName(task)} has ended already: ${fix}`);
+  const errorWithHint = (hint: string): CliError =>
+    new CliError(ExitCodes.failed, `${taskName(task)} has ended already: ${hint}`);
   if (retryTask !== null && !isEnded(retryTask)) {
     const retryId = retryTask.id.slice(0, 8);
     return errorWithHint(`it was retried as ${retryId}; \`peer cancel ${retryId}\` cancels that`);

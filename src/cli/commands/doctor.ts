@@ -6,9 +6,9 @@ import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { formatTable } from '../output/table.ts';
-import { withLastOptions } from '../start/last-options.ts';
+import { mergeWithSavedOptions } from '../start/last-options.ts';
 
-export function addDoctor(program: Command, context: Context): void {
+export function addDoctorCommand(program: Command, context: Context): void {
   program
     .command('doctor')
     .description('check the setup of this PC and say how to fix problems')
@@ -22,7 +22,7 @@ export function addDoctor(program: Command, context: Context): void {
       const { checks, settings, advice } = await runChecks(context, repo);
       const isHealthy = checks.every(({ state }) => state !== 'bad');
       const rows = checks.map(({ state, name, detail }) => [stateLabels[state], name, detail]);
-      const layout = { columns: context.columns, overflow: 'wrap' } as const;
+      const layout = { terminalWidth: context.columns, overflow: 'wrap' } as const;
       // Pass `columns: null` to skip wrapping: the table already fits the terminal.
       print<'doctor'>(
         { ...context, columns: null },
@@ -30,33 +30,39 @@ export function addDoctor(program: Command, context: Context): void {
         { ok: isHealthy, checks, ...(settings && { settings }) },
         formatTable(['', 'CHECK', 'FOUND'], rows, layout) + advice,
       );
-      if (!isHealthy) context.exit(ExitCodes.failed);
+      if (!isHealthy) context.setExitCode(ExitCodes.failed);
     });
 }
 
 async function runChecks(context: Context, repo: string | undefined) {
-  const flags = await flagsOfNextStart(context);
+  const flags = await loadSavedStartFlags(context);
   if (repo === undefined) {
     const { runDoctorChecks } = await import('../doctor.ts');
     const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
     return { checks, settings: null, advice: '' };
   }
-  const { rehearseRepository } = await import('../dry-run/rehearse.ts');
-  const { checks, settings, config } = await rehearseRepository(context, repo, flags);
-  const lines = settings.map((line) => `\n  ${line}`).join(',');
-  return { checks, settings, advice: lines && `\n\nTo fix this, add to ${config}, then restart the peer:${lines}` };
+  const { dryRunRepository } = await import('../dry-run/rehearse.ts');
+  const { checks, settings, config } = await dryRunRepository(context, repo, flags);
+  const settingsText = settings.map((line) => `\n  ${line}`).join(',');
+  return {
+    checks,
+    settings,
+    advice: settingsText && `\n\nTo fix this, add to ${config}, then restart the peer:${settingsText}`,
+  };
 }
 
-/** Returns the flags that a plain `peer start` would use, which are the saved options of the last start. */
-async function flagsOfNextStart(context: Context): Promise<StartFlags> {
+/** Loads the flags that the last `peer start` saved. A `peer start` without arguments reuses them. */
+async function loadSavedStartFlags(context: Context): Promise<StartFlags> {
   const { locateHome } = await import('../../peer/home/home.ts');
-  const { addStart } = await import('./start.ts');
+  const { addStartCommand } = await import('./start.ts');
   const program = new Command();
-  addStart(program, context);
-  const [start = program] = program.commands;
+  addStartCommand(program, context);
+  const [startCommand = program] = program.commands;
   const home = locateHome(context.env);
-  // Fall back to the defaults if the saved options are invalid. A check reports that problem.
-  return withLastOptions(home, start, []).catch(() => withLastOptions(home, start, [['--defaults']]));
+  // Fall back to the defaults if the saved flags are invalid. One of the doctor's checks reports that problem.
+  return mergeWithSavedOptions(home, startCommand, []).catch(() =>
+    mergeWithSavedOptions(home, startCommand, [['--defaults']]),
+  );
 }
 
 const stateLabels: Readonly<Record<Check['state'], string>> = { good: 'ok', warning: '!', bad: 'BAD' };

@@ -5,7 +5,7 @@ import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';
 import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
-import { parseAttemptNumber, parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
+import { parseAttemptNumber, parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 
 interface Flags {
@@ -14,11 +14,11 @@ interface Flags {
   readonly json?: boolean;
 }
 
-export function addLogs(program: Command, context: Context): void {
+export function addLogsCommand(program: Command, context: Context): void {
   program
     .command('logs')
     .description('show what an agent printed, on any PC')
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option('--attempt <n>', 'which attempt (default: the latest)', parseAttemptNumber)
     .option('-f, --follow', 'keep printing until the task has ended, including later attempts')
     .option('--json', 'as JSON, one object a line')
@@ -39,11 +39,11 @@ export function addLogs(program: Command, context: Context): void {
                 times: chunk.times,
               } satisfies JsonOutput['logs']),
             );
-          else printer.add(chunk);
+          else printer.write(chunk);
         }
       } finally {
         // Flush the last line even if part of the log was unavailable.
-        printer.end();
+        printer.flush();
       }
     });
 }
@@ -59,8 +59,8 @@ class LogLinePrinter {
     this.#context = context;
   }
 
-  add({ attempt, text, times }: LogChunkJson): void {
-    if (attempt !== this.#attempt) this.end();
+  write({ attempt, text, times }: LogChunkJson): void {
+    if (attempt !== this.#attempt) this.flush();
     this.#attempt = attempt;
     const timeByLine = new Map(times?.map(({ line, at }) => [line, `${new Date(at).toTimeString().slice(0, 8)}  `]));
     const lines = (this.#partialLine + text).split('\n');
@@ -71,7 +71,7 @@ class LogLinePrinter {
     }
   }
 
-  end(): void {
+  flush(): void {
     if (this.#partialLine !== '') this.#context.out(this.#timePrefix + sanitizeLine(this.#partialLine));
     this.#partialLine = '';
     this.#timePrefix = '';

@@ -11,10 +11,10 @@ import { parseDisplayName } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { print } from '../output/print.ts';
 
-const updatesNote =
+const remoteUpdatesNotice =
   'members of the mesh can update the program on this PC; to refuse that, set "takeUpdates": false in config.json';
 
-export function addInit(program: Command, context: Context): void {
+export function addInitCommand(program: Command, context: Context): void {
   program
     .command('init')
     .description('make a new mesh with this PC as its first member')
@@ -29,7 +29,7 @@ export function addInit(program: Command, context: Context): void {
       const mesh = await initMesh(home, { name });
       const text = `made the mesh ${sanitizeName(mesh.name)}; \`peer invite\` prints the code for your other PCs`;
       print<'init'>(context, json, { mesh: mesh.name, peer }, text);
-      if (json !== true) context.err(updatesNote);
+      if (json !== true) context.err(remoteUpdatesNotice);
     });
 }
 
@@ -39,7 +39,7 @@ interface InviteFlags {
   readonly json?: boolean;
 }
 
-export function addInvite(program: Command, context: Context): void {
+export function addInviteCommand(program: Command, context: Context): void {
   program
     .command('invite')
     .description('print a join code for another PC; it works once, within 15 minutes')
@@ -63,9 +63,10 @@ peer, a program (--json, or a pipe) gets such a code too.`,
           'run `peer start` and wait until it is ready, or print the lasting key with `peer invite --with-key`';
         throw new CliError(ExitCodes.noPeer, `only a running peer can make a code that works once: ${fix}`);
       }
-      const { mesh, code, until } = singleUseInvite ?? (await createCodeWithKey(context, addresses));
-      if (json === true) return context.show(JSON.stringify({ mesh, code, until } satisfies JsonOutput['invite']));
-      context.show(code);
+      const { mesh, code, until } = singleUseInvite ?? (await createReusableJoinCode(context, addresses));
+      if (json === true)
+        return context.printUnredacted(JSON.stringify({ mesh, code, until } satisfies JsonOutput['invite']));
+      context.printUnredacted(code);
       const validityText =
         until === null
           ? `Keep the code secret: it lets any PC into the mesh, at any time.${withKey ? '' : singleUseHint}`
@@ -91,7 +92,8 @@ async function requestInvitation(context: Context): Promise<JsonOutput['invite']
   });
 }
 
-async function createCodeWithKey(context: Context, withAddresses: boolean): Promise<JsonOutput['invite']> {
+/** Creates a join code that contains the mesh key. The code never expires, and any number of PCs can use it. */
+async function createReusableJoinCode(context: Context, withAddresses: boolean): Promise<JsonOutput['invite']> {
   const { encodeKeyJoinCode } = await import('../../peer/home/join-code.ts');
   const { loadMesh } = await import('../../peer/home/mesh.ts');
   const mesh = await loadMesh(await openHome(context.env), context.env);
@@ -112,7 +114,7 @@ interface JoinFlags {
   readonly json?: boolean;
 }
 
-export function addJoin(program: Command, context: Context): void {
+export function addJoinCommand(program: Command, context: Context): void {
   program
     .command('join')
     .description('join a mesh')
@@ -135,12 +137,12 @@ code from them, leave it out, and paste it when asked.`,
       const { defaultName, readSavedName } = await import('../../peer/home/name.ts');
       const code = codeArgument ?? (await askForCode(context));
       const home = await openHome(context.env);
-      const { mesh, already } = await join(home, code, (await readSavedName(home)) ?? defaultName(), address);
+      const { mesh, wasMember } = await join(home, code, (await readSavedName(home)) ?? defaultName(), address);
       const name = sanitizeName(mesh.name);
       const joinedText = `joined the mesh ${name}; start the peer with \`peer start\``;
-      const text = already ? `this PC is already in the mesh ${name}` : joinedText;
-      print<'join'>(context, json, { mesh: mesh.name, already }, text);
-      if (json !== true && !already) context.err(updatesNote);
+      const text = wasMember ? `this PC is already in the mesh ${name}` : joinedText;
+      print<'join'>(context, json, { mesh: mesh.name, already: wasMember }, text);
+      if (json !== true && !wasMember) context.err(remoteUpdatesNotice);
     });
 }
 

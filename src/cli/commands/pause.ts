@@ -9,23 +9,23 @@ import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { isAlive } from '../start/alive.ts';
 
-export function addPause(program: Command, context: Context): void {
+export function addPauseCommand(program: Command, context: Context): void {
   program
     .command('pause')
     .description('take no new tasks on this PC until `peer resume`; running attempts continue')
     .option('--for <duration>', 'resume by itself after this time, such as 2h', parseDurationOption)
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer pause\n  peer pause --for 2h')
-    .action(async ({ json, for: forMs }: { readonly json?: boolean; readonly for?: number }) => {
-      const { until } = await clientOf(context).pauseOrResume('pause', forMs);
+    .action(async ({ json, for: durationMs }: { readonly json?: boolean; readonly for?: number }) => {
+      const { until } = await clientOf(context).pauseOrResume('pause', durationMs);
       const untilText = until === undefined ? '`peer resume`' : formatLocalTime(until);
       print<'pause'>(context, json, { paused: true, until }, `paused: this PC takes no new tasks until ${untilText}`);
-      if (forMs !== undefined && until === undefined)
+      if (durationMs !== undefined && until === undefined)
         context.err('note: the running peer is an older version, which ignores --for: run `peer restart`');
     });
 }
 
-export function addResume(program: Command, context: Context): void {
+export function addResumeCommand(program: Command, context: Context): void {
   program
     .command('resume')
     .description('take tasks again, also after a usage limit or a rejected login')
@@ -43,7 +43,7 @@ const stopTimeoutMs = 12_000;
 const exitTimeoutMs = 1_000;
 const pollIntervalMs = 50;
 
-export function addStop(program: Command, context: Context): void {
+export function addStopCommand(program: Command, context: Context): void {
   program
     .command('stop')
     .description('hand over running work to other PCs, then stop the peer')
@@ -51,7 +51,7 @@ export function addStop(program: Command, context: Context): void {
     .addHelpText('after', '\nExample:\n  peer stop')
     .action(async ({ json }: { readonly json?: boolean }) => {
       const client = clientOf(context);
-      // Ignore status errors, so that a peer of another version can still be stopped.
+      // Ignore a failed status request, so that a peer of another version can still be stopped.
       const remainingWorkNote = await client.status().then(remainingTasksText, () => null);
       const { pid } = await client.stop();
       const stopped = waitUntil(async () => !(await client.isPeerRunning()), stopTimeoutMs);
@@ -59,14 +59,14 @@ export function addStop(program: Command, context: Context): void {
         const message = `the peer (process ${pid}) has not stopped after ${stopTimeoutMs / 1_000} s: end it with \`kill ${pid}\``;
         throw new CliError(ExitCodes.failed, message);
       }
-      // Bound this wait: a zombie process stays in the process table.
+      // Wait only briefly for the process to exit: a zombie process would look alive forever.
       await waitUntil(async () => !isAlive(pid), exitTimeoutMs);
       print<'stop'>(context, json, { stopped: true, pid }, 'stopped');
       if (remainingWorkNote !== null) context.err(remainingWorkNote);
     });
 }
 
-export function addRestart(program: Command, context: Context): void {
+export function addRestartCommand(program: Command, context: Context): void {
   program
     .command('restart')
     .description('hand over running work to other PCs, then start the peer again with the same options and variables')

@@ -11,29 +11,29 @@ import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
 import {
   parseDurationOption,
   parseModelName,
-  parseTaskHandle,
+  parseTaskReference,
   parseUsdOption,
   taskArgumentHelp,
 } from '../option-parsers.ts';
 import { withProgress } from '../output/progress.ts';
-import { printSubmitted } from '../output/submitted.ts';
+import { printSubmission } from '../output/submitted.ts';
 import { taskName } from '../output/task-name.ts';
 
 interface Flags {
   readonly allowWorkflows?: boolean;
   readonly model?: string;
   readonly budgetUsd?: number;
-  /** In milliseconds. */
+  /** Time limit of each attempt, in milliseconds. */
   readonly timeout?: number;
   readonly follow?: boolean;
   readonly json?: boolean;
 }
 
-export function addRetry(program: Command, context: Context): void {
+export function addRetryCommand(program: Command, context: Context): void {
   program
     .command('retry')
     .description('continue a task that has failed, or repeat one that has ended')
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('[words...]', 'what the agent should know, or - for standard input')
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
     .option('--model <name>', 'continue with another model, such as opus', parseModelName)
@@ -69,11 +69,11 @@ Examples:
     );
 }
 
-export function addAnswer(program: Command, context: Context): void {
+export function addAnswerCommand(program: Command, context: Context): void {
   program
     .command('answer')
     .description("answer an agent's question, or tell it something while it works")
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('<text...>', 'the answer, or - for standard input')
     .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed, 3 cancelled')
     .option('--json', 'as JSON')
@@ -92,8 +92,8 @@ Example:
 }
 
 /**
- * Joins the arguments into one text, or reads stdin if the only argument is `-`. `errorSubject` is used in error
- * messages, such as `answer is`.
+ * Joins the arguments into one text, or reads stdin if the only argument is `-`. `errorSubject` names the text in error
+ * messages: `answer is` gives "the answer is empty".
  */
 async function readTextArgument(context: Context, words: readonly string[], errorSubject: string): Promise<string> {
   const isStdin = words.length === 1 && words[0] === '-';
@@ -104,7 +104,10 @@ async function readTextArgument(context: Context, words: readonly string[], erro
   return text;
 }
 
-/** Starts the next round of a task, and follows it with `--follow`. */
+/**
+ * Submits a retry or an answer, which starts the task's next round. With `--follow`, then prints its progress until it
+ * ends.
+ */
 async function startNextRound(
   context: Context,
   id: string,
@@ -120,37 +123,42 @@ async function startNextRound(
     const explanation = task && request?.answer !== undefined ? explainRefusedAnswer(task, await client.tasks()) : null;
     throw new CliError(ExitCodes.failed, explanation ?? reason);
   }
-  // With --follow, the new task's id is printed right after this text.
+  // With --follow, the text ends in "as", because the new task's id is printed right after it.
   const answeredText = `answered, the work goes on${flags.follow === true ? ' as' : ''}`;
-  const task = printSubmitted(context, reply, flags, request?.answer === undefined ? undefined : answeredText);
+  const task = printSubmission(context, reply, flags, request?.answer === undefined ? undefined : answeredText);
   for (const note of (flags.json !== true && reply.notes) || []) context.err(`note: ${sanitizeLine(note)}`);
   if (task === null) return;
   const { follow } = await import('../follow/follow.ts');
   await follow(context, client, task.id, flags.json === true);
 }
 
-/** Explains why the task cannot take an answer. Returns null if the peer's own refusal reason is enough. */
+/**
+ * Explains why the task cannot accept an answer. Returns null if there is nothing to add to the reason that the peer
+ * gave.
+ */
 function explainRefusedAnswer(task: TaskJson, tasks: readonly TaskJson[]): string | null {
   const { id, status } = task;
   if (status !== 'failed') return describeEarlierAnswer(task, tasks);
   return `${taskName(task)} has failed without a question: \`peer retry ${id.slice(0, 8)} TEXT\` tries again, and tells its agent more`;
 }
 
-/** Describes what became of an earlier answer to the task's question. Returns null if there was no earlier answer. */
+/**
+ * If the task's question was already answered, describes when, and how the work has continued. Otherwise returns null.
+ */
 function describeEarlierAnswer(task: TaskJson, tasks: readonly TaskJson[]): string | null {
   if (task.question !== null) return null;
-  // An issue number resolves to its newest task, which may be the round that the answer started. So check the previous
-  // round too.
-  const askingTask = [task, tasks.find((candidate) => candidate.id === task.retryOf)].find(
+  // An issue number resolves to the issue's newest task. The earlier answer may have created that task, so also check
+  // its predecessor.
+  const answeredTask = [task, tasks.find((candidate) => candidate.id === task.retryOf)].find(
     (candidate) => candidate?.answered !== undefined,
   );
-  const answerTask = tasks.find(({ retryOf }) => retryOf !== null && retryOf === askingTask?.id);
-  const latest = tasks.find((candidate) => candidate.id === askingTask?.retriedAs);
-  if (askingTask === undefined || answerTask === undefined || latest === undefined) return null;
-  const elapsed = formatElapsed(Date.now() - Date.parse(answerTask.createdAt));
-  const shortId = latest.id.slice(0, 8);
-  const hint = isEnded(latest)
+  const continuationTask = tasks.find(({ retryOf }) => retryOf !== null && retryOf === answeredTask?.id);
+  const latestTask = tasks.find((candidate) => candidate.id === answeredTask?.retriedAs);
+  if (answeredTask === undefined || continuationTask === undefined || latestTask === undefined) return null;
+  const elapsed = formatElapsed(Date.now() - Date.parse(continuationTask.createdAt));
+  const shortId = latestTask.id.slice(0, 8);
+  const hint = isEnded(latestTask)
     ? `see \`peer task ${shortId}\``
     : `\`peer answer ${shortId} TEXT\` tells its agent more`;
-  return `${taskName(askingTask)} was answered ${elapsed} ago and ${nextRoundText(askingTask)} (${statusWord(latest)}): ${hint}`;
+  return `${taskName(answeredTask)} was answered ${elapsed} ago and ${nextRoundText(answeredTask)} (${statusWord(latestTask)}): ${hint}`;
 }

@@ -4,10 +4,10 @@ import { locateHome } from '../../peer/home/home.ts';
 import type { Context } from '../context.ts';
 import { createChoiceParser, createTextParser, executorsHelp, parseExecutorList } from '../option-parsers.ts';
 import type { RunFlags } from '../run.ts';
-import { collectRawOptions, withLastOptions } from '../start/last-options.ts';
+import { collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
 import { addTaskOptions, mergeIssueArguments } from './submit.ts';
 
-export function addRun(program: Command, context: Context): void {
+export function addRunCommand(program: Command, context: Context): void {
   const command = addTaskOptions(
     program.command('run').description('do the whole job on this PC, and leave nothing running'),
   )
@@ -37,7 +37,7 @@ same command continues the work on an issue. A prompt is cancelled.`,
   const explicitOptions = collectRawOptions(command);
   command.action(async (issues: readonly string[], flags: RunFlags) => {
     const { run } = await import('../run.ts');
-    const loadStartFlags = () => withLastOptions(locateHome(context.env), command, explicitOptions);
+    const loadStartFlags = () => mergeWithSavedOptions(locateHome(context.env), command, explicitOptions);
     await run(context, { ...flags, ...mergeIssueArguments(issues, flags) }, loadStartFlags);
   });
 }

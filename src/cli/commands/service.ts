@@ -10,7 +10,7 @@ interface Flags {
   readonly json?: boolean;
 }
 
-export function addService(program: Command, context: Context): void {
+export function addServiceCommand(program: Command, context: Context): void {
   const service = program
     .command('service')
     .description('run the peer in the background, and start it with this PC')
@@ -64,12 +64,12 @@ export function addService(program: Command, context: Context): void {
 
 async function showStatus(context: Context, { json }: Flags): Promise<void> {
   const { detectServiceManager } = await import('../service/detect-manager.ts');
-  const { describeService, serviceStatus } = await import('../service/status.ts');
+  const { describeService, fetchServiceStatus } = await import('../service/status.ts');
   const manager = await detectServiceManager(context.env);
-  const status = await serviceStatus(context, manager);
+  const status = await fetchServiceStatus(context, manager);
   context.out(json === true ? JSON.stringify(status) : describeService(status, manager));
   if (status.installed && isWsl(context.env)) context.err(wslShutdownWarning);
-  if (!status.running) context.exit(ExitCodes.noPeer);
+  if (!status.running) context.setExitCode(ExitCodes.noPeer);
 }
 
 const examples = `

@@ -16,14 +16,14 @@ import {
   parseUsdOption,
   parseWordList,
 } from '../option-parsers.ts';
-import { collectRawOptions, withLastOptions } from '../start/last-options.ts';
+import { collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
 
 interface Flags extends StartFlags {
   readonly background?: boolean;
 }
 
-export function addStart(program: Command, context: Context): void {
-  const start = program
+export function addStartCommand(program: Command, context: Context): void {
+  const startCommand = program
     .command('start')
     .description('run a peer, with the options of its last start and those given now')
     .option('--background', 'run it without this terminal, and return when it is ready')
@@ -110,16 +110,16 @@ config.json only, limits all peers together; it takes effect some seconds late.`
       }
       const { openHome } = await import('../../peer/home/home.ts');
       const home = await openHome(context.env);
-      const flags = await withLastOptions(home, start, explicitOptions);
-      // Check for a running peer first: if it holds the --http port, the error would misleadingly blame the port. A
-      // suspended peer is detected later, by its lock.
+      const flags = await mergeWithSavedOptions(home, startCommand, explicitOptions);
+      // Check for a running peer first. Otherwise startup could fail on that peer's --http port, with a misleading
+      // error. A suspended peer does not respond here, but its lock stops the startup later.
       const client = clientOf(context);
       if (flags.check !== true && (await client.isPeerRunning(2_000).catch(() => false))) {
         const fix = 'end it with `peer stop`, or set another PEER_HOME';
         throw usageError(`another peer is running with the state folder ${home.folder}: ${fix}`);
       }
-      const { keepRunning } = await import('../start/keep-running.ts');
-      await keepRunning(context, flags);
+      const { runPeerWithRestarts } = await import('../start/keep-running.ts');
+      await runPeerWithRestarts(context, flags);
     });
-  const explicitOptions = collectRawOptions(start);
+  const explicitOptions = collectRawOptions(startCommand);
 }

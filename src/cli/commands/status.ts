@@ -8,7 +8,7 @@ import { describeStatus } from '../output/describe-status.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { print } from '../output/print.ts';
 
-export function addStatus(program: Command, context: Context): void {
+export function addStatusCommand(program: Command, context: Context): void {
   program
     .command('status')
     .description('show the peers of the mesh and its tasks: live on a terminal, otherwise one snapshot')
@@ -39,8 +39,8 @@ interface Flags {
 }
 
 async function showLink(context: Context, json?: boolean): Promise<void> {
-  const { url } = await clientOf(context).pageLink();
-  context.show(json === true ? JSON.stringify({ url } satisfies JsonOutput['status --link']) : url);
+  const { url } = await clientOf(context).createPageLink();
+  context.printUnredacted(json === true ? JSON.stringify({ url } satisfies JsonOutput['status --link']) : url);
   const accessNote = isLoopback(new URL(url).hostname)
     ? 'Only this PC can open it: to use a phone, start the peer with --http 0.0.0.0:8080.'
     : 'Anyone on the way can read the page, because it has no TLS.';
@@ -49,12 +49,12 @@ async function showLink(context: Context, json?: boolean): Promise<void> {
 
 /**
  * Health check of the local peer, for scripts and containers.
- * @throws ControlError `no-peer`, even if peers on other PCs are reachable.
+ * @throws ControlError `no-peer` if no peer runs on this PC, even if peers on other PCs are reachable.
  */
 async function checkPeer(context: Context, json?: boolean): Promise<void> {
   const { name, problems } = await clientOf(context).peers();
-  const lockedOut = problems.find(({ type }) => type === 'locked-out');
-  if (lockedOut !== undefined) throw new CliError(ExitCodes.failed, lockedOut.text);
+  const lockedOutProblem = problems.find(({ type }) => type === 'locked-out');
+  if (lockedOutProblem !== undefined) throw new CliError(ExitCodes.failed, lockedOutProblem.text);
   print<'status --check'>(context, json, { running: true, name }, `${sanitizeName(name)} is running`);
 }
 

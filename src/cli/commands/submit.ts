@@ -5,11 +5,11 @@ import {
   collectRepeated,
   createChoiceParser,
   createTextParser,
-  normalizeSubfolder,
   parseCommaList,
   parseDurationOption,
   parseModelName,
   parseSpecialties,
+  parseSubfolderOption,
   parseUsdOption,
 } from '../option-parsers.ts';
 import type { SubmitFlags } from '../submit-flags.ts';
@@ -36,7 +36,7 @@ export const addTaskOptions = (command: Command): Command =>
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
     .option('--all-comments', 'let the agent read comments by people without write access, too')
     .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', parseCommaList)
-    .option('--path <dir>', 'the folder to work in, for monorepos; --verify runs there too', normalizeSubfolder)
+    .option('--path <dir>', 'the folder to work in, for monorepos; --verify runs there too', parseSubfolderOption)
     .option(
       '--model <name>',
       "the agent's model, such as opus (default: chosen by the PC that does the work)",
@@ -46,7 +46,7 @@ export const addTaskOptions = (command: Command): Command =>
     .option('--timeout <duration>', 'how long an attempt may take (default: 60m)', parseDurationOption)
     .option('--again', 'submit an issue again whose task has ended, or a closed issue');
 
-export function addSubmit(program: Command, context: Context): void {
+export function addSubmitCommand(program: Command, context: Context): void {
   addTaskOptions(program.command('submit').description('submit issues or a prompt, and print the ids of the tasks'))
     .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
     .option('--session [id]', 'with --here, also send a Claude Code or Codex conversation (default: the last one here)')

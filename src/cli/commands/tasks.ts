@@ -4,11 +4,11 @@ import { createNameLookup, latestWebUrlOf } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
-import { parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
+import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 
-export function addTasks(program: Command, context: Context): void {
+export function addTasksCommand(program: Command, context: Context): void {
   program
     .command('tasks')
     .description('list all tasks of the mesh')
@@ -25,11 +25,11 @@ export function addTasks(program: Command, context: Context): void {
     });
 }
 
-export function addTask(program: Command, context: Context): void {
+export function addTaskCommand(program: Command, context: Context): void {
   program
     .command('task')
     .description('show one task: what happened, and what you can do')
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option('--verbose', 'also its bids, its checkpoints, and the PCs that store it')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 3f9a\n  peer task 3f9a --json')
@@ -47,11 +47,11 @@ export function addTask(program: Command, context: Context): void {
     });
 }
 
-export function addOpen(program: Command, context: Context): void {
+export function addOpenCommand(program: Command, context: Context): void {
   program
     .command('open')
     .description("open a task's pull request in the browser, or its issue if it has none yet")
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option('--print', 'print the address instead')
     .option('--json', 'print the address as JSON')
     .addHelpText('after', '\nExamples:\n  peer open 7\n  peer open 7 --print')

@@ -21,7 +21,7 @@ interface WatchFlags {
   readonly json?: boolean;
 }
 
-export function addWatch(program: Command, context: Context): void {
+export function addWatchCommand(program: Command, context: Context): void {
   program
     .command('watch')
     .description("turn a repository's labelled issues into pull requests, or list the watched repositories")
@@ -57,7 +57,7 @@ One PC of the mesh asks GitHub every 30 s. If it goes, another one continues.`,
     });
 }
 
-export function addUnwatch(program: Command, context: Context): void {
+export function addUnwatchCommand(program: Command, context: Context): void {
   program
     .command('unwatch')
     .description('stop watching a repository; tasks that it started continue')
@@ -85,7 +85,10 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
     context.err(`note: ${currentRepository} is not watched: start with \`peer watch --repo ${currentRepository}\``);
 }
 
-/** Adds or updates a watch. Requires the local peer: a temporary client would exit before it could watch anything. */
+/**
+ * Starts watching a repository, or updates its watch settings. Requires a running peer on this PC, because a temporary
+ * client exits with the command.
+ */
 async function saveWatch(
   context: Context,
   { repo, allowBot, json, backlog = false, ...watchOptions }: WatchFlags,
@@ -98,8 +101,8 @@ async function saveWatch(
     backlog,
   };
   const client = clientOf(context);
-  // Other commands accept a list for --label, but a watch takes one label. Warn, because the label may be created on
-  // GitHub as typed.
+  // Unlike in other commands, --label is not a list here. Warn if it looks like one: `a,b` may be created on GitHub as
+  // a single label.
   if (parseList(watchOptions.label ?? '').length > 1)
     context.err(`note: a repository is watched for one label: this one is called "${watchOptions.label}"`);
   if (watchOptions.budgetUsd !== undefined) await (await import('../submit.ts')).warnIfCostUnknown(context, client);

@@ -1,6 +1,6 @@
 /** A shell completion suggestion. */
 export interface Candidate {
   readonly value: string;
-  /** The description that the shell shows next to the value. */
-  readonly about: string;
+  /** Text that the shell shows next to the value. */
+  readonly description: string;
 }

@@ -4,7 +4,7 @@ import type { Context } from '../context.ts';
 import { createChoiceParser } from '../option-parsers.ts';
 import { completionScripts, installCommands, type ShellName, Shells } from './scripts.ts';
 
-export function addCompletion(program: Command, context: Context): void {
+export function addCompletionCommand(program: Command, context: Context): void {
   program
     .command('completion')
     .description('complete commands, options, tasks and specialties with the Tab key')

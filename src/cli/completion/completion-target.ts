@@ -1,26 +1,35 @@
 import type { Argument, Command, Option } from 'commander';
 
-/** What can be completed at the cursor. `owner` is the command, argument or option that the completion belongs to. */
-export type CompletionTarget =
-  | { readonly type: 'command' | 'flag'; readonly owner: Command }
-  /** `typed` is the value so far. `before` is the part of the word before the value, such as `--priority=`. */
-  | { readonly type: 'value'; readonly owner: Argument | Option; readonly typed: string; readonly before: string };
-
 /**
- * Determines what the last word is: a subcommand, a flag or a value. `words` is the command line after `peer`. Pure.
+ * The kind of word at the cursor. `definition` is the Commander command, argument or option that provides the
+ * candidates.
  */
+export type CompletionTarget =
+  | { readonly type: 'command' | 'flag'; readonly definition: Command }
+  /**
+   * `partialValue` is the value typed so far. `wordPrefix` is the part of the word before the value, such as
+   * `--priority=`.
+   */
+  | {
+      readonly type: 'value';
+      readonly definition: Argument | Option;
+      readonly partialValue: string;
+      readonly wordPrefix: string;
+    };
+
+/** Determines whether the last word is a subcommand, a flag or a value. `words` is the command line after `peer`. */
 export function findCompletionTarget(program: Command, words: readonly string[]): CompletionTarget | null {
   let command = program;
   let positionalCount = 0;
-  let option: Option | null = null;
-  let takesFlags = true;
+  let pendingOption: Option | null = null;
+  let acceptsFlags = true;
   for (const word of words.slice(0, -1)) {
-    if (option !== null) {
+    if (pendingOption !== null) {
       // bash passes `--priority=low` as three words.
-      if (word !== '=') option = null;
-    } else if (takesFlags && word.startsWith('-')) {
-      takesFlags = word !== '--';
-      option = findValueOption(command, word);
+      if (word !== '=') pendingOption = null;
+    } else if (acceptsFlags && word.startsWith('-')) {
+      acceptsFlags = word !== '--';
+      pendingOption = findValueOption(command, word);
     } else {
       const subcommand =
         positionalCount === 0 ? command.commands.find((candidate) => candidate.name() === word) : undefined;
@@ -28,24 +37,25 @@ export function findCompletionTarget(program: Command, words: readonly string[])
       else command = subcommand;
     }
   }
-  const typed = words.at(-1) ?? '';
-  if (option !== null) return { type: 'value', owner: option, typed, before: '' };
-  if (takesFlags && typed.startsWith('-')) return findFlagTarget(command, typed);
-  if (command.commands.length > 0) return positionalCount === 0 ? { type: 'command', owner: command } : null;
+  const currentWord = words.at(-1) ?? '';
+  if (pendingOption !== null)
+    return { type: 'value', definition: pendingOption, partialValue: currentWord, wordPrefix: '' };
+  if (acceptsFlags && currentWord.startsWith('-')) return findFlagTarget(command, currentWord);
+  if (command.commands.length > 0) return positionalCount === 0 ? { type: 'command', definition: command } : null;
   const argument = argumentAt(command, positionalCount);
-  if (argument !== null) return { type: 'value', owner: argument, typed, before: '' };
-  return takesFlags && typed === '' ? { type: 'flag', owner: command } : null;
+  if (argument !== null) return { type: 'value', definition: argument, partialValue: currentWord, wordPrefix: '' };
+  return acceptsFlags && currentWord === '' ? { type: 'flag', definition: command } : null;
 }
 
 /** Returns the option for `flag` if it requires a value, otherwise null. */
 const findValueOption = (command: Command, flag: string): Option | null =>
   command.options.find(({ long, short, required }) => required && (flag === long || flag === short)) ?? null;
 
-function findFlagTarget(command: Command, typed: string): CompletionTarget | null {
-  const [, before = '', value = ''] = /^(--[^=]+=)(.*)$/s.exec(typed) ?? [];
-  if (before === '') return { type: 'flag', owner: command };
-  const owner = findValueOption(command, before.slice(0, -1));
-  return owner && { type: 'value', owner, typed: value, before };
+function findFlagTarget(command: Command, currentWord: string): CompletionTarget | null {
+  const [, wordPrefix = '', value = ''] = /^(--[^=]+=)(.*)$/s.exec(currentWord) ?? [];
+  if (wordPrefix === '') return { type: 'flag', definition: command };
+  const option = findValueOption(command, wordPrefix.slice(0, -1));
+  return option && { type: 'value', definition: option, partialValue: value, wordPrefix };
 }
 
 function argumentAt({ registeredArguments: declaredArguments }: Command, index: number): Argument | null {

@@ -1,9 +1,13 @@
 export const Shells = ['bash', 'zsh', 'fish'] as const;
 export type ShellName = (typeof Shells)[number];
 
-/** Each script calls the installed `peer` on every Tab press, so the script itself never needs updating. */
+/**
+ * The completion script for each shell. A script asks `peer __complete` for candidates on every Tab press, so it never
+ * needs updating.
+ */
 export const completionScripts: Readonly<Record<ShellName, string>> = {
-  // bash 3.2, which ships with macOS, has no `compopt`. It falls back to file names if there are no candidates.
+  // bash 3.2, which ships with macOS, has no `compopt`. That version always offers file names if there are no
+  // candidates.
   bash: `_peer() {
   local paths value about
   COMPREPLY=()

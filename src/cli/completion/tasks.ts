@@ -22,7 +22,7 @@ function isTaskCandidate(value: unknown): value is TaskCandidate {
 
 const isEnded = ({ state }: TaskCandidate): boolean => ['done', 'failed', 'cancelled'].includes(state);
 
-/** The tasks that each command accepts. A command that is not listed accepts all tasks. */
+/** Selects the tasks to suggest for each command. A command that is not listed gets all tasks. */
 const taskFilters: Readonly<Record<string, (task: TaskCandidate) => boolean>> = {
   adopt: (task) => !isEnded(task),
   cancel: (task) => !isEnded(task),
@@ -37,20 +37,20 @@ export async function fetchTaskCandidates(client: ControlClient, command: string
 }
 
 /**
- * Returns a completion candidate for each task. An issue is named by its number, or as `acme/shop#7` if the issues span
- * several repositories. Task ids are offered only if nothing else matches `typed`. Pure.
+ * Returns the completion candidates that start with `partialValue`. Uses the shortest notation that has a match: issue
+ * numbers (if all issues are in one repository), then references such as `acme/shop#7`, then task ids.
  */
-export function taskCompletions(tasks: readonly TaskCandidate[], typed: string): readonly Candidate[] {
-  const latest = tasks.filter(({ retriedAs }) => retriedAs === null);
-  const repositories = new Set(latest.flatMap(({ key }) => parseIssueKey(key)?.repository ?? []));
+export function taskCompletions(tasks: readonly TaskCandidate[], partialValue: string): readonly Candidate[] {
+  const latestTasks = tasks.filter(({ retriedAs }) => retriedAs === null);
+  const repositories = new Set(latestTasks.flatMap(({ key }) => parseIssueKey(key)?.repository ?? []));
   const candidateTiers: readonly (readonly Candidate[])[] = [
-    repositories.size > 1 ? [] : latest.map((task) => toCandidate(task, issueNumberOf(task))),
-    latest.map((task) => toCandidate(task, issueReferenceOf(task))),
+    repositories.size > 1 ? [] : latestTasks.map((task) => toCandidate(task, issueNumberOf(task))),
+    latestTasks.map((task) => toCandidate(task, issueReferenceOf(task))),
     tasks.map((task) => toCandidate(task, undefined)),
   ];
   return (
     candidateTiers
-      .map((tier) => tier.filter(({ value }) => value.startsWith(typed)))
+      .map((tier) => tier.filter(({ value }) => value.startsWith(partialValue)))
       .find(({ length }) => length > 0) ?? []
   );
 }
@@ -59,7 +59,7 @@ const issueNumberOf = ({ key }: TaskCandidate): string | undefined => parseIssue
 const issueReferenceOf = ({ key }: TaskCandidate): string | undefined =>
   (parseIssueKey(key) && formatTaskKey(key)) ?? undefined;
 
-const toCandidate = ({ id, title, state }: TaskCandidate, handle = id.slice(0, 8)): Candidate => ({
-  value: handle,
-  about: `${clipText(sanitizeLine(title), 60)} (${state})`,
+const toCandidate = ({ id, title, state }: TaskCandidate, value = id.slice(0, 8)): Candidate => ({
+  value: value,
+  description: `${clipText(sanitizeLine(title), 60)} (${state})`,
 });

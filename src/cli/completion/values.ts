@@ -4,11 +4,11 @@ import { ControlError } from '../../peer/control/client.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
-import { collectTaskHandles, parseSpecialties, parseTaskHandle } from '../option-parsers.ts';
+import { collectTaskReferences, parseSpecialties, parseTaskReference } from '../option-parsers.ts';
 import type { Candidate } from './candidate.ts';
 import { fetchTaskCandidates, taskCompletions } from './tasks.ts';
 
-/** A peer that takes longer to respond is stuck, even on a busy PC. */
+/** Timeout for requests to the local peer. A healthy peer responds sooner, even on a busy PC. */
 const peerTimeoutMs = 3_000;
 
 type CliParameter = Argument | Option;
@@ -33,22 +33,23 @@ export const pathKindFor = (parameter: CliParameter): string =>
  */
 export async function valueCandidates(
   parameter: CliParameter,
-  typed: string,
+  partialValue: string,
   command: string,
   context: Context,
 ): Promise<readonly Candidate[]> {
   const fetchTasks = () => responseOrEmpty(fetchTaskCandidates(clientOf(context), command));
   const parse: unknown = parameter.parseArg;
   if (typeof parse === 'function' && 'words' in parse) return toUniqueCandidates(parse.words as readonly string[]);
-  if (parse === parseTaskHandle || parse === collectTaskHandles) return taskCompletions(await fetchTasks(), typed);
-  if (parse === parseSpecialties) return listCandidates(await listSpecialties(context), typed);
+  if (parse === parseTaskReference || parse === collectTaskReferences)
+    return taskCompletions(await fetchTasks(), partialValue);
+  if (parse === parseSpecialties) return commaListCandidates(await listSpecialties(context), partialValue);
   if (placeholderOf(parameter) !== 'repository') return [];
   const names = (await fetchTasks()).map(({ repository }) => repository);
   return toUniqueCandidates(names.filter((name) => /^[\w.-]+\/[\w.-]+$/.test(name)));
 }
 
 const toUniqueCandidates = (values: readonly string[]): readonly Candidate[] =>
-  [...new Set(values)].map((value) => ({ value, about: '' }));
+  [...new Set(values)].map((value) => ({ value, description: '' }));
 
 /** Resolves to the peer's response, or to an empty list on a timeout or if the peer is unavailable. */
 async function responseOrEmpty<T>(response: Promise<readonly T[]>): Promise<readonly T[]> {
@@ -62,7 +63,10 @@ async function responseOrEmpty<T>(response: Promise<readonly T[]>): Promise<read
 
 const fetchPeers = async (context: Context) => (await clientOf(context).peers()).peers;
 
-/** Returns the specialties of the mesh's PCs and the names of the local specialists. */
+/**
+ * Returns all known specialty names: those that the mesh's PCs advertise, and those of the specialists defined on this
+ * PC.
+ */
 async function listSpecialties(context: Context): Promise<readonly string[]> {
   const { readCatalogue } = await import('../../agents/specialists/catalogue.ts');
   const [peers, { specialists }] = await Promise.all([
@@ -73,8 +77,8 @@ async function listSpecialties(context: Context): Promise<readonly string[]> {
 }
 
 /** Completes the last item of a comma-separated list: `backend,` yields `backend,testing`, and so on. */
-function listCandidates(values: readonly string[], typed: string): readonly Candidate[] {
-  const prefix = typed.slice(0, typed.lastIndexOf(',') + 1);
+function commaListCandidates(values: readonly string[], partialValue: string): readonly Candidate[] {
+  const prefix = partialValue.slice(0, partialValue.lastIndexOf(',') + 1);
   const unusedValues = values.filter((value) => !prefix.split(',').includes(value));
   return toUniqueCandidates(unusedValues.map((value) => prefix + value));
 }

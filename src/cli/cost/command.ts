@@ -10,7 +10,7 @@ export interface CostFlags {
   readonly json?: boolean;
 }
 
-export function addCost(program: Command, context: Context): void {
+export function addCostCommand(program: Command, context: Context): void {
   program
     .command('cost')
     .description('show what agents have cost: by day, repository, PC and agent')

@@ -4,20 +4,20 @@ import { costText, type PeerNameLookup } from '../../view/task-text.ts';
 import { formatTable, joinSections, wrapLines } from '../output/table.ts';
 
 const dayMs = 24 * 3_600_000;
-/** A longer range is charted by month. */
+/** The chart has one bar per day for up to this many days, and one bar per month beyond that. */
 const maxChartDays = 62;
 const barWidth = 24;
 
-/** Formats the output of `peer cost`. Pure. */
+/** Formats the output of `peer cost`. */
 export function describeCosts(
   rows: readonly CostRow[],
   [from, to]: readonly [from: string, to: string],
   nameOf: PeerNameLookup,
   columns: number | null = null,
 ): string {
-  const span = from === to ? from : `${from} to ${to}`;
+  const dateRangeText = from === to ? from : `${from} to ${to}`;
   const [total] = sumRows(rows, () => '');
-  if (total === undefined) return `no agent has run: ${span} (UTC)`;
+  if (total === undefined) return `no agent has run: ${dateRangeText} (UTC)`;
   const cost = total.costUsd === null ? 'no known cost' : costText(total.costUsd);
   const breakdownBy = (heading: string, labelOf: (row: CostRow) => string): readonly string[] => {
     const totals = sumRows(rows, labelOf).toSorted((a, b) => (b.costUsd ?? 0) - (a.costUsd ?? 0) || b.runs - a.runs);
@@ -25,30 +25,30 @@ export function describeCosts(
       formatTable(
         [heading, 'COST', 'RUNS'],
         totals.map((row) => [labelOf(row), ...costCells(row)]),
-        { columns, flexible: heading },
+        { terminalWidth: columns, flexibleColumn: heading },
       ),
     ];
   };
   return joinSections(
-    [`${cost} for ${pluralize(total.runs, 'run')} of agents: ${span} (UTC)`],
+    [`${cost} for ${pluralize(total.runs, 'run')} of agents: ${dateRangeText} (UTC)`],
     [formatChart(rows, from, to, columns)],
     breakdownBy('REPOSITORY', ({ repository }) => repository),
     breakdownBy('PC', ({ peer }) => nameOf(peer)),
-    breakdownBy('AGENT', ({ agent }) => agent ?? notReported),
+    breakdownBy('AGENT', ({ agent }) => agent ?? unknownAgentLabel),
     [
-      ...(rows.some(({ agent }) => agent === null) ? [notReportedText] : []),
-      ...(total.unpriced === 0 ? [] : [unpricedText(total.unpriced)]),
+      ...(rows.some(({ agent }) => agent === null) ? [unknownAgentFootnote] : []),
+      ...(total.unpriced === 0 ? [] : [unpricedRunsFootnote(total.unpriced)]),
     ].map((line) => wrapLines(line, columns)),
   );
 }
 
-/** The label for runs with an unknown agent. A PC reports the agent only when the run ends. */
-const notReported = 'not reported';
-const notReportedText = `${notReported}: runs that go on, were cancelled, or whose PC was lost`;
+/** The label for a run whose agent is unknown. A PC reports which agent it used only when the run ends. */
+const unknownAgentLabel = 'not reported';
+const unknownAgentFootnote = `${unknownAgentLabel}: runs that go on, were cancelled, or whose PC was lost`;
 
 const costCells = ({ costUsd, runs }: CostRow): readonly string[] => [costText(costUsd), `${runs}`];
 
-const unpricedText = (runs: number): string =>
+const unpricedRunsFootnote = (runs: number): string =>
   `${pluralize(runs, 'run has', 'runs have')} no price: a plan, a model of your own, or a program that does not tell what it costs`;
 
 /** Draws a bar for each day or month. If no run has a price, the bars show the number of runs. */
@@ -64,14 +64,14 @@ function formatChart(rows: readonly CostRow[], from: string, to: string, columns
     sumRows(rows, ({ day }) => day.slice(0, labelLength)).map((row) => [row.day.slice(0, labelLength), row]),
   );
   const hasPrices = rows.some(({ costUsd }) => costUsd !== null && costUsd > 0);
-  const sizeOf = (row: CostRow | undefined): number => (hasPrices ? row?.costUsd : row?.runs) ?? 0;
-  const maxSize = Math.max(...[...totalsByLabel.values()].map(sizeOf));
+  const barValueOf = (row: CostRow | undefined): number => (hasPrices ? row?.costUsd : row?.runs) ?? 0;
+  const maxBarValue = Math.max(...[...totalsByLabel.values()].map(barValueOf));
   const lines = labels.map((label) => {
     const row = totalsByLabel.get(label);
-    const bar = maxSize === 0 ? '' : '█'.repeat(Math.ceil((sizeOf(row) / maxSize) * barWidth));
+    const bar = maxBarValue === 0 ? '' : '█'.repeat(Math.ceil((barValueOf(row) / maxBarValue) * barWidth));
     return [withWeekday(label), ...(row === undefined ? ['-', '-'] : costCells(row)), bar];
   });
-  return formatTable([labelLength === 7 ? 'MONTH' : 'DAY', 'COST', 'RUNS', ''], lines, { columns });
+  return formatTable([labelLength === 7 ? 'MONTH' : 'DAY', 'COST', 'RUNS', ''], lines, { terminalWidth: columns });
 }
 
 /** Prefixes a day with its weekday: `Wed 2026-12-23`. A month label is returned unchanged. */

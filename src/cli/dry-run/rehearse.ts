@@ -7,9 +7,9 @@ import { usageError } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import { loadNormalizedConfig } from '../../daemon/config.ts';
-import { defaultIdleMs, defaultWallMs, resolveRepository } from '../../daemon/requests/draft.ts';
+import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/start-options.ts';
-import { createRunningFolder, removeIfEmpty } from '../../git/workspace/running-folder.ts';
+import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/running-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { noTestsExitCode } from '../../project/checkout.ts';
 import { dryRun } from '../../project/dry-run.ts';
@@ -20,9 +20,9 @@ import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import type { Context } from '../context.ts';
-import { summarizeRehearsal } from './checks.ts';
+import { summarizeDryRun } from './checks.ts';
 
-const limits = { wallMs: defaultWallMs, idleMs: defaultIdleMs };
+const timeLimits = { wallMs: defaultTaskTimeoutMs, idleMs: defaultIdleTimeoutMs };
 /** How many trailing lines of a failed command's output are shown. */
 const maxTailLines = 20;
 const progressIntervalMs = 10_000;
@@ -31,7 +31,7 @@ const progressIntervalMs = 10_000;
  * Runs `peer doctor --repo`: clones, sets up and tests a repository without an agent. Progress and the output of failed
  * commands go to stderr.
  */
-export async function rehearseRepository(context: Context, repo: string, flags: StartFlags) {
+export async function dryRunRepository(context: Context, repo: string, flags: StartFlags) {
   const { env, err } = context;
   const home = locateHome(env);
   const options = resolveStartOptions(flags, await loadNormalizedConfig(env, home), null);
@@ -56,35 +56,40 @@ export async function rehearseRepository(context: Context, repo: string, flags: 
   const sandboxes = await withSharedAccess(isSandboxed ? sandboxSupport.sandboxes : noSandboxFactory, options, env);
   const sandbox = sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`));
   await mkdir(home.scratch, { recursive: true, mode: 0o700 });
-  const scratch = sandbox.isInPlace ? await createRunningFolder(home.folder, 'rehearsals', home.scratch) : home.scratch;
+  const scratchFolder = sandbox.isInPlace
+    ? await createVisibleFolder(home.folder, 'rehearsals', home.scratch)
+    : home.scratch;
   const abortController = new AbortController();
   const onSignal = (): void => abortController.abort(usageError('the rehearsal was stopped'));
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
   try {
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
-    const rehearsal = await dryRun({
+    const dryRunResult = await dryRun({
       repository,
       remote: await forge.remote(),
       settings: projectSettingsFor(repository, options),
       sandbox,
-      scratch,
-      limits,
+      scratchFolder,
+      limits: timeLimits,
       signal: abortController.signal,
       onCloned: (branch, tookMs) =>
         checks.push({ name: 'clone', ...goodFinding(`${sanitizeLine(branch)} (${formatElapsed(tookMs)})`) }),
-      onEvent: createShellReporter(context, checks),
+      onEvent: createCommandListener(context, checks),
     });
-    const summary = summarizeRehearsal(rehearsal, formatRepository(repository));
+    const summary = summarizeDryRun(dryRunResult, formatRepository(repository));
     return { checks: [...checks, ...summary.checks], settings: summary.settings, config: home.config };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     await sandbox.close();
-    if (sandbox.isInPlace) await removeIfEmpty(scratch);
+    if (sandbox.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
   }
 }
 
-/** Creates a listener that prints progress and appends a check to `checks` for each command. */
-function createShellReporter({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
+/**
+ * Creates a listener for the dry run's commands. The listener prints progress, and appends each command's result to
+ * `checks`.
+ */
+function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
   let lastPrintedAt = 0;
   return (event) => {
     const name = sanitizeLine(formatWithFolder(event.command.name, event.command.folder));
@@ -94,9 +99,9 @@ function createShellReporter({ err, isTerminal }: Context, checks: Check[]): (ev
     } else if (event.type === 'started') {
       err(`${name} …`);
     } else {
-      const { stage, failure, tookMs } = event;
-      const durationText = `(${formatElapsed(tookMs)})`;
-      const hasNoTests = stage === 'test' && failure?.code === noTestsExitCode;
+      const { stage, failure, durationMs } = event;
+      const durationText = `(${formatElapsed(durationMs)})`;
+      const hasNoTests = stage === 'test' && failure?.exitCode === noTestsExitCode;
       if (failure === null || hasNoTests) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
       else if (stage === 'install')
         checks.push({ name: stage, ...warningFinding(`${name} ${failure.exitDescription} ${durationText}`) });

@@ -3,10 +3,14 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { attemptText, type PeerNameLookup } from '../../view/task-text.ts';
 
 /**
- * Formats a task event for a user who is following the task. Returns null if the event is irrelevant to the user, or if
- * the final status line repeats it. `peer task` shows all events.
+ * Formats a task event for `--follow` output. Returns null to hide an event that is internal, or that the task's final
+ * status line already reports.
  */
-export function eventText(entry: TaskJson['history'][number], task: TaskJson, nameOf: PeerNameLookup): string | null {
+export function formatTaskEvent(
+  entry: TaskJson['history'][number],
+  task: TaskJson,
+  nameOf: PeerNameLookup,
+): string | null {
   const { event, detail, attempt: attemptNumber } = entry;
   const attempt = task.attempts.find((candidate) => candidate.number === attemptNumber);
   switch (event) {
@@ -16,7 +20,8 @@ export function eventText(entry: TaskJson['history'][number], task: TaskJson, na
     case 'failed':
       return null;
     case 'assigned': {
-      // Only the latest assignment can be explained: a task keeps only its latest bids.
+      // Explain the choice of worker only for the latest assignment: the task does not keep the bids behind earlier
+      // assignments.
       const isLatestAssignment = entry === task.history.findLast((candidate) => candidate.event === 'assigned');
       return `attempt ${attemptNumber ?? task.attempt} on ${(isLatestAssignment ? explainPlacement(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
     }

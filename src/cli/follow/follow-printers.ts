@@ -4,9 +4,9 @@ import {
   answerHint,
   failureText,
   isEnded,
-  keptWorkText,
   type PeerNameLookup,
   resultText,
+  savedWorkText,
   splitQuestion,
   statusWord,
 } from '../../view/task-text.ts';
@@ -14,12 +14,18 @@ import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { wrapLines } from '../output/table.ts';
-import { eventText } from './event-text.ts';
+import { formatTaskEvent } from './event-text.ts';
 
-/** Prints what is new since the last call, and the result once the task has ended. */
+/**
+ * Receives each new state of a followed task. Prints the events since the previous call, and the result once the task
+ * has ended.
+ */
 export type TaskPrinter = (task: TaskJson, nameOf: PeerNameLookup) => void;
 
-/** Whether following ends with this task. A duplicate does not count, because following continues with the original. */
+/**
+ * Whether `--follow` should print this task's result and stop. False for a task that ended as a duplicate, because
+ * `--follow` then switches to the original task.
+ */
 const isFinal = (task: TaskJson): boolean => isEnded(task) && task.duplicateOf === null;
 
 /** Returns a predicate that is true only the first time that it sees a given value for a task. */
@@ -58,7 +64,10 @@ export function createTextPrinter(context: Context): TaskPrinter {
   let lastStatusText = '';
   let lastPrintedMs = 0;
 
-  /** Returns a line with the wait reason or the agent's progress, if that changed since the last call. */
+  /**
+   * Returns a status line with the agent's progress or the reason why the task is waiting. Returns no line if the
+   * status is unchanged.
+   */
   const statusLines = (task: TaskJson, nameOf: PeerNameLookup): readonly TimedLine[] => {
     const { progress, worker } = task;
     const waitReason = explainWait(task);
@@ -79,26 +88,26 @@ export function createTextPrinter(context: Context): TaskPrinter {
       followedId = task.id;
       lastPrintedMs = 0;
     }
-    const newLines = task.history.flatMap((entry): readonly TimedLine[] => {
-      const text = isNew(task, entry) && !isCurrentStall(entry, task) ? eventText(entry, task, nameOf) : null;
+    const newEventLines = task.history.flatMap((entry): readonly TimedLine[] => {
+      const text = isNew(task, entry) && !isCurrentStall(entry, task) ? formatTaskEvent(entry, task, nameOf) : null;
       // Skip repeated texts: a task saves a checkpoint every minute, but one line is enough.
       const isRepeat = text !== null && !isNew(task, text);
       return text === null || isRepeat ? [] : [{ at: entry.at, text: truncateWithHint(text, task) }];
     });
-    for (const { at, text } of [...newLines, ...statusLines(task, nameOf)].sort(byTime)) {
+    for (const { at, text } of [...newEventLines, ...statusLines(task, nameOf)].sort(byTime)) {
       // Keep the printed times monotonic, despite clock skew and late events.
       lastPrintedMs = Math.max(lastPrintedMs, Math.min(Date.parse(at), Date.now()));
       const time = new Date(lastPrintedMs).toTimeString().slice(0, 8);
       print(context, `${time}  ${text}`, time.length + 2);
     }
-    if (isFinal(task)) for (const line of endLines(task, nameOf)) print(context, line, 2);
+    if (isFinal(task)) for (const line of formatResultLines(task, nameOf)) print(context, line, 2);
   };
 }
 
-function endLines(task: TaskJson, nameOf: PeerNameLookup): readonly string[] {
+function formatResultLines(task: TaskJson, nameOf: PeerNameLookup): readonly string[] {
   const reason = failureText(task);
-  const nextStepHint = task.question === null ? keptWorkText(task, nameOf) : answerHint(task);
-  const { said: agentLines } = splitQuestion(task.question ?? '');
+  const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
+  const { introLines: agentLines } = splitQuestion(task.question ?? '');
   return [
     ...agentLines.map((line) => `said: ${line}`),
     `${statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
@@ -112,8 +121,8 @@ const print = ({ columns, out }: Context, line: string, indent: number): void =>
 type HistoryEntry = TaskJson['history'][number];
 
 /**
- * Whether the entry is the final `stalled` event. That event duplicates the current wait reason, which is printed
- * anyway.
+ * Whether the entry is the `stalled` event for the task's current wait. The status line already shows that reason, so
+ * the event is not printed.
  */
 const isCurrentStall = (entry: HistoryEntry, { history, waiting }: TaskJson): boolean =>
   waiting !== null && entry.event === 'stalled' && entry === history.at(-1);

@@ -12,44 +12,47 @@ import { untilInterrupted } from './interrupt.ts';
 const reconnectTimeoutMs = 12_000;
 const retryIntervalMs = 200;
 
-/** Throws if there is no point in waiting for the task any longer. */
+/** Called on each update of the followed task. Throws to stop following. */
 export type AbortCheck = (task: TaskJson) => Promise<void>;
 
-/** Prints a task's events until it ends, and sets the exit code. For a duplicate, continues with the original. */
+/**
+ * Prints a task's events until it ends, and sets the exit code. If the task ends as a duplicate, follows the original
+ * task instead.
+ */
 export async function follow(
   context: Context,
   client: ControlClient,
   id: string,
   json: boolean,
-  check: AbortCheck = async () => {},
+  abortCheck: AbortCheck = async () => {},
 ): Promise<void> {
   const print = json ? createJsonPrinter(context) : createTextPrinter(context);
   let followedId = id;
   const followToEnd = (): Promise<TaskJson> =>
-    untilInterrupted(printUntilEnded(client, followedId, print, check), () => taskContinuesError(followedId));
+    untilInterrupted(printUntilEnded(client, followedId, print, abortCheck), () => followInterruptedError(followedId));
   let task = await followToEnd();
   while (task.duplicateOf !== null) {
     followedId = task.duplicateOf;
     task = await followToEnd();
   }
-  context.exit(exitCodeOf(task));
+  context.setExitCode(exitCodeOf(task));
 }
 
 async function printUntilEnded(
   client: ControlClient,
   id: string,
   print: TaskPrinter,
-  check: AbortCheck,
+  abortCheck: AbortCheck,
 ): Promise<TaskJson> {
   let disconnectedAt: number | null = null;
   let isOnlyPeer = false;
   for (;;) {
     let notFoundError: CliError | null = null;
     try {
-      for await (const { task, nameOf, peers } of watchTask(client, id)) {
+      for await (const { task, nameOf, peerCount } of watchTask(client, id)) {
         disconnectedAt = null;
-        isOnlyPeer = peers === 1;
-        await check(task);
+        isOnlyPeer = peerCount === 1;
+        await abortCheck(task);
         print(task, nameOf);
         if (isEnded(task)) return task;
       }
@@ -64,37 +67,37 @@ async function printUntilEnded(
   }
 }
 
-/** These events change which electors are reachable, so the task must be fetched again. */
+/** Events after which the task is fetched again, because it includes which peers are reachable. */
 const reachabilityEvents: readonly string[] = ['hello', 'peer-up', 'peer-down'];
 
 interface TaskSnapshot {
   readonly task: TaskJson;
   readonly nameOf: PeerNameLookup;
   /** The number of peers, including the local peer. */
-  readonly peers: number;
+  readonly peerCount: number;
 }
 
 /** Yields the task immediately and after every change, until the peer stops. */
 async function* watchTask(client: ControlClient, id: string): AsyncGenerator<TaskSnapshot> {
-  let [nameOf, peers]: [PeerNameLookup, number] = [createNameLookup({ peers: [], names: {} }), 0];
+  let [nameOf, peerCount]: [PeerNameLookup, number] = [createNameLookup({ peers: [], names: {} }), 0];
   for await (const event of client.events()) {
     if (event.event === 'task') {
-      if (event.data.id === id) yield { task: event.data, nameOf, peers };
+      if (event.data.id === id) yield { task: event.data, nameOf, peerCount };
     } else if (reachabilityEvents.includes(event.name)) {
-      const mesh = await client.peers();
-      nameOf = createNameLookup(mesh);
-      peers = mesh.peers.length;
-      // The fetch also covers everything that happened before the stream opened.
-      yield { task: await client.task(id), nameOf, peers };
+      const peerList = await client.peers();
+      nameOf = createNameLookup(peerList);
+      peerCount = peerList.peers.length;
+      // This fetch also picks up changes from before the event stream opened.
+      yield { task: await client.task(id), nameOf, peerCount };
     }
   }
 }
 
-/** Whether the error can mean that the peer is restarting, or has not yet received the original of a duplicate task. */
+/** Whether a retry may succeed. The local peer may be restarting, or may not have synced the requested task yet. */
 const isTransient = (error: unknown): error is ControlError =>
   error instanceof ControlError && ['no-peer', 'broken', 'not-found', 'stopping'].includes(error.code);
 
-function taskContinuesError(id: string): CliError {
+function followInterruptedError(id: string): CliError {
   const shortId = id.slice(0, 8);
   const fix = `\`peer task ${shortId}\` shows its state, \`peer cancel ${shortId}\` ends it`;
   return new CliError(ExitCodes.interrupted, `task ${shortId} continues: ${fix}`);

@@ -5,11 +5,11 @@ import type { CliError } from '../../base/exit.ts';
  * process.
  */
 export async function untilInterrupted<T>(work: Promise<T>, createError: () => CliError): Promise<T> {
-  const { promise: interrupted, reject } = Promise.withResolvers<never>();
+  const { promise: interruption, reject } = Promise.withResolvers<never>();
   const onSignal = (): void => reject(createError());
   process.once('SIGINT', onSignal);
   try {
-    return await Promise.race([work, interrupted]);
+    return await Promise.race([work, interruption]);
   } finally {
     process.off('SIGINT', onSignal);
   }

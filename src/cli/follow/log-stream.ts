@@ -4,21 +4,21 @@ import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { LogChunkJson } from '../../peer/control/shapes.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { createNameLookup, isEnded, isUnstarted, outcomeText, statusWord } from '../../view/task-text.ts';
+import { createNameLookup, isEnded, outcomeText, statusWord, wasRefusedBeforeStart } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
 
 const pollIntervalMs = 500;
 /**
- * The number of consecutive failed requests after which the log counts as lost. A single failure is not enough, because
- * peers do not resend messages.
+ * The log counts as lost after this many consecutive failed requests. A single failure may just be a dropped message
+ * between peers.
  */
 const maxFailedRequests = 3;
 
 interface LogRequest {
   readonly id: string;
-  /** Null selects the latest attempt and, with `follow`, all later attempts. */
+  /** The attempt number. Null selects the latest attempt and, with `follow`, all later attempts. */
   readonly attempt: number | null;
   readonly follow: boolean;
 }
@@ -32,8 +32,8 @@ export class LogStream {
   #attempt: number | null;
   #offset = 0;
   #hasReceivedLog = false;
-  #failedRequests = 0;
-  #hasEnded = false;
+  #failedRequestCount = 0;
+  #hasTaskEnded = false;
 
   constructor(context: Context, client: ControlClient, request: LogRequest) {
     this.#context = context;
@@ -58,9 +58,9 @@ export class LogStream {
         this.#attempt = chunk.attempt;
         this.#offset = chunk.nextOffset;
         this.#hasReceivedLog = true;
-        this.#failedRequests = 0;
+        this.#failedRequestCount = 0;
         if (chunk.text !== '') yield chunk;
-        const isLast = chunk.end && !(await this.#mayContinue(chunk.attempt));
+        const isLast = chunk.end && !(await this.#advanceToNextAttempt(chunk.attempt));
         if (isLast || (chunk.text === '' && !follow)) return;
         // More output is ready, so do not wait.
         if (chunk.text !== '' && !chunk.end) continue;
@@ -75,7 +75,7 @@ export class LogStream {
     const { id, attempt: requestedAttempt } = this.#request;
     const task = await this.#client.task(id);
     if (requestedAttempt !== null && requestedAttempt > task.attempt) throw noSuchAttemptError(task);
-    const startedAttempts = task.attempts.filter((candidate) => !isUnstarted(candidate));
+    const startedAttempts = task.attempts.filter((candidate) => !wasRefusedBeforeStart(candidate));
     const [latest, previous] = startedAttempts.toReversed();
     if (requestedAttempt !== null || latest === undefined) return;
     this.#attempt = latest.number;
@@ -85,65 +85,68 @@ export class LogStream {
   }
 
   /**
-   * Handles a failed log request. The worker may be gone along with its log, in which case the next attempt's log is on
-   * another peer.
+   * Handles a failed log request by retrying, switching to the next attempt, or throwing. A log is stored on the PC
+   * that ran the attempt, and that PC may be gone.
    */
   async #onUnavailable(reason: string): Promise<void> {
     const { id, follow, attempt: requestedAttempt } = this.#request;
-    this.#failedRequests += 1;
-    const isLost = !this.#hasReceivedLog || this.#failedRequests >= maxFailedRequests;
+    this.#failedRequestCount += 1;
+    const isLogLost = !this.#hasReceivedLog || this.#failedRequestCount >= maxFailedRequests;
     const task = await this.#client.task(id);
     // If the task ended since the last request, retry once: the log may have become available at the same time.
-    const hadEnded = this.#hasEnded;
-    this.#hasEnded = isEnded(task);
+    const hadTaskEnded = this.#hasTaskEnded;
+    this.#hasTaskEnded = isEnded(task);
     const attempt = this.#attempt;
     const notStartedReason = await this.#explainNotStarted(task, attempt ?? task.attempt);
-    if (!follow || (isLost && (requestedAttempt !== null || hadEnded)))
+    if (!follow || (isLogLost && (requestedAttempt !== null || hadTaskEnded)))
       throw noLogError(notStartedReason ?? reason, id);
     if (attempt === null) return this.#printOnce(notStartedReason ?? reason);
     if (notStartedReason === null) this.#printOnce(`attempt ${attempt}: ${reason}; trying again`);
-    if (!this.#hasEnded) this.#printAttemptEnd(task, attempt);
+    if (!this.#hasTaskEnded) this.#printAttemptEnd(task, attempt);
     const next = nextStartedAttempt(task, attempt);
-    if (next === undefined || (!isLost && notStartedReason === null)) return;
+    if (next === undefined || (!isLogLost && notStartedReason === null)) return;
     if (notStartedReason === null) this.#printOnce(`the rest of attempt ${attempt} is missing: ${reason}`);
     await this.#switchTo(next);
   }
 
-  /** Whether more output may follow after an ended attempt. Switches to the next attempt if it has started. */
-  async #mayContinue(attempt: number): Promise<boolean> {
+  /**
+   * Called at the end of an attempt's log. Switches to the next attempt if there is one, and returns whether to keep
+   * polling.
+   */
+  async #advanceToNextAttempt(attempt: number): Promise<boolean> {
     const { id, follow, attempt: requestedAttempt } = this.#request;
     if (!follow || requestedAttempt !== null) return false;
     const task = await this.#client.task(id);
     const next = nextStartedAttempt(task, attempt);
-    const isOver = next === undefined && isEnded(task);
-    if (!isOver) this.#printAttemptEnd(task, attempt);
+    const isTaskFinished = next === undefined && isEnded(task);
+    if (!isTaskFinished) this.#printAttemptEnd(task, attempt);
     if (next !== undefined) await this.#switchTo(next);
-    return !isOver;
+    return !isTaskFinished;
   }
 
   async #switchTo({ number, worker }: Attempt): Promise<void> {
     this.#attempt = number;
     this.#offset = 0;
-    this.#failedRequests = 0;
+    this.#failedRequestCount = 0;
     this.#printOnce(`attempt ${number} started on ${createNameLookup(await this.#client.peers())(worker)}`);
   }
 
   /** Explains why an attempt never started. Returns null if it did start. */
   async #explainNotStarted({ attempts }: TaskJson, attempt: number): Promise<string | null> {
     const entry = attempts.find(({ number }) => number === attempt);
-    if (entry === undefined || !isUnstarted(entry)) return null;
+    if (entry === undefined || !wasRefusedBeforeStart(entry)) return null;
     const nameOf = createNameLookup(await this.#client.peers());
     return `attempt ${attempt} did not start on ${nameOf(entry.worker)}: ${entry.reason}`;
   }
 
   #printAttemptEnd(task: TaskJson, attempt: number): void {
-    const ended = task.attempts.find(({ number }) => number === attempt);
-    if (ended?.outcome == null) return;
-    const reasonSuffix = ended.reason === null ? '' : `: ${ended.reason}`;
-    this.#printOnce(`attempt ${attempt} ${outcomeText(ended, task)}${reasonSuffix}`);
+    const endedAttempt = task.attempts.find(({ number }) => number === attempt);
+    if (endedAttempt?.outcome == null) return;
+    const reasonSuffix = endedAttempt.reason === null ? '' : `: ${endedAttempt.reason}`;
+    this.#printOnce(`attempt ${attempt} ${outcomeText(endedAttempt, task)}${reasonSuffix}`);
   }
 
-  /** Prints the wait reason if the task is waiting. */
+  /** If the task is waiting, prints why. */
   async #printWaitReason(): Promise<void> {
     const task = await this.#client.task(this.#request.id);
     const waitReason = explainWait(task);
@@ -158,9 +161,9 @@ export class LogStream {
 
 type Attempt = TaskJson['attempts'][number];
 
-/** Returns the next attempt that has started or may still start. */
+/** Returns the next attempt after `attempt`, skipping those that ended without starting. */
 const nextStartedAttempt = ({ attempts }: TaskJson, attempt: number): Attempt | undefined =>
-  attempts.find((candidate) => candidate.number > attempt && !isUnstarted(candidate));
+  attempts.find((candidate) => candidate.number > attempt && !wasRefusedBeforeStart(candidate));
 
 const noSuchAttemptError = ({ id, attempt }: TaskJson): CliError => {
   const count = pluralize(attempt, 'attempt');

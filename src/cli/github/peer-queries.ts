@@ -3,11 +3,12 @@ import type { TargetCheckResult } from '../../agents/intake/check-target.ts';
 import type { SubmissionLookups } from '../../daemon/requests/draft.ts';
 import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
 import type { Environment } from '../../github/api/settings.ts';
-import type { FoundIssue } from '../../github/blocked/blockers.ts';
+import type { IssueWithBlockers } from '../../github/blocked/blockers.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { ControlErrorCode } from '../../peer/control/errors.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 
+/** A GitHub issue, as the local peer returns it. */
 export const issueSchema = z.object({
   repository: z.object({ owner: z.string(), name: z.string() }),
   key: z.string().transform((key) => key as TaskKey),
@@ -15,6 +16,7 @@ export const issueSchema = z.object({
   title: z.string(),
   text: z.string(),
   truncated: z.boolean(),
+  /** The number of comments omitted because their authors lack write access. */
   strangers: z.int(),
   labels: z.array(z.string()),
   url: z.string(),
@@ -22,11 +24,14 @@ export const issueSchema = z.object({
   state: z.enum(['open', 'closed']),
   branch: z.string().exactOptional(),
   blockedBy: z.array(z.string()).exactOptional(),
+  /** The open pull requests that will close this issue when merged. */
   solvedBy: z.array(z.string()).exactOptional(),
 });
-/** The result of checking that a repository, base branch and folder are accessible. */
-export const placeCheckSchema = z.discriminatedUnion('type', [
+/** The result of checking a task's target: its repository, base branch and folder. */
+export const targetCheckSchema = z.discriminatedUnion('type', [
+  /** The target exists. */
   z.object({ type: z.literal('there') }),
+  /** `hidden`: the repository was not found, but may be private. `unasked`: the check could not be completed. */
   z.object({ type: z.enum(['hidden', 'unasked']), reason: z.string() }),
 ]);
 export const loginSchema = z.discriminatedUnion('type', [
@@ -34,18 +39,23 @@ export const loginSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('valid'), login: z.string() }),
   z.object({ type: z.literal('refused'), reason: z.string() }),
 ]);
-const rightSchema = z.object({ what: z.string(), permission: z.string() });
-/** Null if the peer has no login. */
-export const rightsSchema = z.object({ missing: z.array(rightSchema), unknown: z.array(rightSchema) }).nullable();
+/** A GitHub permission, such as `contents: write`. `what` is the action that needs it, such as "push". */
+const permissionSchema = z.object({ what: z.string(), permission: z.string() });
+/**
+ * The permissions that the peer's login lacks, and those that GitHub does not report. Null if the peer has no login.
+ */
+export const permissionReportSchema = z
+  .object({ missing: z.array(permissionSchema), unknown: z.array(permissionSchema) })
+  .nullable();
 /** The GitHub login of the peer. */
 export type GitHubLoginView = z.infer<typeof loginSchema>;
 
 /**
- * Creates the GitHub lookups for submitting a task. Each lookup goes through the running peer and its login, and falls
- * back to this shell's login.
+ * Creates the GitHub lookups that submitting a task needs. Each lookup asks the local peer, which uses its own GitHub
+ * login. If that fails, the lookup falls back to the login in this shell's environment.
  */
-export function createGitHubSources(client: ControlClient, env: Environment): SubmissionLookups {
-  const askWithFallback = async <T>(
+export function createSubmissionLookups(client: ControlClient, env: Environment): SubmissionLookups {
+  const requestWithFallback = async <T>(
     path: string,
     schema: z.ZodType<T>,
     body: object,
@@ -54,7 +64,7 @@ export function createGitHubSources(client: ControlClient, env: Environment): Su
     try {
       return await client.requestJson(path, schema, { method: 'POST', body });
     } catch (error) {
-      // A temporary client does not have these routes.
+      // The route does not exist if the CLI joined the mesh as a temporary client, without a local peer.
       if (hasCode(error, 'not-found')) return lookUpLocally();
       if (!hasCode(error, 'forge') || !(await hasShellLogin(env))) throw error;
       // If this shell's login fails too, report the peer's error: the shell's login may be stale or wrong.
@@ -63,23 +73,23 @@ export function createGitHubSources(client: ControlClient, env: Environment): Su
   };
   return {
     fetchIssue: ({ owner, name }, number, allComments) =>
-      askWithFallback<FoundIssue>(
+      requestWithFallback<IssueWithBlockers>(
         gitHubRoutePaths.issue,
         issueSchema,
         { owner, name, number, allComments },
         async () => {
-          const { findIssue } = await import('../../github/blocked/blockers.ts');
-          return findIssue(env, { owner, name }, number, { allComments });
+          const { fetchIssueWithBlockers } = await import('../../github/blocked/blockers.ts');
+          return fetchIssueWithBlockers(env, { owner, name }, number, { allComments });
         },
       ),
-    checkPlace: async ({ repository, base, path }) => {
+    checkTarget: async ({ repository, base, path }) => {
       const { checkTarget } = await import('../../agents/intake/check-target.ts');
       const lookUpLocally = () => checkTarget(env, { repository, base, path });
       // For repositories outside GitHub, git uses the user's own keys, so the peer is not needed.
       if (repository.type !== 'github') return lookUpLocally();
-      const peerResult = await askWithFallback<TargetCheckResult>(
+      const peerResult = await requestWithFallback<TargetCheckResult>(
         gitHubRoutePaths.place,
-        placeCheckSchema,
+        targetCheckSchema,
         { repository, base, path },
         lookUpLocally,
       );
@@ -94,7 +104,7 @@ export function createGitHubSources(client: ControlClient, env: Environment): Su
         throw error;
       }
     },
-    isAlone: async () => (await client.peers()).peers.every(({ self }) => self),
+    isOnlyPeer: async () => (await client.peers()).peers.every(({ self }) => self),
   };
 }
 

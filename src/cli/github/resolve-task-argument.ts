@@ -3,8 +3,9 @@ import { fetchTaskCandidates } from '../completion/tasks.ts';
 import type { Context } from '../context.ts';
 
 /**
- * Resolves a bare issue number. In a clone, `7` means issue 7 of that repository, as in `peer submit`. If the mesh has
- * no tasks for that repository (a fork, for example), the number is left unchanged and matches any repository.
+ * Expands a bare issue number such as `7` to `owner/name#7`, using the repository of the current clone. Returns the
+ * argument unchanged if it is not a number, or if the mesh has no tasks for that repository (a fork, for example). A
+ * bare number then matches issues of any repository.
  */
 export async function resolveTaskArgument(
   { cwd, env }: Context,

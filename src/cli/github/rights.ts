@@ -7,58 +7,58 @@ import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { isWatched } from './is-watched.ts';
-import { rightsSchema } from './peer-queries.ts';
+import { permissionReportSchema } from './peer-queries.ts';
 
 /** A `peer doctor` finding about the GitHub login's permissions in one repository. */
-export interface RightsReport {
+export interface PermissionFinding {
   /** `warning` means that the login lacks a permission, but another PC may do the work instead. */
   readonly state: 'good' | 'warning' | 'bad';
   readonly detail: string;
 }
 
 /**
- * Checks the login's permissions in the watched repositories and in the current folder's repository. Uses the running
- * peer's login, and falls back to this shell's. Returns an empty list if there is no login.
+ * Checks the GitHub login's permissions in the watched repositories and in the current folder's repository. Uses the
+ * running peer's login, or else the login in this shell's environment. Returns an empty list if there is no login.
  * @throws ControlError
  */
-export async function checkGitHubRights(
+export async function checkGitHubPermissions(
   cwd: string,
   env: Environment,
   client: ControlClient,
-): Promise<readonly RightsReport[]> {
+): Promise<readonly PermissionFinding[]> {
   const watches = (await client.isPeerRunning()) ? (await client.watches()).watches : [];
   const localRepository = await findCurrentRepository(cwd, env);
-  const reports = await Promise.all([
-    ...watches.map(({ repository, poller }) => checkRepositoryRights(repository, poller === null, env, client)),
+  const findings = await Promise.all([
+    ...watches.map(({ repository, poller }) => checkRepositoryPermissions(repository, poller === null, env, client)),
     localRepository === null || isWatched(localRepository, watches)
       ? null
-      : checkRepositoryRights(localRepository, false, env, client),
+      : checkRepositoryPermissions(localRepository, false, env, client),
   ]);
-  return reports.filter((report) => report !== null);
+  return findings.filter((finding) => finding !== null);
 }
 
 /**
- * Checks one repository. Returns null if there is no login. `hasNoPoller` means that no PC polls this watched
- * repository, which turns a warning into an error.
+ * Checks one repository. Returns null if there is no login. `isWatchUnpolled` means that the repository is watched, but
+ * no PC is polling it. A missing permission is then an error instead of a warning.
  */
-async function checkRepositoryRights(
+async function checkRepositoryPermissions(
   repository: string,
-  hasNoPoller: boolean,
+  isWatchUnpolled: boolean,
   env: Environment,
   client: ControlClient,
-): Promise<RightsReport | null> {
+): Promise<PermissionFinding | null> {
   const [owner = '', name = ''] = repository.split('/');
-  const problemReport = (text: string): RightsReport =>
-    hasNoPoller ? { state: 'bad', detail: `${text}; no PC watches it now` } : { state: 'warning', detail: text };
+  const problemFinding = (text: string): PermissionFinding =>
+    isWatchUnpolled ? { state: 'bad', detail: `${text}; no PC watches it now` } : { state: 'warning', detail: text };
   try {
-    const rights = await fetchRights({ owner, name }, env, client);
-    if (rights === null) return null;
-    const text = rightsText(repository, rights);
-    return rights.missing.length === 0 ? { state: 'good', detail: text } : problemReport(text);
+    const permissionReport = await fetchPermissions({ owner, name }, env, client);
+    if (permissionReport === null) return null;
+    const text = formatPermissionReport(repository, permissionReport);
+    return permissionReport.missing.length === 0 ? { state: 'good', detail: text } : problemFinding(text);
   } catch (error) {
-    // One failed check must not hide the other repositories.
+    // Report the error as a finding, so that the other repositories are still reported.
     if (error instanceof ForgeError || (error instanceof ControlError && error.code === 'forge'))
-      return problemReport(`${repository}: ${error.message}`);
+      return problemFinding(`${repository}: ${error.message}`);
     throw error;
   }
 }
@@ -74,13 +74,13 @@ export async function findCurrentRepository(cwd: string, env: Environment): Prom
   }
 }
 
-async function fetchRights(
+async function fetchPermissions(
   body: { readonly owner: string; readonly name: string },
   env: Environment,
   client: ControlClient,
 ): Promise<PermissionReport | null> {
   try {
-    return await client.requestJson(gitHubRoutePaths.rights, rightsSchema, { method: 'POST', body });
+    return await client.requestJson(gitHubRoutePaths.rights, permissionReportSchema, { method: 'POST', body });
   } catch (error) {
     if (!(error instanceof ControlError) || error.code === 'forge') throw error;
     const [{ hasLogin }, { checkPermissions }] = await Promise.all([
@@ -92,14 +92,14 @@ async function fetchRights(
 }
 
 /** Formats a login's permissions, such as `acme/widgets: the login cannot push (it needs contents: write)`. */
-export function rightsText(repository: string, { missing, unknown }: PermissionReport): string {
+export function formatPermissionReport(repository: string, { missing, unknown }: PermissionReport): string {
   if (missing.length > 0) {
     const descriptions = missing.map(({ what, permission }) => `${what} (it needs ${permission})`);
     return `${repository}: the login cannot ${descriptions.join(', ')}`;
   }
   if (unknown.length === 0) return `${repository}: the login has all rights that the mesh needs`;
-  return `${repository}: GitHub does not say whether a fine-grained token may write; it needs ${permissionsOf(unknown)}`;
+  return `${repository}: GitHub does not say whether a fine-grained token may write; it needs ${formatPermissionNames(unknown)}`;
 }
 
-const permissionsOf = (rights: readonly MissingPermission[]): string =>
-  [...new Set(rights.map(({ permission }) => permission))].join(', ');
+const formatPermissionNames = (permissions: readonly MissingPermission[]): string =>
+  [...new Set(permissions.map(({ permission }) => permission))].join(', ');

@@ -18,6 +18,7 @@ export function addMembers(program: Command, context: Context): void {
 }
 
 interface RemoveFlags {
+  /** `--codes`: invalidate all join codes instead of removing a PC. */
   readonly codes?: boolean;
   readonly json?: boolean;
 }
@@ -44,7 +45,8 @@ use \`peer invite\`.`,
       if (codes === (pc !== undefined)) throw usageError('name one PC to remove, as in `peer members`, or use --codes');
       const { removalResultSchema, removePath } = await import('../../daemon/mesh/routes.ts');
       const request = { method: 'POST', body: { name: pc ?? null } } as const;
-      // Check first that the peer supports members. An older peer's `not-found` would look like an unknown PC name.
+      // Fail early if the local peer is too old for member commands. Its `not-found` reply to the removal would look
+      // like an unknown PC name.
       await fetchMembers(context);
       const result = await clientOf(context).requestJson(removePath, removalResultSchema, request);
       print<'remove'>(context, json, result, describeRemoval(result));

@@ -10,27 +10,34 @@ const stateLabels: Readonly<Record<MembersJson['members'][number]['state'], stri
   removed: 'removed',
 };
 
+/** Formats the output of `peer members`. `isOpen` means that anyone with the mesh key can join. */
 export function describeMembers({ mesh, isOpen, members }: MembersJson, columns: number | null): string {
   const rows = members.map((member) => [
     sanitizeName(member.name),
     stateLabels[member.state],
     member.peer.slice(-8),
-    sinceText(member),
+    formatMembershipChange(member),
   ]);
-  const note = isOpen
+  const openMeshNotice = isOpen
     ? ['', 'Whoever has the key of this mesh can join it, until you remove a PC or use `peer remove --codes`.']
     : [];
-  return [`the mesh ${sanitizeName(mesh)}`, formatTable(['PC', 'STATE', 'ID', ''], rows, { columns }), ...note].join(
-    '\n',
-  );
+  return [
+    `the mesh ${sanitizeName(mesh)}`,
+    formatTable(['PC', 'STATE', 'ID', ''], rows, { terminalWidth: columns }),
+    ...openMeshNotice,
+  ].join('\n');
 }
 
-/** Formats when and by whom a PC was added: `added 14:00 by desktop`. For a removed PC, omits `added`. */
-function sinceText({ state, by, at }: MembersJson['members'][number]): string {
+/** Formats when and by whom a PC was added or removed, such as `added 14:00 by desktop`. */
+function formatMembershipChange({ state, by, at }: MembersJson['members'][number]): string {
   if (by === null || at === null) return '';
   return `${state === 'removed' ? '' : 'added '}${formatLocalTime(at)} by ${sanitizeName(by)}`;
 }
 
+/**
+ * Formats the output of `peer remove`. `unsaved` is the error message if saving the removal failed. `watches` lists the
+ * repository watches that the removed PC set up. `program` is the running version, if the removed PC rolled it out.
+ */
 export function describeRemoval({
   removed,
   outdated,

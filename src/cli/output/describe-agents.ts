@@ -1,5 +1,9 @@
-import { originText, resolveSpecialists, specialistWarningsOf } from '../../agents/specialists/catalogue.ts';
-import type { LoadedSpecialist, SpecialistFolder } from '../../agents/specialists/specialist.ts';
+import {
+  formatSpecialistOrigin,
+  resolveSpecialists,
+  specialistWarningsOf,
+} from '../../agents/specialists/catalogue.ts';
+import type { LoadedSpecialist, SpecialistReadResult } from '../../agents/specialists/specialist.ts';
 import type { JsonOutput } from './json-output.ts';
 import { formatTable } from './table.ts';
 
@@ -7,34 +11,36 @@ const compareByName = (a: LoadedSpecialist, b: LoadedSpecialist): number =>
   a.name === b.name ? 0 : a.name < b.name ? -1 : 1;
 
 /**
- * Returns the specialists sorted by name, each with the file that overrides it. If names clash, the effective
- * specialist comes first.
+ * Returns the specialists sorted by name, and adds `overriddenBy`: the path of the file that overrides the specialist,
+ * or null. Among specialists with the same name, the one in effect comes first.
  */
-function sortWithOverrides({ specialists }: SpecialistFolder) {
+function sortWithOverrides({ specialists }: SpecialistReadResult) {
   const effectiveByName = resolveSpecialists(specialists);
   return specialists
     .map((specialist) => ({
       ...specialist,
-      overriddenBy: overridingPath(specialist, effectiveByName.get(specialist.name)),
+      overriddenBy: findOverridingPath(specialist, effectiveByName.get(specialist.name)),
     }))
     .sort((a, b) => compareByName(a, b) || Number(a.overriddenBy !== null) - Number(b.overriddenBy !== null));
 }
 
-const overridingPath = (specialist: LoadedSpecialist, winner: LoadedSpecialist = specialist): string | null =>
-  winner.origin === specialist.origin ? null : winner.path;
+const findOverridingPath = (
+  specialist: LoadedSpecialist,
+  effectiveSpecialist: LoadedSpecialist = specialist,
+): string | null => (effectiveSpecialist.origin === specialist.origin ? null : effectiveSpecialist.path);
 
 /** Formats the output of `peer agents`. Pure. */
-export const describeAgents = (folder: SpecialistFolder, columns: number | null = null): string =>
+export const describeAgents = (folder: SpecialistReadResult, columns: number | null = null): string =>
   formatTable(
     ['NAME', 'MODEL', 'TOOLS', 'FROM', 'DESCRIPTION'],
     sortWithOverrides(folder).map((specialist) => [
       specialist.overriddenBy === null ? specialist.name : `(${specialist.name})`,
       specialist.model ?? 'default',
       toolsText(specialist),
-      originText(specialist),
+      formatSpecialistOrigin(specialist),
       specialist.overriddenBy === null ? specialist.description : `overridden by ${specialist.overriddenBy}`,
     ]),
-    { columns, optional: ['TOOLS', 'MODEL'] },
+    { terminalWidth: columns, optionalColumns: ['TOOLS', 'MODEL'] },
   );
 
 const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>
@@ -44,7 +50,7 @@ const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>
  * Builds the output of `peer agents --json`. Fields may be added but never renamed. `path` is null for built-in
  * specialists.
  */
-export const agentsJson = (folder: SpecialistFolder): JsonOutput['agents'] => ({
+export const toAgentsJson = (folder: SpecialistReadResult): JsonOutput['agents'] => ({
   agents: sortWithOverrides(folder).map(
     ({ name, description, model, tools, disallowedTools, origin, path, overriddenBy }) => ({
       name,

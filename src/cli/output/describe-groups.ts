@@ -9,19 +9,20 @@ import { explainWait } from '../../view/wait-reason.ts';
 import { taskFootnotes } from './describe-tasks.ts';
 import { formatTable, joinSections } from './table.ts';
 
-/** Maximum number of lines for tasks and group headings. `peer tasks` lists all tasks. */
+/** Maximum number of lines for tasks and group headings. Tasks beyond this limit are omitted. */
 const maxLines = 40;
-/** The fraction of the terminal's width for titles, which leaves room for the note column. */
+/** Titles take at most this fraction of the terminal's width, to leave room for the status column. */
 const titleWidthRatio = 0.5;
 
 /**
- * Formats the task list of `peer status`, grouped as on the live screen. `alerts` are listed under "Needs you". Pure.
+ * Formats the task list of `peer status`, grouped by status. `alerts` are listed in the `person` group, whose heading
+ * is "Needs you". `terminalWidth` is null if the output is not a terminal.
  */
 export function describeGroups(
   tasks: readonly TaskJson[],
   nameOf: PeerNameLookup,
   nowMs: number,
-  columns: number | null,
+  terminalWidth: number | null,
   alerts: readonly string[] = [],
 ): string {
   const alertLines = alerts.map((text) => `  ${text}`);
@@ -33,15 +34,15 @@ export function describeGroups(
   const visibleTasks = groups.flatMap((group, index) =>
     group.tasks.slice(0, rowsPerGroup[index]).map((task) => ({ group: group.name, task })),
   );
-  const titleWidth = columns === null ? Number.POSITIVE_INFINITY : Math.floor(columns * titleWidthRatio);
+  const titleWidth = terminalWidth === null ? Number.POSITIVE_INFINITY : Math.floor(terminalWidth * titleWidthRatio);
   const rows = visibleTasks.map(({ group, task }) => [
     task.id.slice(0, 8),
     truncateToWidth(sanitizeLine(titleOf(task)), titleWidth),
-    (columns === null && isBlockedGroup(group) ? fullNote(task) : null) ??
+    (terminalWidth === null && isBlockedGroup(group) ? questionOrWaitReason(task) : null) ??
       taskStatusLabel(task, group, nameOf, nowMs).text,
   ]);
   // Lay out all rows as one table, so that the columns align across groups.
-  const [, ...lines] = formatTable(['', '', ''], rows, { columns }).split('\n');
+  const [, ...lines] = formatTable(['', '', ''], rows, { terminalWidth }).split('\n');
   const sections = groups.map(({ name, tasks: groupTasks }, index) => [
     ...(name === 'person'
       ? [`${groupHeadings[name]} ${groupTasks.length + alerts.length}`, ...alertLines]
@@ -49,33 +50,33 @@ export function describeGroups(
     ...lines.splice(0, rowsPerGroup[index]),
   ]);
   const blockedTasks = visibleTasks.flatMap(({ group, task }) => (isBlockedGroup(group) ? [task] : []));
-  const footnotes = columns === null ? [] : taskFootnotes(blockedTasks);
+  const footnotes = terminalWidth === null ? [] : taskFootnotes(blockedTasks);
   const truncationHint = groups.some((group, index) => group.tasks.length > (rowsPerGroup[index] ?? 0))
     ? [`\`peer tasks\` lists all ${tasks.length} tasks`]
     : [];
   return joinSections(groups.some(({ name }) => name === 'person') ? [] : alertsOnlySection, ...sections, [
     ...footnotes,
-    ...actionHints(blockedTasks, columns),
+    ...actionHints(blockedTasks, terminalWidth),
     ...truncationHint,
   ]);
 }
 
-/** Whether tasks in this group can have a question or a wait reason. */
+/** Whether the group's tasks are blocked: they need the user (`person`) or are waiting. */
 const isBlockedGroup = (group: GroupName): boolean => group === 'person' || group === 'waiting';
 
-/** Returns the task's full question or wait reason. On a terminal, this text goes below the table instead. */
-const fullNote = (task: TaskJson): string | null =>
-  task.question === null ? explainWait(task) : `asks: ${splitQuestion(task.question).asked}`;
+/** Returns the task's question or wait reason without truncation, or null if it has neither. */
+const questionOrWaitReason = (task: TaskJson): string | null =>
+  task.question === null ? explainWait(task) : `asks: ${splitQuestion(task.question).questionText}`;
 
 /** Returns a hint about the commands for tasks that need the user. */
-function actionHints(tasks: readonly TaskJson[], columns: number | null): readonly string[] {
-  const showsAnswerHint = columns === null && tasks.some(({ status }) => status === 'needs-answer');
+function actionHints(tasks: readonly TaskJson[], terminalWidth: number | null): readonly string[] {
+  const showsAnswerHint = terminalWidth === null && tasks.some(({ status }) => status === 'needs-answer');
   const hasFailed = tasks.some(({ status }) => status === 'failed');
-  const help = [
+  const hints = [
     ...(showsAnswerHint ? ['`peer answer TASK TEXT` answers a question'] : []),
     ...(hasFailed ? ['`peer retry TASK` tries a failed one again'] : []),
   ];
-  return help.length === 0 ? [] : [[...help, '`peer task TASK` says more'].join('; ')];
+  return hints.length === 0 ? [] : [[...hints, '`peer task TASK` says more'].join('; ')];
 }
 
 /** Whether a problem blocks work until the user acts. These problems are listed under "Needs you". */

@@ -35,18 +35,21 @@ export function describeTask(
     savedWorkRow(task),
     ...submissionRows(task, nameOf, isVerbose),
   ];
-  const tableOf = (head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] =>
-    rows.length === 0 ? [] : [formatTable(head, rows, { columns, overflow: 'wrap' })];
+  const formatTableSection = (head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] =>
+    rows.length === 0 ? [] : [formatTable(head, rows, { terminalWidth: columns, overflow: 'wrap' })];
   const wrapWithIndent = (indent: number) => (line: string) => wrapLines(sanitizeLine(line), columns, indent);
   return joinSections(
     [`${task.id.slice(0, 16)}  ${statusWord(task)}${reason === null ? '' : `: ${reason}`}`, task.title].map(
       wrapWithIndent(0),
     ),
     details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
-    tableOf(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
-    tableOf(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, allTasks, nameOf)),
-    tableOf(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
-    tableOf(['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''], isVerbose ? task.attempts.flatMap(checkpointRows(task)) : []),
+    formatTableSection(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
+    formatTableSection(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, allTasks, nameOf)),
+    formatTableSection(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
+    formatTableSection(
+      ['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''],
+      isVerbose ? task.attempts.flatMap(checkpointRows(task)) : [],
+    ),
     historyWithoutReasons(task)
       .filter(({ event }) => isVerbose || (event !== 'checkpoint' && event !== 'moved'))
       .map(({ at, event, detail }) => `${formatExactTaskTime(task, at).padEnd(12)}  ${event.padEnd(10)} ${detail}`)
@@ -54,7 +57,9 @@ export function describeTask(
   );
 }
 
-/** Returns the history without the attempts' end reasons, which the attempt table already shows. */
+/**
+ * Returns the task's history, minus the reason why each attempt ended. The attempt table already shows those reasons.
+ */
 const historyWithoutReasons = (task: TaskJson): TaskJson['history'] =>
   displayHistory(task).map((entry) => {
     const reason =
@@ -64,20 +69,21 @@ const historyWithoutReasons = (task: TaskJson): TaskJson['history'] =>
 
 /** Formats a local time: `07:30:00` on the day that the task was submitted, otherwise `Jun 08 07:30`. */
 function formatTaskTime({ createdAt }: TaskJson, at: string): string {
-  const moment = new Date(at);
-  const start = new Date(createdAt);
-  const isSameDay = moment.toDateString() === start.toDateString();
-  return isSameDay ? moment.toTimeString().slice(0, 8) : formatLocalTime(at, start.getTime());
+  const eventDate = new Date(at);
+  const submissionDate = new Date(createdAt);
+  const isSameDay = eventDate.toDateString() === submissionDate.toDateString();
+  return isSameDay ? eventDate.toTimeString().slice(0, 8) : formatLocalTime(at, submissionDate.getTime());
 }
 
 /** Like `formatTaskTime`, with milliseconds (`07:30:00.123`), because many events fall within one second. */
 const formatExactTaskTime = (task: TaskJson, at: string): string =>
   formatTaskTime(task, at).replace(/:\d\d:\d\d$/, `$&${at.slice(19, 23)}`);
 
-/** Returns the rows for the agent's message that preceded its question. */
+/** If the agent asked a question, returns the text that it wrote before the question, one row per line. */
 const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[] =>
-  splitQuestion(question ?? answered ?? '').said.map((line, index) => [index === 0 ? 'said' : '', line]);
+  splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
 
+/** Returns a row that tells the user how to view or check out the task's saved work. */
 function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
   const isSaved = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
   const shortId = id.slice(0, 8);
@@ -117,7 +123,7 @@ const attemptRow = (task: TaskJson, nameOf: PeerNameLookup) => (attempt: Attempt
   nameOf(attempt.worker),
   outcomeText(attempt, task) ?? 'running',
   costText(attempt.costUsd),
-  // Omit a reason that the first line of the output already shows.
+  // Omit the reason if it is also the task's failure reason, which the heading shows.
   attempt.reason === task.reason ? '' : (attempt.reason ?? ''),
 ];
 
@@ -159,7 +165,10 @@ const bidRow =
       ? [nameOf(peer), score.toFixed(2), formatScoreBreakdown(parts)]
       : [nameOf(peer), '-', `declined: ${causeText(decline.why, decline.until, formatLocalTime)}`];
 
-/** Labels for the components of a bid's score, matching docs/protocol.md. */
+/**
+ * Display labels for the components of a bid's score. `warm` means that the bidder already has a clone of the
+ * repository.
+ */
 const scoreLabels: Readonly<Record<string, string>> = {
   specialty: 'specialty',
   freeSlots: 'free slots',

@@ -25,31 +25,51 @@ export function describeTasks(
   const hasTriggers = tasks.some(({ trigger }) => trigger !== null);
   const rows = tasks.map((task) => [
     task.id.slice(0, 8),
-    stateLabel(task),
+    formatStateCell(task),
     nameOf(task.state === 'open' ? null : task.worker),
     String(task.attempt),
     formatElapsed(nowMs - Date.parse(task.createdAt)),
     sanitizeLine(titleOf(task)),
-    outcomeText(task),
+    formatResultCell(task),
     ...(hasTriggers ? [triggerText(task) ?? ''] : []),
   ]);
-  const head = ['TASK', 'STATE', 'WORKER', 'ATTEMPT', 'AGE', 'TITLE', 'RESULT', ...(hasTriggers ? ['STARTED BY'] : [])];
-  const optional = ['STARTED BY', 'ATTEMPT', 'AGE', 'WORKER'];
-  const list = formatTable(head, rows, { columns, flexible: 'TITLE', optional, below: 'RESULT' });
-  return wrapLines(joinSections([list], taskFootnotes(tasks)), columns);
+  const headings = [
+    'TASK',
+    'STATE',
+    'WORKER',
+    'ATTEMPT',
+    'AGE',
+    'TITLE',
+    'RESULT',
+    ...(hasTriggers ? ['STARTED BY'] : []),
+  ];
+  const optionalColumns = ['STARTED BY', 'ATTEMPT', 'AGE', 'WORKER'];
+  const table = formatTable(headings, rows, {
+    terminalWidth: columns,
+    flexibleColumn: 'TITLE',
+    optionalColumns,
+    ownLineColumn: 'RESULT',
+  });
+  return wrapLines(joinSections([table], taskFootnotes(tasks)), columns);
 }
 
-/** Returns the STATE cell: the task's status, and whether its result was tested and reviewed. */
-function stateLabel(task: TaskJson): string {
+/**
+ * Returns the STATE cell: the task's status, and whether its result was tested (`verified`) and reviewed by another
+ * agent (`secondLook`).
+ */
+function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   const { verified, secondLook } = task.result;
   if (verified === null) return 'done, not tested';
   return verified ? (secondLook?.remarks === null ? 'done, not reviewed' : 'done') : 'draft: tests fail';
 }
 
-function outcomeText(task: TaskJson): string {
-  const { branch, branchState = '', pullRequest: pull } = task.result ?? {};
-  const resultLabel = pull == null ? branch && `${branch} ${branchState}` : `PR #${pull.number} ${pullStateText(pull)}`;
+function formatResultCell(task: TaskJson): string {
+  const { branch, branchState = '', pullRequest } = task.result ?? {};
+  const resultLabel =
+    pullRequest == null
+      ? branch && `${branch} ${branchState}`
+      : `PR #${pullRequest.number} ${pullStateText(pullRequest)}`;
   return [resultLabel?.trim(), nextRoundText(task)].filter(Boolean).join(', ');
 }
 
@@ -60,12 +80,13 @@ export const taskFootnotes = (tasks: readonly TaskJson[]): readonly string[] => 
   ...tasks.flatMap((task) =>
     task.question === null
       ? []
-      : [`${shortIdOf(task)} asks: ${sanitizeLine(splitQuestion(task.question).asked)}; ${answerHint(task)}`],
+      : [`${shortIdOf(task)} asks: ${sanitizeLine(splitQuestion(task.question).questionText)}; ${answerHint(task)}`],
   ),
-  ...waitingNotes(tasks),
+  ...waitReasonLines(tasks),
 ];
 
-function waitingNotes(tasks: readonly TaskJson[]): readonly string[] {
+/** Returns one line for each distinct wait reason, with the tasks that share it. */
+function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
   const tasksByReason = Map.groupBy(tasks, (task) => task.waiting && `${statusWord(task)}: ${waitText(task.waiting)}`);
   tasksByReason.delete(null);
   return [...tasksByReason].map(([reason, waitingTasks]) => {

@@ -3,12 +3,13 @@ import type { WatchesJson, WatchJson, WatchReply } from '../../peer/control/watc
 import { formatUsd } from '../../protocol/values/money.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
+/** Maximum number of refused GitHub events to list. */
 const maxRefusals = 10;
 
-/** Formats the output of `peer watch`. `localPeer` is this PC's peer id. Pure. */
+/** Formats the output of `peer watch`. A watch's `here` field holds this PC's polling status for that repository. */
 export function describeWatches(
   { watches, rateLimit }: WatchesJson,
-  localPeer: string,
+  localPeerId: string,
   nowMs: number,
   columns: number | null = null,
 ): string {
@@ -17,19 +18,22 @@ export function describeWatches(
     watch.repository,
     sanitizeLine(watch.label),
     watch.budgetUsd === null ? '-' : formatUsd(watch.budgetUsd),
-    pollerText(watch, localPeer),
-    lastPollText(watch, localPeer, nowMs),
+    pollerText(watch, localPeerId),
+    lastPollText(watch, localPeerId, nowMs),
   ]);
-  const list = formatTable(['REPOSITORY', 'LABEL', 'BUDGET', 'POLLED BY', 'LAST LOOK'], rows, {
-    columns,
-    flexible: 'REPOSITORY',
+  const table = formatTable(['REPOSITORY', 'LABEL', 'BUDGET', 'POLLED BY', 'LAST LOOK'], rows, {
+    terminalWidth: columns,
+    flexibleColumn: 'REPOSITORY',
   });
   const problems = watches.flatMap(({ repository, here }) =>
     here?.problem == null ? [] : [`this PC cannot poll ${repository}: ${sanitizeLine(here.problem)}`],
   );
   const settingNotes = watches.flatMap((watch) => settingLines(watch).map((line) => `${watch.repository}: ${line}`));
-  const quota = rateLimit === null ? [] : [quotaLine(rateLimit)];
-  return wrapLines(joinSections([list], settingNotes, problems, refusedLines(watches, nowMs), quota), columns);
+  const rateLimitLines = rateLimit === null ? [] : [formatRateLimit(rateLimit)];
+  return wrapLines(
+    joinSections([table], settingNotes, problems, refusedEventLines(watches, nowMs), rateLimitLines),
+    columns,
+  );
 }
 
 /** Describes a watch's non-default settings: former name, allowed bots, base branch and auto-merge. */
@@ -43,46 +47,47 @@ const settingLines = ({ formerly, bots, base, autoMerge, here }: WatchJson): rea
   ...(here?.mergeProblem === undefined ? [] : [`no auto-merge: ${sanitizeLine(here.mergeProblem)}`]),
 ];
 
-export const quotaLine = ({ remaining, limit, resetAt }: NonNullable<WatchesJson['rateLimit']>): string =>
+export const formatRateLimit = ({ remaining, limit, resetAt }: NonNullable<WatchesJson['rateLimit']>): string =>
   `GitHub quota of this PC: ${remaining} of ${limit} requests left until ${formatLocalTime(resetAt)}`;
 
 /** Summarizes a watch: `acme/widgets for the label peer, polled by alpha`. */
-export const watchLine = ({ repository, label, poller }: WatchJson): string =>
+export const formatWatchSummary = ({ repository, label, poller }: WatchJson): string =>
   `${repository} for the label ${sanitizeLine(label)}, ${poller === null ? 'polled by no PC yet' : `polled by ${sanitizeName(poller.name)}`}`;
 
-const pollerText = ({ poller }: WatchJson, localPeer: string): string =>
-  poller === null ? 'nobody' : `${sanitizeName(poller.name)}${poller.peer === localPeer ? ' (here)' : ''}`;
+const pollerText = ({ poller }: WatchJson, localPeerId: string): string =>
+  poller === null ? 'nobody' : `${sanitizeName(poller.name)}${poller.peer === localPeerId ? ' (here)' : ''}`;
 
 /** Formats the time since the last poll. Only the PC that polls the repository knows this time. */
-function lastPollText({ poller, here }: WatchJson, localPeer: string, nowMs: number): string {
+function lastPollText({ poller, here }: WatchJson, localPeerId: string, nowMs: number): string {
   if (poller === null) return '-';
-  if (poller.peer !== localPeer) return `run \`peer watch\` on ${sanitizeName(poller.name)}`;
+  if (poller.peer !== localPeerId) return `run \`peer watch\` on ${sanitizeName(poller.name)}`;
   return here?.lastLookAt == null ? '-' : `${formatElapsed(nowMs - Date.parse(here.lastLookAt))} ago`;
 }
 
-function refusedLines(watches: readonly WatchJson[], nowMs: number): readonly string[] {
-  const refused = watches
+/** Lists the most recent GitHub events that were not allowed to start work, each with the reason. */
+function refusedEventLines(watches: readonly WatchJson[], nowMs: number): readonly string[] {
+  const refusals = watches
     .flatMap(({ repository, here }) => (here?.refused ?? []).map((refusal) => ({ ...refusal, repository })))
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
     .slice(0, maxRefusals);
-  return refused.map(
+  return refusals.map(
     ({ repository, issue, event, at, reason }) =>
       `refused ${repository}#${issue} (${event}, ${formatElapsed(nowMs - Date.parse(at))} ago): ${sanitizeLine(reason)}`,
   );
 }
 
 export function describeWatchReply({ watch, backlog, notes }: WatchReply): string {
-  const submitted = backlog.map(({ issue, task }) => `#${issue} is task ${task.slice(0, 8)}`);
+  const backlogLines = backlog.map(({ issue, task }) => `#${issue} is task ${task.slice(0, 8)}`);
   const { budgetUsd } = watch;
   const settings = [
     ...(budgetUsd === null ? [] : [`each issue may cost ${formatUsd(budgetUsd)}`]),
     ...settingLines(watch),
   ];
   return [
-    `watching ${watchLine(watch)}`,
+    `watching ${formatWatchSummary(watch)}`,
     ...settings,
     ...notes.map((note) => `note: ${sanitizeLine(note)}`),
-    ...submitted,
+    ...backlogLines,
     `on each PC, \`peer doctor --repo ${sanitizeLine(watch.repository)}\` tries its install and tests for free`,
   ].join('\n');
 }

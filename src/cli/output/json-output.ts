@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { membersSchema, removalResultSchema } from '../../daemon/mesh/routes.ts';
 
-const problemSchema = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
+const fileProblemSchema = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
 
 const serviceStatusSchema = z.object({
   installed: z.boolean(),
@@ -17,31 +17,34 @@ const serviceStatusSchema = z.object({
 });
 
 /**
- * Schemas of the `--json` output of commands, except for control API responses, which are printed unchanged. Scripts
- * rely on this output: fields may be added but never renamed. Commands import only the type, to avoid loading the
- * schemas.
+ * Schemas of each command's `--json` output. Commands that print a control API response unchanged are not listed.
+ * Scripts rely on this output: fields may be added but never renamed.
+ * Commands import only the `JsonOutput` type, to avoid loading the schemas.
  */
 export const jsonOutputSchemas = {
   init: z.object({ mesh: z.string(), peer: z.string() }),
-  /** `until` is the expiry time of a single-use code. It is null for a code that contains the mesh key. */
+  /**
+   * `code` is the join code. `until` is its expiry time, or null if the code contains the mesh key and does not expire.
+   */
   invite: z.object({ mesh: z.string(), code: z.string(), until: z.string().nullable() }),
   /** `already` is true if this PC was already a member. */
   join: z.object({ mesh: z.string(), already: z.boolean() }),
   members: membersSchema,
-  /** `removed` is null if only the key was changed. */
+  /** The `removed` field names the removed PC. It is null if the command only changed the mesh key. */
   remove: removalResultSchema,
   /** `until` is the time at which the pause expires. */
   pause: z.object({ paused: z.literal(true), until: z.string().optional() }),
   resume: z.object({ paused: z.literal(false) }),
   stop: z.object({ stopped: z.literal(true), pid: z.int() }),
-  /** `hash`: the SHA-256 of the package. */
+  /** `hash` is the SHA-256 of the package. The result `current` means that this PC already had the version. */
   update: z.object({
     version: z.string(),
     hash: z.string(),
     result: z.enum(['current', 'updated', 'at-next-start']),
   }),
   /**
-   * `state` is null if that PC's version is too old for mesh updates. `off` names the offline PCs, which update later.
+   * `pcs` lists the online PCs, and `off` names the offline PCs, which update later. `state` is null for a PC that
+   * takes no updates from other PCs.
    */
   'update --all': z.object({
     version: z.string(),
@@ -57,19 +60,27 @@ export const jsonOutputSchemas = {
   }),
   restart: z.object({ pid: z.int(), version: z.string() }),
   'status --check': z.object({ running: z.literal(true), name: z.string() }),
-  /** `url` signs in one device. */
+  /** `url` is a sign-in link for the web status page, valid for one device. */
   'status --link': z.object({ url: z.string() }),
   submit: z.object({
     id: z.string(),
     key: z.string(),
     state: z.string(),
+    /** Why the task is waiting, or null. */
     stalled: z.string().nullable(),
     electors: z.array(z.string()).readonly(),
-    /** The `type` of the response to `POST /api/tasks`, or to a retry. */
+    /**
+     * The outcome of the submission. `pending`: too few PCs have stored the task so far. `noted`: the task is already
+     * running, and its agent receives the text as a note. `note-pending`: that note is not delivered yet.
+     */
     reply: z.enum(['submitted', 'existing', 'pending', 'noted', 'note-pending']),
+    /** Present if `reply` is `pending`: how many electors have stored the task, and how many there are. */
     pending: z.object({ stored: z.int(), electors: z.int() }).optional(),
   }),
-  /** One line per event, followed by the whole task. An agent's `progress` event has `text` and `costUsd`. */
+  /**
+   * The command prints one such object per event, then the whole task. Only an agent's `progress` event has `text` and
+   * `costUsd`.
+   */
   'submit --follow': z.object({
     id: z.string(),
     event: z.string(),
@@ -86,18 +97,23 @@ export const jsonOutputSchemas = {
     text: z.string(),
     times: z.array(z.object({ line: z.int(), at: z.string() })).optional(),
   }),
-  /** `at`: when the work was saved or published. `base` is null if it is the parent of `commit`. */
+  /**
+   * `at` is when the work was saved or published. `base` is the commit that the diff starts from, or null for the
+   * parent of `commit`.
+   */
   diff: z.object({ id: z.string(), base: z.string().nullable(), commit: z.string(), at: z.string(), diff: z.string() }),
   /**
-   * `branch` is null if the user took over the task before it saved any work. `resume` is the command that continues
-   * the agent's conversation.
+   * `branch` is null if the task had saved no work. `resume` is the shell command that continues the agent's
+   * conversation.
    */
   checkout: z.object({
     id: z.string(),
     branch: z.string().nullable(),
     commit: z.string().nullable(),
     at: z.string().nullable(),
+    /** Whether the user's clone was switched to `branch`. */
     switched: z.boolean(),
+    /** Whether the user took the task over from the mesh, with `--take`. */
     taken: z.boolean(),
     resume: z.string().nullable(),
   }),
@@ -113,6 +129,7 @@ export const jsonOutputSchemas = {
     id: z.string(),
     title: z.string(),
     result: z.literal('adopted'),
+    /** Ids of the unreachable electors that the task continues without. */
     givenUp: z.array(z.string()).readonly(),
   }),
   doctor: z.object({
@@ -139,8 +156,8 @@ export const jsonOutputSchemas = {
         }),
       )
       .readonly(),
-    problems: z.array(problemSchema).readonly(),
-    warnings: z.array(problemSchema).readonly(),
+    problems: z.array(fileProblemSchema).readonly(),
+    warnings: z.array(fileProblemSchema).readonly(),
   }),
   'service install': serviceStatusSchema,
   'service status': serviceStatusSchema,

@@ -7,9 +7,9 @@ import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
 import type { JsonOutput } from './json-output.ts';
 import { wrapLines } from './table.ts';
-import { taskName, titleText } from './task-name.ts';
+import { sanitizeTitle, taskName } from './task-name.ts';
 
-interface Flags {
+interface OutputFlags {
   readonly follow?: boolean;
   readonly json?: boolean;
 }
@@ -18,10 +18,10 @@ interface Flags {
  * Prints the reply to a submission. `actionText` describes what the user did, such as `submitted`. Returns the task to
  * follow, or null if there is none.
  */
-export function printSubmitted(
+export function printSubmission(
   context: Context,
   reply: Submitted,
-  flags: Flags,
+  flags: OutputFlags,
   actionText = 'submitted',
 ): TaskJson | null {
   const { view: task } = reply;
@@ -33,13 +33,13 @@ export function printSubmitted(
   if (flags.json === true) context.out(submissionJson(task, reply));
   switch (reply.type) {
     case 'submitted':
-      return printOpenTask(context, task, actionText, flags);
+      return printActiveTask(context, task, actionText, flags);
     case 'existing':
       return reply.ended
         ? printEndedTask(context, task, flags)
-        : printOpenTask(context, task, 'already submitted', flags);
+        : printActiveTask(context, task, 'already submitted', flags);
     case 'noted':
-      return printOpenTask(context, task, 'passed on to the agent', flags);
+      return printActiveTask(context, task, 'passed on to the agent', flags);
     case 'note-pending': {
       const explanation = 'the PC that leads the task has not answered, perhaps because it runs an older version';
       throw new CliError(
@@ -50,12 +50,17 @@ export function printSubmitted(
     case 'pending':
       if (flags.json !== true)
         context.out(`pending ${taskName(task)}: stored by ${reply.stored} of ${reply.electors} PCs so far`);
-      context.exit(ExitCodes.failed);
+      context.setExitCode(ExitCodes.failed);
       return null;
   }
 }
 
-function printOpenTask(context: Context, task: TaskJson, actionText: string, { follow, json }: Flags): TaskJson | null {
+function printActiveTask(
+  context: Context,
+  task: TaskJson,
+  actionText: string,
+  { follow, json }: OutputFlags,
+): TaskJson | null {
   const shortId = task.id.slice(0, 8);
   if (json !== true && follow === true) context.out(`${actionText} ${shortId}: ${taskLabel(task)}`);
   if (json !== true && follow !== true) {
@@ -70,9 +75,9 @@ function printOpenTask(context: Context, task: TaskJson, actionText: string, { f
 
 /** Formats a label such as `Fix the greeting (acme/widgets#7)`. */
 const taskLabel = (task: TaskJson): string =>
-  titleText(task.title) + (task.key.startsWith('prompt:') ? '' : ` (${taskSubjectOf(task)})`);
+  sanitizeTitle(task.title) + (task.key.startsWith('prompt:') ? '' : ` (${taskSubjectOf(task)})`);
 
-function printEndedTask(context: Context, task: TaskJson, { follow, json }: Flags): null {
+function printEndedTask(context: Context, task: TaskJson, { follow, json }: OutputFlags): null {
   const outcome = task.reason ?? resultText(task);
   if (json !== true) {
     const text = `${task.id.slice(0, 8)} has ended, ${task.state}: ${outcome} (submit it again with --again)`;
@@ -80,11 +85,14 @@ function printEndedTask(context: Context, task: TaskJson, { follow, json }: Flag
   } else if (follow === true) {
     context.out(JSON.stringify(task));
   }
-  context.exit(exitCodeOf(task));
+  context.setExitCode(exitCodeOf(task));
   return null;
 }
 
-/** The exit code of a command that waited for the task. */
+/**
+ * Returns the exit code for a command that waited for the task. A task that the user took over (`taken`) counts as
+ * cancelled.
+ */
 export function exitCodeOf({ state, resolution }: TaskJson): ExitCode {
   if (resolution?.state === 'taken') return ExitCodes.cancelled;
   return state === 'failed' || state === 'cancelled' ? ExitCodes[state] : ExitCodes.done;

@@ -8,46 +8,59 @@ export const joinSections = (...sections: readonly (readonly string[])[]): strin
 /** Options for fitting a table to the terminal. */
 export interface TableOptions {
   /** The terminal's width in characters. Null if the output is not a terminal, which disables truncation. */
-  readonly columns: number | null;
+  readonly terminalWidth: number | null;
   /** The heading of the column that shrinks first (default: the last one). */
-  readonly flexible?: string;
+  readonly flexibleColumn?: string;
   /** `wrap` continues the flexible column on more lines instead of truncating it. */
   readonly overflow?: 'cut' | 'wrap';
   /** Headings of the columns to omit in a narrow terminal, the least important first. */
-  readonly optional?: readonly string[];
+  readonly optionalColumns?: readonly string[];
   /** The heading of a column that moves to its own line, under the flexible column, if the table is too wide. */
-  readonly below?: string;
+  readonly ownLineColumn?: string;
 }
 
 const columnGap = 2;
-/** Optional columns are dropped before the flexible column shrinks below this width. */
+/** The flexible column keeps at least this width for as long as optional columns can be dropped instead. */
 const preferredFlexibleWidth = 24;
-/** Other columns are truncated to this width before any optional column is dropped. */
-const preferredOtherWidth = 16;
-/** Other columns are truncated further before the flexible column shrinks below this width. */
+/** Regular (non-flexible) columns are truncated to this width before any optional column is dropped. */
+const preferredRegularWidth = 16;
+/** The flexible column keeps at least this width for as long as regular columns can shrink instead. */
 const minFlexibleWidth = 10;
-const minOtherWidth = 6;
+const minRegularWidth = 6;
 
 type Rows = readonly (readonly string[])[];
 
 /** Formats a table. Each column is as wide as its widest cell, unless `options` requires shrinking. */
-export function formatTable(head: readonly string[], rows: Rows, options: TableOptions = { columns: null }): string {
-  const cleanRows = [head, ...rows].map((row) =>
-    head.map((_, column) => sanitizeLine(row[column] ?? '').replaceAll('\t', ' ')),
+export function formatTable(
+  headings: readonly string[],
+  rows: Rows,
+  options: TableOptions = { terminalWidth: null },
+): string {
+  const cleanRows = [headings, ...rows].map((row) =>
+    headings.map((_, column) => sanitizeLine(row[column] ?? '').replaceAll('\t', ' ')),
   );
-  const naturalWidths = head.map((_, column) => Math.max(...cleanRows.map((row) => widthOf(row[column] ?? ''))));
-  const flexibleIndex = Math.max(0, options.flexible === undefined ? head.length - 1 : head.indexOf(options.flexible));
-  const columns = options.columns ?? Number.POSITIVE_INFINITY;
-  const belowIndex = findBelowColumn(head, naturalWidths, flexibleIndex, { ...options, columns });
-  const visibleColumns = selectVisibleColumns(head, naturalWidths, flexibleIndex, { ...options, columns }, belowIndex);
-  const widths = fitWidths(naturalWidths, visibleColumns, flexibleIndex, columns);
-  const layout = { visibleColumns, widths, flexible: flexibleIndex, isWrapped: options.overflow === 'wrap' };
+  const naturalWidths = headings.map((_, column) => Math.max(...cleanRows.map((row) => widthOf(row[column] ?? ''))));
+  const flexibleIndex = Math.max(
+    0,
+    options.flexibleColumn === undefined ? headings.length - 1 : headings.indexOf(options.flexibleColumn),
+  );
+  const terminalWidth = options.terminalWidth ?? Number.POSITIVE_INFINITY;
+  const ownLineIndex = findOwnLineColumn(headings, naturalWidths, flexibleIndex, { ...options, terminalWidth });
+  const visibleColumns = selectVisibleColumns(
+    headings,
+    naturalWidths,
+    flexibleIndex,
+    { ...options, terminalWidth },
+    ownLineIndex,
+  );
+  const widths = fitWidths(naturalWidths, visibleColumns, flexibleIndex, terminalWidth);
+  const layout = { visibleColumns, widths, flexibleIndex, isWrapped: options.overflow === 'wrap' };
   const indent = ' '.repeat(
     totalWidth(widths, visibleColumns.slice(0, visibleColumns.indexOf(flexibleIndex))) + columnGap,
   );
   const [headerLine = '', ...bodyLines] = cleanRows.flatMap((row, index) => {
-    const belowText = belowIndex !== null && index > 0 ? (row[belowIndex] ?? '') : '';
-    return [...formatRow(row, layout), ...(belowText === '' ? [] : [indent + belowText])];
+    const ownLineText = ownLineIndex !== null && index > 0 ? (row[ownLineIndex] ?? '') : '';
+    return [...formatRow(row, layout), ...(ownLineText === '' ? [] : [indent + ownLineText])];
   });
   return [dim(headerLine), ...bodyLines].join('\n');
 }
@@ -55,81 +68,88 @@ export function formatTable(head: readonly string[], rows: Rows, options: TableO
 const totalWidth = (widths: readonly number[], visibleColumns: readonly number[]): number =>
   visibleColumns.reduce((sum, column) => sum + (widths[column] ?? 0) + columnGap, -columnGap);
 
-/** Returns the index of the column that moves to its own line. Null if everything fits or `below` is not set. */
-function findBelowColumn(
-  head: readonly string[],
+/**
+ * Returns the index of the column that moves to its own line. Returns null if the table fits or `ownLineColumn` is not
+ * set.
+ */
+function findOwnLineColumn(
+  headings: readonly string[],
   naturalWidths: readonly number[],
-  flexible: number,
-  { columns, below }: TableOptions & { readonly columns: number },
+  flexibleIndex: number,
+  { terminalWidth, ownLineColumn }: TableOptions & { readonly terminalWidth: number },
 ): number | null {
   const preferredWidths = naturalWidths.map((width, column) =>
-    column === flexible ? Math.min(width, preferredFlexibleWidth) : width,
+    column === flexibleIndex ? Math.min(width, preferredFlexibleWidth) : width,
   );
-  return below === undefined || totalWidth(preferredWidths, [...head.keys()]) <= columns ? null : head.indexOf(below);
+  return ownLineColumn === undefined || totalWidth(preferredWidths, [...headings.keys()]) <= terminalWidth
+    ? null
+    : headings.indexOf(ownLineColumn);
 }
 
 function selectVisibleColumns(
-  head: readonly string[],
+  headings: readonly string[],
   naturalWidths: readonly number[],
-  flexible: number,
-  { columns, optional = [] }: TableOptions & { readonly columns: number },
-  below: number | null,
+  flexibleIndex: number,
+  { terminalWidth, optionalColumns = [] }: TableOptions & { readonly terminalWidth: number },
+  ownLineIndex: number | null,
 ): readonly number[] {
   const preferredWidths = naturalWidths.map((width, column) =>
-    Math.min(width, column === flexible ? preferredFlexibleWidth : preferredOtherWidth),
+    Math.min(width, column === flexibleIndex ? preferredFlexibleWidth : preferredRegularWidth),
   );
-  let visibleColumns = [...head.keys()].filter((column) => column !== below);
-  for (const name of optional) {
-    if (totalWidth(preferredWidths, visibleColumns) <= columns) break;
-    visibleColumns = visibleColumns.filter((column) => head[column] !== name);
+  let visibleColumns = [...headings.keys()].filter((column) => column !== ownLineIndex);
+  for (const name of optionalColumns) {
+    if (totalWidth(preferredWidths, visibleColumns) <= terminalWidth) break;
+    visibleColumns = visibleColumns.filter((column) => headings[column] !== name);
   }
   return visibleColumns;
 }
 
 /**
- * Computes the column widths. Shrinks the flexible column first, then the other columns, widest first. Repeats with
+ * Computes the column widths. Shrinks the flexible column first, then the regular columns, widest first. Repeats with
  * tighter minimums if the table is still too wide.
  */
 function fitWidths(
   naturalWidths: readonly number[],
   visibleColumns: readonly number[],
-  flexible: number,
-  columns: number,
+  flexibleIndex: number,
+  terminalWidth: number,
 ): number[] {
   const widths = [...naturalWidths];
   const shrink = (column: number, minWidth: number): void => {
-    const excess = totalWidth(widths, visibleColumns) - columns;
+    const excess = totalWidth(widths, visibleColumns) - terminalWidth;
     const width = widths[column] ?? 0;
     if (excess > 0) widths[column] = Math.min(width, Math.max(minWidth, width - excess));
   };
-  const otherColumns = visibleColumns
-    .filter((column) => column !== flexible)
+  const regularColumns = visibleColumns
+    .filter((column) => column !== flexibleIndex)
     .sort((a, b) => (naturalWidths[b] ?? 0) - (naturalWidths[a] ?? 0));
-  shrink(flexible, preferredFlexibleWidth);
-  for (const column of otherColumns) shrink(column, preferredOtherWidth);
-  shrink(flexible, minFlexibleWidth);
-  for (const column of otherColumns) shrink(column, minOtherWidth);
-  shrink(flexible, 1);
+  shrink(flexibleIndex, preferredFlexibleWidth);
+  for (const column of regularColumns) shrink(column, preferredRegularWidth);
+  shrink(flexibleIndex, minFlexibleWidth);
+  for (const column of regularColumns) shrink(column, minRegularWidth);
+  shrink(flexibleIndex, 1);
   return widths;
 }
 
 interface TableLayout {
   readonly visibleColumns: readonly number[];
   readonly widths: readonly number[];
-  readonly flexible: number;
+  readonly flexibleIndex: number;
   readonly isWrapped: boolean;
 }
 
 function formatRow(
   row: readonly string[],
-  { visibleColumns, widths, flexible, isWrapped }: TableLayout,
+  { visibleColumns, widths, flexibleIndex, isWrapped }: TableLayout,
 ): readonly string[] {
-  const flexibleLines = isWrapped ? wrapWords(row[flexible] ?? '', widths[flexible] ?? 0) : [row[flexible] ?? ''];
-  return flexibleLines.map((part, line) =>
+  const flexibleLines = isWrapped
+    ? wrapWords(row[flexibleIndex] ?? '', widths[flexibleIndex] ?? 0)
+    : [row[flexibleIndex] ?? ''];
+  return flexibleLines.map((flexibleText, lineIndex) =>
     visibleColumns
       .map((column) => {
-        const text = column === flexible ? part : line === 0 ? (row[column] ?? '') : '';
-        const cell = isWrapped && column === flexible ? text : truncateToWidth(text, widths[column] ?? 0);
+        const text = column === flexibleIndex ? flexibleText : lineIndex === 0 ? (row[column] ?? '') : '';
+        const cell = isWrapped && column === flexibleIndex ? text : truncateToWidth(text, widths[column] ?? 0);
         return cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell)));
       })
       .join(' '.repeat(columnGap))
@@ -153,20 +173,20 @@ export function wrapWords(text: string, width: number): readonly string[] {
   return [...lines, line];
 }
 
-/** Never wrap to fewer columns than this. A narrower terminal breaks the lines itself. */
+/** Minimum width to wrap to. A narrower terminal breaks the lines itself. */
 const minWrapWidth = 20;
 
 /**
  * Word-wraps the lines that are too long for the terminal. Continuation lines start at column `indent`, which defaults
  * to where the line's text starts.
  */
-export function wrapLines(text: string, columns: number | null, indent?: number): string {
-  if (columns === null) return text;
+export function wrapLines(text: string, terminalWidth: number | null, indent?: number): string {
+  if (terminalWidth === null) return text;
   const lines = text.split('\n').map((line) => {
     // Colour codes have no width.
-    if (widthOf(stripVTControlCharacters(line)) <= columns) return line;
+    if (widthOf(stripVTControlCharacters(line)) <= terminalWidth) return line;
     const start = indent ?? /^ *(?:- )?/.exec(line)?.[0].length ?? 0;
-    const wrappedLines = wrapWords(line.slice(start), Math.max(minWrapWidth, columns - start));
+    const wrappedLines = wrapWords(line.slice(start), Math.max(minWrapWidth, terminalWidth - start));
     return line.slice(0, start) + wrappedLines.join(`\n${' '.repeat(start)}`);
   });
   return lines.join('\n');

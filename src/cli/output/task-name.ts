@@ -2,12 +2,12 @@ import { clipText, sanitizeLine } from '../../base/console-text.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 
-/** Sanitizes and truncates a title, which is untrusted. */
-export const titleText = (title: string): string => clipText(sanitizeLine(title), 60);
+/** Sanitizes and truncates an untrusted task title. */
+export const sanitizeTitle = (title: string): string => clipText(sanitizeLine(title), 60);
 
 /**
  * Formats a task as `3f9a01c2 (acme/widgets#7: Fix the greeting)`. The title helps the user notice a mistyped number or
  * id.
  */
 export const taskName = ({ id, key, title }: Pick<TaskJson, 'id' | 'key' | 'title'>): string =>
-  `${id.slice(0, 8)} (${[formatTaskKey(key), titleText(title)].filter((text) => text !== null).join(': ')})`;
+  `${id.slice(0, 8)} (${[formatTaskKey(key), sanitizeTitle(title)].filter((text) => text !== null).join(': ')})`;

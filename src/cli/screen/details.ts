@@ -3,7 +3,7 @@ import { wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
-import { agentsText, isCostUnknown, isWorkedOn, lostText, unavailableText } from '../../view/peer-text.ts';
+import { agentsText, isCostUnknown, isWorkedOn, lostPeerText, unavailableText } from '../../view/peer-text.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
@@ -18,7 +18,7 @@ import type { PeerRow } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
 
-const labelWidth = 10;
+const minLabelWidth = 10;
 
 /** Highlights for the fields that need the user's attention, by label. */
 const stylesByLabel: Readonly<Record<string, readonly Style[]>> = {
@@ -30,17 +30,17 @@ const stylesByLabel: Readonly<Record<string, readonly Style[]>> = {
 
 /** Renders labelled fields, each wrapped to at most `maxLinesPerField` lines. */
 function fieldLines(fields: readonly DetailRow[], width: number, maxLinesPerField: number): readonly Line[] {
-  // Some labels are longer: `cancelled`, and times with a date.
+  // Widen the label column for long labels, such as `cancelled` or a time with a date.
   const labelColumnWidth = Math.max(
-    labelWidth,
+    minLabelWidth,
     ...fields.map(([label, text]) => (text === null ? 0 : label.length + 2)),
   );
   return fields.flatMap(([label, text]) => {
     if (text === null) return [];
     const styledText = span(text, ...(stylesByLabel[label] ?? []));
     const lines = wrap(styledText.text, Math.max(10, width - labelColumnWidth - 1));
-    // Join the overflow onto the last line, so that the screen truncates it with an ellipsis. Text that contains a
-    // command is never truncated.
+    // Join the excess lines onto the last allowed line, which the screen then truncates with an ellipsis. Text with a
+    // command in backticks is shown in full.
     const isTruncated = lines.length > maxLinesPerField && !text.includes('`');
     const visibleLines = isTruncated
       ? [...lines.slice(0, maxLinesPerField - 1), lines.slice(maxLinesPerField - 1).join(' ')]
@@ -52,7 +52,7 @@ function fieldLines(fields: readonly DetailRow[], width: number, maxLinesPerFiel
   });
 }
 
-/** Renders a task's details. The most important lines come first, because the rest may not fit. */
+/** Renders a task's details, most important first, because the pane may cut off the last lines. */
 export const taskDetailLines = (
   { nameOf, nowMs }: ScreenState,
   task: TaskJson,
@@ -61,7 +61,7 @@ export const taskDetailLines = (
 ): readonly Line[] =>
   fieldLines(
     [
-      ['task', originText(task, nameOf, nowMs)],
+      ['task', formatTaskOrigin(task, nameOf, nowMs)],
       [statusWord(task), failureText(task)],
       ...taskDetails(task, nameOf, nowMs),
       ...task.attempts
@@ -72,11 +72,11 @@ export const taskDetailLines = (
     maxLinesPerField,
   );
 
-function originText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
+function formatTaskOrigin(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
   const { id, createdAt, priority } = task;
   const priorityText = priority === 'normal' ? [] : [`${priority} priority`];
-  const from = `from ${submitterText(task, nameOf)} ${formatElapsed(nowMs - Date.parse(createdAt))} ago`;
-  return [id.slice(0, 8), taskSubjectOf(task), ...priorityText, from].join(' · ');
+  const submissionText = `from ${submitterText(task, nameOf)} ${formatElapsed(nowMs - Date.parse(createdAt))} ago`;
+  return [id.slice(0, 8), taskSubjectOf(task), ...priorityText, submissionText].join(' · ');
 }
 
 /** Renders a task's history, newest first. */
@@ -99,7 +99,7 @@ export function peerDetailLines(
   if ('peer' in row) return fieldLines(peerFields(state, row.peer), width, maxLinesPerField);
   if ('refused' in row) return [[span(row.refused)]];
   const fields: readonly DetailRow[] = [
-    ['now', `${lostText(row.lost, state.nowMs)} without a goodbye`],
+    ['now', `${lostPeerText(row.lost, state.nowMs)} without a goodbye`],
     ['why', 'it was switched off, fell asleep, crashed or lost its network'],
     ['next', 'other PCs continue its tasks'],
   ];

@@ -8,31 +8,36 @@ const maxLines = 5_000;
 
 /** Loads the diff of the displayed task, and reloads it after each checkpoint. */
 export class DiffFeed {
-  readonly #load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>;
+  readonly #load: (task: TaskJson) => Promise<Pick<Diff, 'ageText' | 'text'>>;
   readonly #dispatch: (input: ScreenInput) => void;
+  /** Identifies the task and checkpoint whose diff was requested last. A response for any other key is stale. */
   #currentKey: string | null = null;
 
-  constructor(load: (task: TaskJson) => Promise<Pick<Diff, 'note' | 'text'>>, dispatch: (input: ScreenInput) => void) {
+  constructor(
+    load: (task: TaskJson) => Promise<Pick<Diff, 'ageText' | 'text'>>,
+    dispatch: (input: ScreenInput) => void,
+  ) {
     this.#load = load;
     this.#dispatch = dispatch;
   }
 
+  /** Starts loading the diff of `task`, unless it is already up to date. Pass null when no diff is displayed. */
   select(task: TaskJson | null): void {
     const lastCheckpoint = task?.attempts.flatMap(({ checkpoints }) => checkpoints).at(-1);
     const key = task && `${task.id} ${task.state} ${lastCheckpoint?.at}`;
     if (key === this.#currentKey) return;
     this.#currentKey = key;
     if (task === null) return;
-    const show = (lines: readonly string[]): void => {
+    const dispatchLines = (lines: readonly string[]): void => {
       if (this.#currentKey === key) this.#dispatch({ type: 'diff', task: task.id, lines });
     };
     this.#load(task).then(
-      ({ note, text }) => {
+      ({ ageText, text }) => {
         const lines = secrets.redact(text || 'no file has changed').split('\n');
         const truncationHint = lines.length > maxLines ? [`… \`peer diff ${task.id.slice(0, 8)}\` shows the rest`] : [];
-        show([note, ...lines.slice(0, maxLines), ...truncationHint]);
+        dispatchLines([ageText, ...lines.slice(0, maxLines), ...truncationHint]);
       },
-      (error: unknown) => show([toExitReport(error, 'diff').message ?? '']),
+      (error: unknown) => dispatchLines([toExitReport(error, 'diff').message ?? '']),
     );
   }
 }

@@ -5,12 +5,14 @@ import { type Context, clientOf } from '../context.ts';
 
 /** How often to check whether the local peer is running. */
 const pollIntervalMs = 5_000;
-/** The number of consecutive failed checks before switching to client mode. A peer restart takes less time. */
+/**
+ * Fall back to a temporary client after this many consecutive failed checks. The delay outlasts a normal peer restart.
+ */
 const maxFailedChecks = 3;
 
 /**
- * Keeps the live screen connected while the local peer stops and starts. Falls back to a temporary client while the
- * peer is down. Switches back when it returns, because the peer knows more and needs no extra resources.
+ * Keeps the live status screen connected to the mesh. Uses the local peer while it runs, and a temporary mesh client
+ * while it is down. Prefers the local peer, which has more data and needs no extra resources.
  */
 export class FailoverConnection implements AsyncDisposable {
   readonly #context: Context;
@@ -33,14 +35,14 @@ export class FailoverConnection implements AsyncDisposable {
       await delay(pollIntervalMs);
       const isPeerRunning = await localClient.isPeerRunning().catch(() => false);
       failedChecks = isPeerRunning ? 0 : failedChecks + 1;
-      const shouldKeepConnection = this.#connection.isClient ? !isPeerRunning : failedChecks < maxFailedChecks;
-      const next = shouldKeepConnection
+      const shouldKeepConnection = this.#connection.isTemporaryClient ? !isPeerRunning : failedChecks < maxFailedChecks;
+      const newConnection = shouldKeepConnection
         ? null
         : await connectToMesh(this.#context, { needsTasks: true }).catch(() => null);
-      if (next === null) continue;
-      onSwitch(next.client);
+      if (newConnection === null) continue;
+      onSwitch(newConnection.client);
       await this.#connection[Symbol.asyncDispose]();
-      this.#connection = next;
+      this.#connection = newConnection;
     }
   }
 

@@ -4,12 +4,13 @@ import { alertsOf } from '../output/describe-groups.ts';
 import type { ScreenState } from './state.ts';
 
 /**
- * The layout of the overview. The details pane ("story") is beside the lists in a wide terminal, otherwise below them.
+ * Dimensions of the overview screen. The details pane is beside the PC and task lists in a wide terminal, and below
+ * them in a narrow one.
  */
 export interface OverviewLayout {
   readonly isWide: boolean;
   readonly listWidth: number;
-  /** Lines above the lists, about problems that need the user and are not tasks. */
+  /** Warning lines shown above the lists. They report mesh problems that the user must fix. */
   readonly alerts: readonly string[];
   readonly peersHeight: number;
   readonly tasksHeight: number;
@@ -20,22 +21,22 @@ export interface OverviewLayout {
 const minWideColumns = 130;
 /** Wide enough for a task's title and its status note. */
 const minListWidth = 80;
-/** The header, the PC table's headings, the line below that table, and the footer. */
+/** Rows that are always in use: the header, the PC table's headings, the line below that table, and the footer. */
 const fixedRows = 4;
 /**
- * The task list's maximum share of the rows below the PCs. With 24 rows, this fits five PCs, five task groups and one
- * task's details.
+ * The task list takes at most this fraction of the rows below the PC table. A 24-row terminal then fits five PCs, five
+ * task groups and one task's details.
  */
-const tasksShare = 2 / 3;
-/** If the details pane would have fewer rows than this, the lists get its space. */
+const maxTasksHeightRatio = 2 / 3;
+/** The details pane is hidden if it would have fewer rows than this. */
 const minDetailsHeight = 4;
 
-export function layoutOf({ columns, rows, pane, peerRows, taskRows, mesh }: LayoutInput): OverviewLayout {
+export function layoutOf({ columns, rows, focusedPane, peerRows, taskRows, mesh }: LayoutInput): OverviewLayout {
   const [firstAlert, ...otherAlerts] = alertsOf(mesh);
   const alert = `${groupHeadings.person}: ${firstAlert}${otherAlerts.length === 0 ? '' : ` (and ${otherAlerts.length} more)`}`;
   const alerts = firstAlert === undefined ? [] : wrap(alert, Math.min(columns, minListWidth) - 2);
   const availableRows = Math.max(2, rows - fixedRows - alerts.length);
-  const maxPeersHeight = Math.max(1, Math.floor(availableRows * (pane === 'peers' ? 1 / 2 : 1 / 3)));
+  const maxPeersHeight = Math.max(1, Math.floor(availableRows * (focusedPane === 'peers' ? 1 / 2 : 1 / 3)));
   const peersHeight = Math.min(Math.max(1, peerRows.length), maxPeersHeight);
   const rowsBelowPeers = Math.max(1, availableRows - peersHeight);
   if (columns >= minWideColumns) {
@@ -52,11 +53,11 @@ export function layoutOf({ columns, rows, pane, peerRows, taskRows, mesh }: Layo
     };
   }
   // One row is reserved for the divider between the task list and the details.
-  const preferredTasksHeight = Math.min(Math.max(1, taskRows.length), Math.ceil(rowsBelowPeers * tasksShare));
-  const hidesDetails = rowsBelowPeers - preferredTasksHeight - 1 < minDetailsHeight;
-  const tasksHeight = hidesDetails ? rowsBelowPeers : preferredTasksHeight;
-  const detailsHeight = hidesDetails ? 0 : rowsBelowPeers - preferredTasksHeight - 1;
+  const preferredTasksHeight = Math.min(Math.max(1, taskRows.length), Math.ceil(rowsBelowPeers * maxTasksHeightRatio));
+  const shouldHideDetails = rowsBelowPeers - preferredTasksHeight - 1 < minDetailsHeight;
+  const tasksHeight = shouldHideDetails ? rowsBelowPeers : preferredTasksHeight;
+  const detailsHeight = shouldHideDetails ? 0 : rowsBelowPeers - preferredTasksHeight - 1;
   return { isWide: false, listWidth: columns, alerts, peersHeight, tasksHeight, detailsWidth: columns, detailsHeight };
 }
 
-type LayoutInput = Pick<ScreenState, 'columns' | 'rows' | 'pane' | 'peerRows' | 'taskRows' | 'mesh'>;
+type LayoutInput = Pick<ScreenState, 'columns' | 'rows' | 'focusedPane' | 'peerRows' | 'taskRows' | 'mesh'>;

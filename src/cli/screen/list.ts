@@ -9,10 +9,10 @@ export interface Cursor {
   /** The last known index of the selected row. */
   readonly index: number;
   /** The index of the first visible row. */
-  readonly top: number;
+  readonly scrollTop: number;
 }
 
-export const initialCursor: Cursor = { id: null, index: 0, top: 0 };
+export const initialCursor: Cursor = { id: null, index: 0, scrollTop: 0 };
 
 /**
  * Updates the cursor after the rows have changed. The cursor stays on its row, or moves to the nearest row if that row
@@ -22,17 +22,17 @@ export function reconcileCursor(cursor: Cursor, rows: readonly ListRow[], height
   const selectedIndex = rows.findIndex(({ id }) => id !== null && id === cursor.id);
   return selectedIndex >= 0
     ? cursorAt(cursor, rows, selectedIndex, height)
-    : cursorAt(cursor, rows, nearestSelectable(rows, cursor.index, 1), height);
+    : cursorAt(cursor, rows, findNearestSelectable(rows, cursor.index, 1), height);
 }
 
 /** Moves the cursor by `delta` rows, clamped to the list. */
 export function moveCursor(cursor: Cursor, rows: readonly ListRow[], delta: number, height: number): Cursor {
   const index = Math.min(rows.length - 1, Math.max(0, cursor.index + delta));
-  return cursorAt(cursor, rows, nearestSelectable(rows, index, Math.sign(delta)), height);
+  return cursorAt(cursor, rows, findNearestSelectable(rows, index, Math.sign(delta)), height);
 }
 
 /** Returns the index of the selectable row nearest to `index`, searching in `direction` first. */
-function nearestSelectable(rows: readonly ListRow[], index: number, direction: number): number {
+function findNearestSelectable(rows: readonly ListRow[], index: number, direction: number): number {
   for (const step of [direction || 1, -direction || -1]) {
     for (let position = Math.min(index, rows.length - 1); position >= 0 && position < rows.length; position += step)
       if (rows[position]?.id !== null) return position;
@@ -40,9 +40,9 @@ function nearestSelectable(rows: readonly ListRow[], index: number, direction: n
   return 0;
 }
 
-function cursorAt({ top: previousTop }: Cursor, rows: readonly ListRow[], index: number, height: number): Cursor {
+function cursorAt({ scrollTop: previousTop }: Cursor, rows: readonly ListRow[], index: number, height: number): Cursor {
   // When scrolling to a group's first row, also show its heading.
-  const firstToShow = rows[index - 1]?.id === null ? index - 1 : index;
-  const top = Math.max(Math.min(previousTop, firstToShow, rows.length - height), index - height + 1, 0);
-  return { id: rows[index]?.id ?? null, index, top };
+  const firstRequiredIndex = rows[index - 1]?.id === null ? index - 1 : index;
+  const scrollTop = Math.max(Math.min(previousTop, firstRequiredIndex, rows.length - height), index - height + 1, 0);
+  return { id: rows[index]?.id ?? null, index, scrollTop };
 }

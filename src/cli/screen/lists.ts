@@ -1,40 +1,43 @@
 import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings } from '../../view/groups.ts';
-import { isCostUnknown, lostText, peerActivity, titlesByWorker } from '../../view/peer-text.ts';
+import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/peer-text.ts';
 import { type StatusLabel, type Tone, taskStatusLabel } from '../../view/status-label.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
-import { cell, type Line, type Span, type Style, selectedLine, span } from './terminal/text.ts';
+import { fitSpan, highlightLine, type Line, type Span, type Style, span } from './terminal/text.ts';
 
-const rangeText = (top: number, height: number, count: number): string =>
+/** Formats a scroll position such as `1–10 of 25`. Returns an empty string if all rows fit. */
+const formatVisibleRange = (top: number, height: number, count: number): string =>
   count <= height ? '' : `${top + 1}–${Math.min(count, top + height)} of ${count}`;
 
 /** Renders the table of PCs, with a heading line. */
-export function peerTable(state: ScreenState, width: number, height: number): readonly Line[] {
-  const { peerRows: rows, cursors, pane, filters } = state;
-  const { top, id } = cursors.peers;
-  const visible = rows.slice(top, top + height);
+export function renderPeerTable(state: ScreenState, width: number, height: number): readonly Line[] {
+  const { peerRows: rows, cursors, focusedPane, filters } = state;
+  const { scrollTop, id } = cursors.peers;
+  const visibleRows = rows.slice(scrollTop, scrollTop + height);
   const nameWidth = Math.min(18, Math.max(4, ...rows.map((row) => widthOf(peerRowName(row)))));
   const columns: PeerColumns = {
-    name: nameWidth,
-    hasAgent: width >= 70,
-    hasCost: rows.some((row) => 'peer' in row && !isCostUnknown(row.peer)),
+    nameWidth: nameWidth,
+    hasAgentColumn: width >= 70,
+    hasCostColumn: rows.some((row) => 'peer' in row && !isCostUnknown(row.peer)),
   };
-  const head = [
-    cell(span(' PC', 'bold'), nameWidth + 5),
+  const headingLine = [
+    fitSpan(span(' PC', 'bold'), nameWidth + 5),
     ...peerCells(['LOAD', 'AGENT', 'TODAY'], columns).map((headingCell) => ({
       ...headingCell,
       styles: ['dim'] as const,
     })),
-    span(rangeText(top, height, rows.length), 'dim'),
+    span(formatVisibleRange(scrollTop, height, rows.length), 'dim'),
   ];
-  const titles = titlesByWorker(state.tasks.values(), state.titleOf);
-  const lines = visible.map((row) => peerLine(state, row, columns, titles));
+  const taskTitleByWorker = titlesByWorker(state.tasks.values(), state.titleOf);
+  const lines = visibleRows.map((row) => renderPeerLine(state, row, columns, taskTitleByWorker));
   const emptyMessage = filters.peers === '' ? [] : [[span('   no PC matches', 'dim')]];
   return [
-    head,
-    ...(rows.length === 0 ? emptyMessage : highlightSelected(lines, visible, pane === 'peers' ? id : null, width)),
+    headingLine,
+    ...(rows.length === 0
+      ? emptyMessage
+      : highlightSelected(lines, visibleRows, focusedPane === 'peers' ? id : null, width)),
   ];
 }
 
@@ -44,44 +47,52 @@ function peerRowName(row: PeerRow): string {
 }
 
 interface PeerColumns {
-  /** The width of the name column. */
-  readonly name: number;
+  readonly nameWidth: number;
   /** False in a narrow terminal. */
-  readonly hasAgent: boolean;
+  readonly hasAgentColumn: boolean;
   /** True if any agent reports costs. */
-  readonly hasCost: boolean;
+  readonly hasCostColumn: boolean;
 }
 
-const peerCells = ([load = '', agent = '', cost = '']: readonly string[], { hasAgent, hasCost }: PeerColumns): Line => [
-  cell(span(load), 6),
-  ...(hasAgent ? [cell(span(agent), 13)] : []),
-  ...(hasCost ? [cell(span(cost), 8)] : []),
+const peerCells = (
+  [load = '', agent = '', cost = '']: readonly string[],
+  { hasAgentColumn, hasCostColumn }: PeerColumns,
+): Line => [
+  fitSpan(span(load), 6),
+  ...(hasAgentColumn ? [fitSpan(span(agent), 13)] : []),
+  ...(hasCostColumn ? [fitSpan(span(cost), 8)] : []),
 ];
 
-function peerLine(state: ScreenState, row: PeerRow, columns: PeerColumns, titles: ReadonlyMap<string, string>): Line {
+function renderPeerLine(
+  state: ScreenState,
+  row: PeerRow,
+  columns: PeerColumns,
+  taskTitleByWorker: ReadonlyMap<string, string>,
+): Line {
   if ('refused' in row) return [span(`   ${row.refused}`, 'red')];
-  const name = [span('   '), cell(span(peerRowName(row)), columns.name), span('  ')];
-  if ('lost' in row) return [...name, ...peerCells([], columns), span(lostText(row.lost, state.nowMs), 'bold')];
+  const nameCells = [span('   '), fitSpan(span(peerRowName(row)), columns.nameWidth), span('  ')];
+  if ('lost' in row)
+    return [...nameCells, ...peerCells([], columns), span(lostPeerText(row.lost, state.nowMs), 'bold')];
   const { peer } = row;
   const { running, capacity, executor, spentTodayUsd } = peer;
   const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);
   const values = peerCells([`${running}/${capacity}`, executor ?? 'none', cost], columns);
-  return [...name, ...values, noteSpan(peerActivity(peer, titles.get(peer.peer), state.nowMs))];
+  return [...nameCells, ...values, statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer), state.nowMs))];
 }
 
-/** Renders the line above the task list that says which tasks are visible. Empty if all are. */
-export function taskPosition(state: ScreenState, width: number, height: number): Line {
+/** Renders the line above the task list, such as `1–10 of 25 tasks`. The line is empty if all tasks are visible. */
+export function renderTaskScrollIndicator(state: ScreenState, width: number, height: number): Line {
   const { taskRows: rows, cursors, isFollowing } = state;
   const countTasks = (subset: readonly TaskRow[]): number => subset.filter(({ id }) => id !== null).length;
-  const { top } = cursors.tasks;
-  const [countAbove, visibleCount, totalCount] = [rows.slice(0, top), visibleTaskRows(state, height), rows].map(
+  const { scrollTop } = cursors.tasks;
+  const [countAbove, visibleCount, totalCount] = [rows.slice(0, scrollTop), visibleTaskRows(state, height), rows].map(
     countTasks,
   );
   const text = isFollowing
     ? visibleCount === totalCount
       ? ''
       : `${visibleCount} of ${totalCount}`
-    : rangeText(countAbove ?? 0, visibleCount ?? 0, totalCount ?? 0);
+    : formatVisibleRange(countAbove ?? 0, visibleCount ?? 0, totalCount ?? 0);
   return text === '' ? [] : [span(`${text} tasks`.padStart(width - 1), 'dim')];
 }
 
@@ -89,18 +100,18 @@ const visibleTaskRows = (
   { groups, taskRows: rows, cursors, isFollowing }: ScreenState,
   height: number,
 ): readonly TaskRow[] =>
-  isFollowing ? taskRows(groups, height) : rows.slice(cursors.tasks.top, cursors.tasks.top + height);
+  isFollowing ? taskRows(groups, height) : rows.slice(cursors.tasks.scrollTop, cursors.tasks.scrollTop + height);
 
 /** Renders the grouped tasks that fit in `height` rows. */
-export function taskList(state: ScreenState, width: number, height: number): readonly Line[] {
-  const { taskRows: rows, cursors, pane, filters } = state;
-  const visible = visibleTaskRows(state, height);
+export function renderTaskList(state: ScreenState, width: number, height: number): readonly Line[] {
+  const { taskRows: rows, cursors, focusedPane, filters } = state;
+  const visibleRows = visibleTaskRows(state, height);
   if (rows.length === 0)
     return [[span(filters.tasks === '' ? ' no tasks yet: submit one with `peer submit`' : ' no task matches', 'dim')]];
   return highlightSelected(
-    visible.map((row) => taskLine(state, row, width)),
-    visible,
-    pane === 'tasks' ? cursors.tasks.id : null,
+    visibleRows.map((row) => renderTaskLine(state, row, width)),
+    visibleRows,
+    focusedPane === 'tasks' ? cursors.tasks.id : null,
     width,
   );
 }
@@ -113,23 +124,27 @@ const highlightSelected = (
 ): readonly Line[] =>
   lines.map((line, index) => {
     const id = rows[index]?.id ?? null;
-    return id !== null && id === selectedId ? selectedLine(line, width) : line;
+    return id !== null && id === selectedId ? highlightLine(line, width) : line;
   });
 
-/** The title's share of a task line. In 80 columns, `PR #101 · approved, checks passed` fits beside it. */
-const titleShare = 0.55;
+/**
+ * Fraction of a task line that the title takes. An 80-column terminal then has room for a status such as `PR #101 ·
+ * approved, checks passed`.
+ */
+const titleWidthRatio = 0.55;
 
-function taskLine(state: ScreenState, row: TaskRow, width: number): Line {
+function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   if (row.id === null)
     return [
       span(` ${groupHeadings[row.group]}`, 'bold', ...(row.group === 'person' ? (['red'] as const) : [])),
       span(` ${row.count}`, 'dim'),
     ];
-  const titleWidth = Math.floor((width - 4) * titleShare);
-  const note = taskStatusLabel(row.task, row.group, state.nameOf, state.nowMs);
-  return [span('   '), cell(span(state.titleOf(row.task)), titleWidth), span(' '), noteSpan(note)];
+  const titleWidth = Math.floor((width - 4) * titleWidthRatio);
+  const statusLabel = taskStatusLabel(row.task, row.group, state.nameOf, state.nowMs);
+  return [span('   '), fitSpan(span(state.titleOf(row.task)), titleWidth), span(' '), statusSpan(statusLabel)];
 }
 
+/** Styles for each tone of a status label. `act` means that the user must act. */
 const toneStyles: Readonly<Record<Tone, readonly Style[]>> = {
   act: ['red'],
   warn: ['bold'],
@@ -138,4 +153,4 @@ const toneStyles: Readonly<Record<Tone, readonly Style[]>> = {
   quiet: ['dim'],
 };
 
-const noteSpan = ({ text, tone }: StatusLabel): Span => span(text, ...toneStyles[tone]);
+const statusSpan = ({ text, tone }: StatusLabel): Span => span(text, ...toneStyles[tone]);

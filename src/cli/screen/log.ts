@@ -1,4 +1,4 @@
-/** A longer log drops its oldest lines. */
+/** Maximum number of buffered lines. The oldest lines are dropped first. */
 const maxLines = 5_000;
 const maxLineLength = 10_000;
 
@@ -6,29 +6,35 @@ const maxLineLength = 10_000;
 export interface LogBuffer {
   readonly task: string;
   readonly attempt: number;
-  /** The line number of the first buffered line. */
-  readonly first: number;
+  /** The 0-based number of `lines[0]` in the full log. */
+  readonly firstLineNumber: number;
   /** The last line may be incomplete. */
   readonly lines: readonly string[];
   /** Why the log is unavailable or stopped early, or null. */
-  readonly note: string | null;
+  readonly unavailableReason: string | null;
 }
 
 export const emptyLog = (task: string, attempt: number): LogBuffer => ({
   task,
   attempt,
-  first: 0,
+  firstLineNumber: 0,
   lines: [''],
-  note: null,
+  unavailableReason: null,
 });
 
 export function appendToLog(log: LogBuffer, text: string): LogBuffer {
-  const [head = '', ...rest] = text.split(/\r?\n/);
-  const joinedLine = (log.lines.at(-1) ?? '') + head;
-  const lines = [...log.lines.slice(0, -1), joinedLine, ...rest].map((line) => line.slice(0, maxLineLength));
-  const dropped = Math.max(0, lines.length - maxLines);
-  return { ...log, first: log.first + dropped, lines: lines.slice(dropped), note: null };
+  const [continuation = '', ...newLines] = text.split(/\r?\n/);
+  const joinedLine = (log.lines.at(-1) ?? '') + continuation;
+  const lines = [...log.lines.slice(0, -1), joinedLine, ...newLines].map((line) => line.slice(0, maxLineLength));
+  const droppedCount = Math.max(0, lines.length - maxLines);
+  return {
+    ...log,
+    firstLineNumber: log.firstLineNumber + droppedCount,
+    lines: lines.slice(droppedCount),
+    unavailableReason: null,
+  };
 }
 
 /** Returns the line number just past the last line. Does not count the empty line after a trailing newline. */
-export const endLineOf = ({ first, lines }: LogBuffer): number => first + lines.length - (lines.at(-1) === '' ? 1 : 0);
+export const endLineOf = ({ firstLineNumber, lines }: LogBuffer): number =>
+  firstLineNumber + lines.length - (lines.at(-1) === '' ? 1 : 0);

@@ -2,14 +2,16 @@ import type { PeersJson, StatusJson } from '../../peer/control/shapes.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup } from '../../view/task-text.ts';
 import { createTitleFormatter } from '../../view/titles.ts';
-import { onKey } from './keys.ts';
+import { applyKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
 import { initialCursor, reconcileCursor } from './list.ts';
 import { appendToLog, emptyLog, type LogBuffer } from './log.ts';
 import { filterTaskGroups, followedTaskId, peerRows, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 
+/** An event that updates the live status screen. */
 export type ScreenInput =
+  /** The local peer is unreachable, so the displayed data may be out of date. */
   | { readonly type: 'status'; readonly status: StatusJson }
   | { readonly type: 'peers'; readonly peers: PeersJson }
   | { readonly type: 'tasks'; readonly tasks: readonly TaskJson[] }
@@ -19,6 +21,7 @@ export type ScreenInput =
       readonly task: string;
       readonly attempt: number;
       readonly text: string;
+      /** True if `text` is the start of the log and replaces any buffered lines. */
       readonly isStart: boolean;
     }
   /** The log, or the rest of it, is unavailable. */
@@ -41,18 +44,18 @@ export function initialState(status: StatusJson, { columns, rows }: Size, nowMs:
       rows,
       nowMs,
       clockMs: nowMs,
-      stale: null,
+      staleReason: null,
       mesh: status,
-      tasks: byId(status.tasks),
+      tasks: indexTasksById(status.tasks),
       log: null,
       diff: null,
       view: 'overview',
-      pane: 'tasks',
+      focusedPane: 'tasks',
       cursors: { tasks: initialCursor, peers: initialCursor },
       filters: { tasks: '', peers: '' },
-      isTyping: false,
-      scroll: null,
-      attempt: null,
+      isEditingFilter: false,
+      scrollPosition: null,
+      selectedAttempt: null,
       notice: null,
       isFollowing: true,
       lastKeyPressMs: nowMs,
@@ -65,13 +68,16 @@ export function initialState(status: StatusJson, { columns, rows }: Size, nowMs:
   );
 }
 
-/** After this long without a key press, the screen returns to follow mode. */
+/**
+ * After this long without a key press, the screen returns to follow mode, where the selection tracks the active task.
+ */
 const idleTimeoutMs = 5 * 60_000;
 
-const byId = (tasks: readonly TaskJson[]): ScreenState['tasks'] => new Map(tasks.map((task) => [task.id, task]));
+const indexTasksById = (tasks: readonly TaskJson[]): ScreenState['tasks'] =>
+  new Map(tasks.map((task) => [task.id, task]));
 
 /** The screen's reducer: returns the state after `input`. */
-export function step(state: ScreenState, input: ScreenInput): ScreenState {
+export function reduceScreen(state: ScreenState, input: ScreenInput): ScreenState {
   const next = applyInput(state, input);
   return next === state ? state : withUpdatedCursors(withDerivedRows(next, state));
 }
@@ -79,21 +85,21 @@ export function step(state: ScreenState, input: ScreenInput): ScreenState {
 function applyInput(state: ScreenState, input: ScreenInput): ScreenState {
   switch (input.type) {
     case 'status': {
-      const tasks = byId(input.status.tasks);
-      return { ...state, tasks, mesh: input.status, nameOf: createNameLookup(input.status), stale: null };
+      const tasks = indexTasksById(input.status.tasks);
+      return { ...state, tasks, mesh: input.status, nameOf: createNameLookup(input.status), staleReason: null };
     }
     case 'peers':
       return { ...state, mesh: input.peers, nameOf: createNameLookup(input.peers) };
     case 'tasks':
-      return { ...state, tasks: withTasks(state.tasks, input.tasks) };
+      return { ...state, tasks: mergeTaskUpdates(state.tasks, input.tasks) };
     case 'stale':
-      return { ...state, stale: input.reason };
+      return { ...state, staleReason: input.reason };
     case 'log': {
-      const log = input.isStart ? emptyLog(input.task, input.attempt) : logFor(state, input);
+      const log = input.isStart ? emptyLog(input.task, input.attempt) : getOrCreateLogBuffer(state, input);
       return { ...state, log: appendToLog(log, input.text) };
     }
     case 'no-log':
-      return { ...state, log: { ...logFor(state, input), note: input.reason } };
+      return { ...state, log: { ...getOrCreateLogBuffer(state, input), unavailableReason: input.reason } };
     case 'diff':
       return { ...state, diff: input };
     case 'size':
@@ -102,17 +108,17 @@ function applyInput(state: ScreenState, input: ScreenInput): ScreenState {
       return {
         ...state,
         clockMs: input.nowMs,
-        ...(state.stale === null && { nowMs: input.nowMs }),
+        ...(state.staleReason === null && { nowMs: input.nowMs }),
         isFollowing: state.isFollowing || input.nowMs - state.lastKeyPressMs > idleTimeoutMs,
       };
     case 'notice':
       return { ...state, notice: input.text };
     case 'key':
-      return onKey({ ...state, notice: null, lastKeyPressMs: state.clockMs }, input.key);
+      return applyKey({ ...state, notice: null, lastKeyPressMs: state.clockMs }, input.key);
   }
 }
 
-function withTasks(previous: ScreenState['tasks'], changes: readonly TaskJson[]): ScreenState['tasks'] {
+function mergeTaskUpdates(previous: ScreenState['tasks'], changes: readonly TaskJson[]): ScreenState['tasks'] {
   const tasks = new Map(previous);
   for (const task of changes) {
     if (task.pruned === true) tasks.delete(task.id);
@@ -121,12 +127,12 @@ function withTasks(previous: ScreenState['tasks'], changes: readonly TaskJson[])
   return tasks;
 }
 
-const logFor = ({ log }: ScreenState, { task, attempt }: { task: string; attempt: number }): LogBuffer =>
+const getOrCreateLogBuffer = ({ log }: ScreenState, { task, attempt }: { task: string; attempt: number }): LogBuffer =>
   log?.task === task && log.attempt === attempt ? log : emptyLog(task, attempt);
 
 const hourOf = ({ nowMs }: ScreenState): number => Math.floor(nowMs / 3_600_000);
 
-/** Recomputes the derived rows, but only if their inputs have changed. With 2,000 tasks, this takes a millisecond. */
+/** Recomputes the derived rows whose inputs have changed. Recomputing takes about a millisecond for 2,000 tasks. */
 function withDerivedRows(state: ScreenState, previous?: ScreenState): ScreenState {
   const { mesh, tasks, filters, nameOf, nowMs } = state;
   const areTasksSame =
@@ -146,12 +152,12 @@ function withDerivedRows(state: ScreenState, previous?: ScreenState): ScreenStat
 function withUpdatedCursors(state: ScreenState): ScreenState {
   const { peersHeight, tasksHeight } = layoutOf(state);
   const { tasks } = state.cursors;
-  const isLive = state.isFollowing && state.view === 'overview';
+  const shouldAutoSelect = state.isFollowing && state.view === 'overview';
   return {
     ...state,
     cursors: {
       tasks: reconcileCursor(
-        isLive ? { ...tasks, id: followedTaskId(state.groups) } : tasks,
+        shouldAutoSelect ? { ...tasks, id: followedTaskId(state.groups) } : tasks,
         state.taskRows,
         tasksHeight,
       ),

@@ -4,11 +4,11 @@ import { type ScreenState, selectedPeer, selectedTask } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
 
 /** Renders the full-screen views that scroll from the top: the details of a task or PC, a diff, and the help. */
-export function pageLines(state: ScreenState): readonly Line[] {
+export function renderPageLines(state: ScreenState): readonly Line[] {
   if (state.view === 'help') return helpLines(state.columns);
   if (state.view === 'diff') return diffLines(state);
   const maxLinesPerField = Number.POSITIVE_INFINITY;
-  if (state.pane === 'peers') {
+  if (state.focusedPane === 'peers') {
     const row = selectedPeer(state);
     return row === null ? [] : peerDetailLines(state, row, state.columns, maxLinesPerField);
   }
@@ -23,14 +23,17 @@ export function pageLines(state: ScreenState): readonly Line[] {
 
 function diffLines(state: ScreenState): readonly Line[] {
   if (state.diff === null || state.diff.task !== selectedTask(state)?.id) return [[span(' …', 'dim')]];
-  const [note = '', ...lines] = state.diff.lines;
+  const [summary = '', ...lines] = state.diff.lines;
   return [
-    ...wrap(span(note).text, Math.max(10, state.columns - 1)).map((part): Line => [span(` ${part}`, 'dim')]),
+    ...wrap(span(summary).text, Math.max(10, state.columns - 1)).map((part): Line => [span(` ${part}`, 'dim')]),
     ...lines.map((line): Line => [span(` ${line}`, ...diffStyles(line))]),
   ];
 }
 
-/** Green is hard to read on white, so added lines are bold. */
+/**
+ * Returns the styles for a diff line. Added lines are bold instead of green, which is hard to read on a white
+ * background.
+ */
 function diffStyles(line: string): readonly Style[] {
   if (line.startsWith('diff ')) return ['inverse'];
   if (line.startsWith('@@')) return ['dim'];

@@ -5,6 +5,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import type { PeerNameLookup } from '../../view/task-text.ts';
 import type { ListRow } from './list.ts';
 
+/** A row of the task list: a group heading (null id) or a task. */
 export type TaskRow =
   | { readonly id: null; readonly group: GroupName; readonly count: number }
   | { readonly id: string; readonly group: GroupName; readonly task: TaskJson };
@@ -16,7 +17,7 @@ export function filterTaskGroups(
   nameOf: PeerNameLookup,
   nowMs: number,
 ): readonly Group[] {
-  const words = filterWords(filter);
+  const words = splitFilterWords(filter);
   const groups = groupTasks(tasks, nowMs);
   if (words.length === 0) return groups;
   return groups.flatMap(({ name, tasks: groupTasks }) => {
@@ -38,11 +39,14 @@ export function taskRows(groups: readonly Group[], maxRows = Number.POSITIVE_INF
   ]) satisfies readonly ListRow[];
 }
 
-/** Returns the id of the task to select in follow mode: the longest-running task, or else the first task. */
+/**
+ * Returns the id of the task that the screen selects automatically: the longest-running task, or else the first task.
+ */
 export const followedTaskId = (groups: readonly Group[]): string | null =>
   (groups.find(({ name }) => name === 'working') ?? groups[0])?.tasks[0]?.id ?? null;
 
-export const filterWords = (filter: string): readonly string[] => filter.toLowerCase().split(/\s+/).filter(Boolean);
+export const splitFilterWords = (filter: string): readonly string[] =>
+  filter.toLowerCase().split(/\s+/).filter(Boolean);
 
 /** Whether every word occurs somewhere in the texts. */
 export function matchesAllWords(words: readonly string[], texts: readonly string[]): boolean {
@@ -51,7 +55,10 @@ export function matchesAllWords(words: readonly string[], texts: readonly string
   return words.every((word) => haystack.includes(word));
 }
 
-/** A mesh member, or a peer that was recently lost or refused. */
+/**
+ * A row of the PC list: a mesh member, a peer that recently disconnected without notice (`lost`), or a message about a
+ * rejected connection (`refused`).
+ */
 export type PeerRow =
   | { readonly id: string; readonly peer: PeerJson }
   | { readonly id: string; readonly lost: LostPeer }
@@ -60,7 +67,7 @@ export type PeerRow =
 type LostPeer = PeersJson['lost'][number];
 
 export function peerRows({ peers, lost, refused }: PeersJson, filter: string): readonly PeerRow[] {
-  const words = filterWords(filter);
+  const words = splitFilterWords(filter);
   // List refused and lost peers first: in a large mesh, only the first rows are visible.
   return [
     ...refused

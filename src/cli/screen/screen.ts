@@ -6,7 +6,7 @@ import type { Context } from '../context.ts';
 import { DiffFeed } from './diff-feed.ts';
 import { FailoverConnection } from './failover-connection.ts';
 import { effectOf, type KeyEffect } from './keys.ts';
-import { initialState, type ScreenInput, step } from './model.ts';
+import { initialState, reduceScreen, type ScreenInput } from './model.ts';
 import { diffTaskToLoad, logToLoad } from './state.ts';
 import { StatusFeed } from './status-feed.ts';
 import { detectCapabilities, Terminal } from './terminal/terminal.ts';
@@ -51,20 +51,20 @@ async function runScreenLoop(
     frameTimer = undefined;
     terminal.paint(renderScreen(state));
   };
-  const update = (input: ScreenInput): void => {
-    state = step(state, input);
-    feed.selectLog(logToLoad(state));
-    diffs.select(diffTaskToLoad(state));
+  const dispatch = (input: ScreenInput): void => {
+    state = reduceScreen(state, input);
+    statusFeed.selectLog(logToLoad(state));
+    diffFeed.select(diffTaskToLoad(state));
     frameTimer ??= setTimeout(paint, frameIntervalMs);
   };
-  const feed = new StatusFeed(failover.client, update);
-  const diffs = new DiffFeed(
+  const statusFeed = new StatusFeed(failover.client, dispatch);
+  const diffFeed = new DiffFeed(
     async (task) => (await import('../work/diff.ts')).computeDiff(context, failover.client, task),
-    update,
+    dispatch,
   );
   const resize = (): void => {
     terminal.clear();
-    update({ type: 'size', ...terminal.size });
+    dispatch({ type: 'size', ...terminal.size });
     paint();
   };
   const resume = (): void => {
@@ -79,16 +79,16 @@ async function runScreenLoop(
     suspend: () => {
       terminal.close();
       process.kill(0, 'SIGTSTP');
-      // Without a job-control shell, the system ignores SIGTSTP, so reopen the terminal. After a real stop, the SIGCONT
-      // handler runs first.
+      // The system ignores SIGTSTP if there is no job-control shell. Reopen the terminal in that case. If the process
+      // did stop, the SIGCONT handler has already reopened it.
       setTimeout(() => setImmediate(() => terminal.isOpen || resume()), frameIntervalMs);
     },
   };
   terminal.onKey((key) => {
     const effect = effectOf(state, key);
-    if (effect === null) update({ type: 'key', key });
+    if (effect === null) dispatch({ type: 'key', key });
     else if (effect.type === 'open')
-      spawn('opening a page', () => openUrl(effect.url, env, (text) => update({ type: 'notice', text })));
+      spawn('opening a page', () => openUrl(effect.url, env, (text) => dispatch({ type: 'notice', text })));
     else effectHandlers[effect.type]();
     paint();
   });
@@ -96,9 +96,9 @@ async function runScreenLoop(
   process.stdout.on('resize', resize);
   process.on('SIGCONT', resume);
   resume();
-  setInterval(() => update({ type: 'time', nowMs: Date.now() }), clockIntervalMs);
-  const monitoring = failover.monitor((client) => feed.setClient(client));
-  await Promise.race([quit.promise, feed.followEvents(), feed.poll(), monitoring]);
+  setInterval(() => dispatch({ type: 'time', nowMs: Date.now() }), clockIntervalMs);
+  const monitoring = failover.monitor((client) => statusFeed.setClient(client));
+  await Promise.race([quit.promise, statusFeed.followEvents(), statusFeed.poll(), monitoring]);
 }
 
 async function openUrl(url: string, env: Context['env'], showNotice: (text: string) => void): Promise<void> {

@@ -14,11 +14,12 @@ export type ScreenView = 'overview' | 'story' | 'log' | 'diff' | 'help';
 export interface ScreenState {
   readonly columns: number;
   readonly rows: number;
-  /** The time that the displayed data refers to. Frozen while the data is stale, unlike `clockMs`. */
+  /** The time at which the displayed data was current. Stops advancing while the data is stale. */
   readonly nowMs: number;
+  /** The current time. Keeps advancing while the data is stale. */
   readonly clockMs: number;
   /** Why the displayed data is stale, or null if it is current. */
-  readonly stale: string | null;
+  readonly staleReason: string | null;
 
   readonly mesh: PeersJson;
   readonly tasks: ReadonlyMap<string, TaskJson>;
@@ -27,25 +28,28 @@ export interface ScreenState {
   readonly diff: { readonly task: string; readonly lines: readonly string[] } | null;
 
   readonly view: ScreenView;
-  readonly pane: Pane;
+  readonly focusedPane: Pane;
   readonly cursors: Readonly<Record<Pane, Cursor>>;
   readonly filters: Readonly<Record<Pane, string>>;
   /**
-   * Follow mode, active until the user selects a task: the screen tracks the active work and shows the first tasks of
-   * each group.
+   * Whether follow mode is on. In follow mode, the selection tracks the active task, and each group shows only its
+   * first tasks. Selecting a task turns it off.
    */
   readonly isFollowing: boolean;
   readonly lastKeyPressMs: number;
-  /** Whether key presses go to the filter. */
-  readonly isTyping: boolean;
-  /** The first visible line of a page. For a log, the end of the visible range, where null follows new output. */
-  readonly scroll: number | null;
+  /** Whether key presses edit the filter text. */
+  readonly isEditingFilter: boolean;
+  /**
+   * In the log view: the line at which the visible range ends, or null to follow new output. In other views: the first
+   * visible line.
+   */
+  readonly scrollPosition: number | null;
   /** The attempt whose log is shown. Null means the latest. */
-  readonly attempt: number | null;
+  readonly selectedAttempt: number | null;
   /** A message in response to the last key press. */
   readonly notice: string | null;
 
-  /** This field and those below are derived from the fields above. */
+  /** Returns a peer's display name. Like all later fields, it is derived from the rest of the state. */
   readonly nameOf: PeerNameLookup;
   readonly titleOf: TitleFormatter;
   readonly groups: readonly Group[];
@@ -59,11 +63,11 @@ export const selectedTask = ({ cursors, tasks }: ScreenState): TaskJson | null =
 /** Returns the log that the current view should load, or null. */
 export function logToLoad(state: ScreenState): { readonly task: string; readonly attempt: number } | null {
   const task = selectedTask(state);
-  if (task === null || task.attempt === 0 || state.pane !== 'tasks') return null;
-  // Do not load an ended task's old log unless the user asks for it.
+  if (task === null || task.attempt === 0 || state.focusedPane !== 'tasks') return null;
+  // In follow mode, skip the log of a task that has ended. The log loads when the user selects the task.
   if (state.view === 'overview' && state.isFollowing && isEnded(task)) return null;
   return state.view === 'log' || state.view === 'overview'
-    ? { task: task.id, attempt: state.attempt ?? task.attempt }
+    ? { task: task.id, attempt: state.selectedAttempt ?? task.attempt }
     : null;
 }
 
@@ -77,7 +81,7 @@ export function visibleLog(state: ScreenState): LogBuffer | null {
   return target !== null && log?.task === target.task && log.attempt === target.attempt ? log : null;
 }
 
-export const logEnd = (state: ScreenState): number => {
+export const logEndLine = (state: ScreenState): number => {
   const log = visibleLog(state);
   return log === null ? 0 : endLineOf(log);
 };

@@ -7,26 +7,29 @@ import type { ScreenInput } from './model.ts';
 
 const reconnectDelayMs = 500;
 /** Task updates are batched for this long. */
-const batchMs = 50;
-/** How often to poll the peers. Changes in load and cost have no event. */
+const batchDelayMs = 50;
+/** How often to poll the peer list. Polling is needed because changes in load and cost emit no event. */
 const peersIntervalMs = 5_000;
 /** How often the poll loop checks whether a request is due. */
 const tickIntervalMs = 1_000;
 /** The screen is marked stale if the peer does not respond within this time. */
 const responseTimeoutMs = 5_000;
-/** The maximum fraction of time spent on each kind of request, however many tasks and PCs there are. */
+/**
+ * Maximum fraction of time spent waiting for status requests. Slow responses lengthen the interval between requests.
+ */
 const statusDutyCycle = 1 / 20;
+/** Maximum fraction of time spent waiting for routine peer list requests. */
 const peersDutyCycle = 1 / 250;
 
 /** The log poll interval, which backs off while there is no new output. */
 const logIntervalMs = { min: 500, max: 4_000 };
-/** The log loads once the selection has rested this long. */
-const debounceMs = 150;
+/** Delay before loading the selected log, so that scrolling through the tasks does not fetch every log. */
+const logDebounceMs = 150;
 
 const stoppedMessage = 'the peer here has stopped; waiting for it';
 const unresponsiveMessage = 'the peer here does not answer; waiting for it';
 
-/** Events that change which peers are reachable. They require a status refresh although no task has changed. */
+/** Events that trigger a status refresh, because they change which peers are reachable. */
 const reachabilityEvents: readonly string[] = ['peer-up', 'peer-down'];
 
 export interface LogSelection {
@@ -47,23 +50,25 @@ export class StatusFeed {
   #isConnected = false;
   #isStatusDue = false;
   /**
-   * Whether any task is waiting. Wait reasons depend on the PCs' load, so a change from `#loadFingerprint` triggers a
-   * status refresh.
+   * Whether any task is waiting. If so, a change in the PCs' load triggers a status refresh, because wait reasons
+   * depend on the load.
    */
   #hasWaitingTasks = false;
+  /** The PCs' load and availability at the last status request, serialized for comparison. */
   #loadFingerprint = '';
   #isFetchingStatus = false;
   #nextStatusAtMs = 0;
   #nextPeersAtMs = 0;
+  /** A task update can move the next peer list request forward, but not before this time. */
   #earliestPeersAtMs = 0;
-  #log: LogSelection | null = null;
+  #selectedLog: LogSelection | null = null;
 
   constructor(client: StatusClient, dispatch: (input: ScreenInput) => void) {
     this.#client = client;
     this.#dispatch = dispatch;
   }
 
-  /** Switches to another client. Its events are followed once the current event stream ends. */
+  /** Switches to another client. `followEvents` subscribes to the new client when the current event stream ends. */
   setClient(client: StatusClient): void {
     this.#client = client;
   }
@@ -98,14 +103,14 @@ export class StatusFeed {
   #onTask(task: TaskJson): void {
     this.#pendingTasks.set(task.id, task);
     this.#hasWaitingTasks ||= task.waiting !== null;
-    this.#batchTimer ??= setTimeout(() => this.#flush(), batchMs);
+    this.#batchTimer ??= setTimeout(() => this.#flush(), batchDelayMs);
     // A task may have started or ended, which changes a PC's load. Poll the peers sooner.
     this.#nextPeersAtMs = Math.min(this.#nextPeersAtMs, this.#earliestPeersAtMs);
   }
 
   /**
-   * Dispatches the batched task updates. Holds them back during a status request, because they may be newer than its
-   * response.
+   * Dispatches the batched task updates. Defers them while a status request is in flight, because its response could
+   * overwrite newer updates.
    */
   #flush(): void {
     this.#batchTimer = null;
@@ -132,7 +137,7 @@ export class StatusFeed {
     this.#nextPeersAtMs = nowMs + peersIntervalMs;
   }
 
-  /** Polls for data that has no events. */
+  /** Polls forever for changes that emit no event, such as load and cost. */
   async poll(): Promise<never> {
     for (;;) {
       await delay(tickIntervalMs);
@@ -165,18 +170,18 @@ export class StatusFeed {
 
   /** Streams `log` from its beginning until another log is selected. */
   selectLog(log: LogSelection | null): void {
-    if (log?.task === this.#log?.task && log?.attempt === this.#log?.attempt) return;
-    this.#log = log;
+    if (log?.task === this.#selectedLog?.task && log?.attempt === this.#selectedLog?.attempt) return;
+    this.#selectedLog = log;
     if (log !== null) spawn('following a log', () => this.#followLog(log));
   }
 
   async #followLog(log: LogSelection): Promise<void> {
     let offset = 0;
     let delayMs = logIntervalMs.min;
-    await delay(debounceMs);
-    while (this.#log === log) {
-      const chunk = await this.#client.log(log.task, log.attempt, offset).catch(unavailable);
-      if (this.#log !== log) return;
+    await delay(logDebounceMs);
+    while (this.#selectedLog === log) {
+      const chunk = await this.#client.log(log.task, log.attempt, offset).catch(toUnavailableResult);
+      if (this.#selectedLog !== log) return;
       if ('unavailable' in chunk) {
         this.#dispatch({ type: 'no-log', ...log, reason: chunk.unavailable });
       } else {
@@ -194,10 +199,16 @@ export class StatusFeed {
 
 const loadFingerprintOf = ({ peers }: Pick<PeersJson, 'peers'>): string =>
   JSON.stringify(
-    peers.map(({ peer, running, executor, unavailable, noGitHub }) => [peer, running, executor, unavailable, noGitHub]),
+    peers.map(({ peer, running, executor, unavailable: toUnavailableResult, noGitHub }) => [
+      peer,
+      running,
+      executor,
+      toUnavailableResult,
+      noGitHub,
+    ]),
   );
 
-function unavailable(error: unknown): { readonly unavailable: string } {
+function toUnavailableResult(error: unknown): { readonly unavailable: string } {
   if (!(error instanceof ControlError)) throw error;
   return { unavailable: error.message };
 }

@@ -3,10 +3,10 @@ import { shorten, widthOf, wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { peerDetailLines, taskDetailLines } from './details.ts';
 import { layoutOf } from './layout.ts';
-import { peerTable, taskList, taskPosition } from './lists.ts';
-import { pageLines } from './pages.ts';
+import { renderPeerTable, renderTaskList, renderTaskScrollIndicator } from './lists.ts';
+import { renderPageLines } from './pages.ts';
 import {
-  logEnd,
+  logEndLine,
   type Pane,
   type ScreenState,
   type ScreenView,
@@ -14,7 +14,7 @@ import {
   selectedTask,
   visibleLog,
 } from './state.ts';
-import { fitLine, type Line, plainText, selectedLine, span } from './terminal/text.ts';
+import { fitLine, highlightLine, type Line, plainText, span } from './terminal/text.ts';
 
 /** Renders the whole screen: exactly `rows` lines, none wider than `columns`. */
 export function renderScreen(state: ScreenState): readonly Line[] {
@@ -33,20 +33,23 @@ const padToHeight = (lines: readonly Line[], height: number): readonly Line[] =>
 
 function renderPage(state: ScreenState, height: number): readonly Line[] {
   if (state.view === 'log') return renderLog(state, state.columns, height);
-  return pageLines(state).slice(state.scroll ?? 0);
+  return renderPageLines(state).slice(state.scrollPosition ?? 0);
 }
 
 // ── header and footer
 // ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 function renderHeader(state: ScreenState): Line {
-  const { columns, stale, nowMs, clockMs, mesh, view } = state;
-  if (stale !== null)
-    return selectedLine([span(` ${stale}`, 'bold'), span(` · as of ${formatLocalTime(nowMs, clockMs)}`)], columns);
+  const { columns, staleReason, nowMs, clockMs, mesh, view } = state;
+  if (staleReason !== null)
+    return highlightLine(
+      [span(` ${staleReason}`, 'bold'), span(` · as of ${formatLocalTime(nowMs, clockMs)}`)],
+      columns,
+    );
   const task = selectedTask(state);
   if (view === 'help') return [span(' Keys', 'bold')];
   if (view === 'log' && task !== null) {
-    const attempt = state.attempt ?? task.attempt;
+    const attempt = state.selectedAttempt ?? task.attempt;
     const worker = task.attempts.find(({ number }) => number === attempt)?.worker ?? null;
     const attemptLabel = attempt === 0 ? 'no attempt yet' : `attempt ${attempt} on ${state.nameOf(worker)}`;
     return [span(` ${attemptLabel} · `), span(state.titleOf(task), 'bold')];
@@ -70,8 +73,8 @@ function summaryText({ mesh, tasks }: ScreenState): string {
   ].join(' · ');
 }
 
-/** Key hints for each view, most useful first. Hints that do not fit are dropped. */
-const hints: Readonly<Record<Exclude<ScreenView, 'overview'> | Pane, readonly string[]>> = {
+/** Key hints for each view, most useful first. Hints that do not fit are dropped. `story` is the details view. */
+const keyHintsByView: Readonly<Record<Exclude<ScreenView, 'overview'> | Pane, readonly string[]>> = {
   tasks: ['? help', 'q quit', 'Enter details', 'l log', '/ filter', 'Tab PCs', 'd diff', 'o browser'],
   peers: ['? help', 'q quit', 'Enter details', '/ filter', 'Tab tasks'],
   story: ['Esc back', 'q quit', '↑↓ scroll', 'l log', 'd diff', 'o browser'],
@@ -80,10 +83,10 @@ const hints: Readonly<Record<Exclude<ScreenView, 'overview'> | Pane, readonly st
   help: ['Esc back', 'q quit', '↑↓ scroll'],
 };
 
-/** Inserted as the third hint while auto-follow is off. */
+/** Extra key hint, shown while the selection does not automatically follow the active task. */
 const followHint = 'Esc follow the work';
 
-/** The details of a PC have no log, diff or web page to open. */
+/** Key hints for a PC's details view. Unlike a task, a PC has no log, diff or web page. */
 const peerDetailsHints = ['Esc back', 'q quit', '↑↓ scroll'] as const;
 
 function renderHints(keyHints: readonly string[], columns: number): Line {
@@ -97,22 +100,25 @@ function renderHints(keyHints: readonly string[], columns: number): Line {
 
 /** Renders the footer. A notice wraps instead of being truncated, so the user can copy a URL from it. */
 function renderFooter(state: ScreenState): readonly Line[] {
-  const { columns, notice, isTyping } = state;
-  if (notice === null || isTyping) return [renderFooterLine(state)];
+  const { columns, notice, isEditingFilter } = state;
+  if (notice === null || isEditingFilter) return [renderFooterLine(state)];
   return notice
     .split('\n')
     .flatMap((line) => wrap(` ${span(line).text}`, columns))
     .map((text) => [{ text, styles: ['bold'] }]);
 }
 
-function renderFooterLine({ columns, view, pane, isTyping, isFollowing, filters }: ScreenState): Line {
-  const filter = filters[pane];
-  if (isTyping)
+function renderFooterLine({ columns, view, focusedPane, isEditingFilter, isFollowing, filters }: ScreenState): Line {
+  const filter = filters[focusedPane];
+  if (isEditingFilter)
     return [span(' /', 'bold'), span(filter), span(' ', 'inverse'), span('  Enter keeps it, Esc clears it', 'dim')];
-  if (view === 'story' && pane === 'peers') return renderHints(peerDetailsHints, columns);
-  if (view !== 'overview') return renderHints(hints[view], columns);
+  if (view === 'story' && focusedPane === 'peers') return renderHints(peerDetailsHints, columns);
+  if (view !== 'overview') return renderHints(keyHintsByView[view], columns);
   if (filter !== '') return [span(` /${filter}`, 'bold'), span('  Esc shows all again', 'dim')];
-  return renderHints(isFollowing ? hints[pane] : hints[pane].toSpliced(2, 0, followHint), columns);
+  return renderHints(
+    isFollowing ? keyHintsByView[focusedPane] : keyHintsByView[focusedPane].toSpliced(2, 0, followHint),
+    columns,
+  );
 }
 
 // ── overview ──────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -122,22 +128,23 @@ function renderOverview(state: ScreenState): readonly Line[] {
   const { isWide, listWidth, detailsWidth, detailsHeight } = layout;
   const lists = [
     ...layout.alerts.map((text) => [span(` ${text}`, 'bold', 'red')]),
-    ...peerTable(state, listWidth, layout.peersHeight),
-    taskPosition(state, listWidth, layout.tasksHeight),
-    ...padToHeight(taskList(state, listWidth, layout.tasksHeight), layout.tasksHeight),
+    ...renderPeerTable(state, listWidth, layout.peersHeight),
+    renderTaskScrollIndicator(state, listWidth, layout.tasksHeight),
+    ...padToHeight(renderTaskList(state, listWidth, layout.tasksHeight), layout.tasksHeight),
   ];
   const details = detailsHeight === 0 ? [] : renderDetailsPane(state, detailsWidth, detailsHeight);
   const title = detailsTitle(state);
-  if (!isWide) return detailsHeight === 0 || title === '' ? lists : [...lists, ruleLine(title, listWidth), ...details];
-  const right = padToHeight([[span(title, 'bold')], ...details], detailsHeight + 1);
-  return padToHeight(lists, right.length).map((line, index) => {
-    const left = fitLine(line, listWidth);
-    const gap = span(' '.repeat(listWidth - widthOf(plainText(left))));
-    return [...left, gap, span(' │ ', 'dim'), ...(right[index] ?? [])];
+  if (!isWide)
+    return detailsHeight === 0 || title === '' ? lists : [...lists, renderDivider(title, listWidth), ...details];
+  const rightLines = padToHeight([[span(title, 'bold')], ...details], detailsHeight + 1);
+  return padToHeight(lists, rightLines.length).map((line, index) => {
+    const leftLine = fitLine(line, listWidth);
+    const gap = span(' '.repeat(listWidth - widthOf(plainText(leftLine))));
+    return [...leftLine, gap, span(' │ ', 'dim'), ...(rightLines[index] ?? [])];
   });
 }
 
-function ruleLine(title: string, width: number): Line {
+function renderDivider(title: string, width: number): Line {
   const text = shorten(span(title).text, width - 6);
   return [
     span('── ', 'dim'),
@@ -147,15 +154,16 @@ function ruleLine(title: string, width: number): Line {
 }
 
 function detailsTitle(state: ScreenState): string {
-  const peer = state.pane === 'peers' ? selectedPeer(state) : null;
-  if (peer !== null) return 'refused' in peer ? 'refused' : ('peer' in peer ? peer.peer : peer.lost).name;
+  const peerRow = state.focusedPane === 'peers' ? selectedPeer(state) : null;
+  if (peerRow !== null)
+    return 'refused' in peerRow ? 'refused' : ('peer' in peerRow ? peerRow.peer : peerRow.lost).name;
   const task = selectedTask(state);
   return task === null ? '' : state.titleOf(task);
 }
 
 /** Renders the details of the selected row, followed by the tail of its log. */
 function renderDetailsPane(state: ScreenState, width: number, height: number): readonly Line[] {
-  if (state.pane === 'peers') {
+  if (state.focusedPane === 'peers') {
     const row = selectedPeer(state);
     return row === null ? [] : renderToFit(height, (maxLines) => peerDetailLines(state, row, width, maxLines));
   }
@@ -167,7 +175,7 @@ function renderDetailsPane(state: ScreenState, width: number, height: number): r
   );
   const visibleDetails = details.slice(0, height);
   const logHeight = height - visibleDetails.length - 1;
-  const log = logHeight < 1 || !hasLog ? [] : renderLog({ ...state, scroll: null }, width, logHeight);
+  const log = logHeight < 1 || !hasLog ? [] : renderLog({ ...state, scrollPosition: null }, width, logHeight);
   return log.length === 0 ? visibleDetails : [...visibleDetails, [span(' log', 'dim')], ...log];
 }
 
@@ -183,12 +191,15 @@ function renderToFit(height: number, render: (maxLines: number) => readonly Line
 function renderLog(state: ScreenState, width: number, height: number): readonly Line[] {
   const log = visibleLog(state);
   if (log === null) return [[span(selectedTask(state)?.attempt === 0 ? ' no attempt has started' : ' …', 'dim')]];
-  const end = Math.min(logEnd(state), state.scroll ?? Number.POSITIVE_INFINITY);
-  // Wrap the note instead of truncating it: it may contain a command to run.
-  const note = log.note === null || end < logEnd(state) ? [] : wrap(span(log.note).text, Math.max(1, width - 1));
-  const lines = note.map((part): Line => [span(` ${part}`, 'dim')]);
-  for (let index = end - 1; index >= log.first && lines.length < height; index -= 1) {
-    const { text } = span(log.lines[index - log.first] ?? '');
+  const end = Math.min(logEndLine(state), state.scrollPosition ?? Number.POSITIVE_INFINITY);
+  // Wrap the reason instead of truncating it: it may contain a command to run.
+  const reasonLines =
+    log.unavailableReason === null || end < logEndLine(state)
+      ? []
+      : wrap(span(log.unavailableReason).text, Math.max(1, width - 1));
+  const lines = reasonLines.map((part): Line => [span(` ${part}`, 'dim')]);
+  for (let index = end - 1; index >= log.firstLineNumber && lines.length < height; index -= 1) {
+    const { text } = span(log.lines[index - log.firstLineNumber] ?? '');
     lines.unshift(...wrap(text, Math.max(1, width - 1)).map((part): Line => [span(' '), { text: part, styles: [] }]));
   }
   return lines.slice(-height);

@@ -21,15 +21,16 @@ export async function detectServiceManager(env: Context['env']): Promise<Service
 }
 
 /**
- * Returns the state folder that owns the user's only service, if that folder is not `home`. Otherwise returns null. A
- * service whose folder was deleted has no owner.
+ * Returns the state folder that the installed service belongs to, if that folder is not `home`. A user can have several
+ * state folders but only one service. Returns null if there is no service, it belongs to `home`, or its folder was
+ * deleted.
  */
-export function findOtherOwner(manager: ServiceManager, home: Home): string | null {
+export function findOtherServiceHome(manager: ServiceManager, home: Home): string | null {
   const script = manager.isInstalled() ? manager.scriptPath() : null;
   if (script === null || !existsSync(script)) return null;
-  const isOwnedByHome = existsSync(home.service) && realpathSync(home.service) === realpathSync(dirname(script));
-  return isOwnedByHome ? null : dirname(dirname(script));
+  const belongsToHome = existsSync(home.service) && realpathSync(home.service) === realpathSync(dirname(script));
+  return belongsToHome ? null : dirname(dirname(script));
 }
 
-export const otherOwnerText = (folder: string): string =>
+export const formatOtherHomeMessage = (folder: string): string =>
   `your service belongs to the state folder ${folder}: to remove it, run \`PEER_HOME=${shellQuote(folder)} peer service uninstall\``;

@@ -4,7 +4,10 @@ import { registryVariablePattern } from '../../sandbox/files/registry-settings.t
 import { certificateVariables } from '../../sandbox/processes/environment.ts';
 import type { Context } from '../context.ts';
 
-/** Environment variables that are saved for the service. The start script sets PEER_HOME and PATH. */
+/**
+ * Environment variables that are saved to the service's `environment` file. PEER_HOME and PATH are not listed, because
+ * the start script sets them.
+ */
 const SavedVariables: readonly string[] = [
   'PEER_MESH_KEY',
   'PEER_API_TOKEN',
@@ -38,9 +41,8 @@ const SavedVariables: readonly string[] = [
 const fileHeader = '# The environment of the peer that runs as a service, read at each start. One NAME=value a line.';
 
 /**
- * Returns the new content of the `environment` file. Variables that are currently set replace their saved values, and
- * other saved lines are kept. `previousText` is the old content, or empty. `passEnv` lists extra variables to pass to
- * agents.
+ * Returns the new content of the `environment` file. Variables that are set in `env` replace their lines in
+ * `previousText`, and all other lines are kept. `passEnv` names additional variables to save.
  */
 export function mergeEnvironmentFile(
   previousText: string,

@@ -12,7 +12,7 @@ import { type Home, openHome } from '../../peer/home/home.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import { type Context, clientOf } from '../context.ts';
-import { detectServiceManager, findOtherOwner, otherOwnerText } from './detect-manager.ts';
+import { detectServiceManager, findOtherServiceHome, formatOtherHomeMessage } from './detect-manager.ts';
 import { mergeEnvironmentFile, parseVariableNames } from './environment.ts';
 import type { ServiceManager } from './service-manager.ts';
 import { generateStartScript, ServiceFiles } from './start-script.ts';
@@ -28,9 +28,9 @@ export async function installService(context: Context, options: readonly string[
     throw usageError('the service belongs to you, not to root: run `peer service install` without sudo');
   }
   const manager = await detectServiceManager(env);
-  await manager.check();
+  await manager.assertUsable();
   const home = await openHome(env);
-  assertOwnsService(manager, home);
+  assertServiceBelongsToHome(manager, home);
   if ((await loadMesh(home, env)) === null) {
     throw usageError('this PC is not in a mesh yet: make one with `peer init`, or join one with `peer join CODE`');
   }
@@ -40,9 +40,9 @@ export async function installService(context: Context, options: readonly string[
   await waitUntilRunning(context, manager);
 }
 
-function assertOwnsService(manager: ServiceManager, home: Home): void {
-  const owner = findOtherOwner(manager, home);
-  if (owner !== null) throw usageError(otherOwnerText(owner));
+function assertServiceBelongsToHome(manager: ServiceManager, home: Home): void {
+  const otherHome = findOtherServiceHome(manager, home);
+  if (otherHome !== null) throw usageError(formatOtherHomeMessage(otherHome));
 }
 
 /** Throws if a manually started peer is running, because the service cannot start next to it. */
@@ -58,10 +58,10 @@ async function assertNoManualPeer(context: Context, manager: ServiceManager, nex
 export async function findInstalledService(home: Home, env: Context['env']): Promise<ServiceManager | null> {
   if (!existsSync(join(home.service, ServiceFiles.script))) return null;
   const manager = await detectServiceManager(env);
-  return manager.isInstalled() && findOtherOwner(manager, home) === null ? manager : null;
+  return manager.isInstalled() && findOtherServiceHome(manager, home) === null ? manager : null;
 }
 
-/** Restarts the service, which reloads its keys and resolves its executables again. */
+/** Restarts the service and waits for its peer. A restart rereads the saved environment variables and the PATH. */
 export async function restartService(context: Context, manager: ServiceManager): Promise<void> {
   await assertNoManualPeer(context, manager, 'start the service');
   await manager.restart();
@@ -69,17 +69,22 @@ export async function restartService(context: Context, manager: ServiceManager):
 }
 
 /**
- * Writes the service files to a staging folder. The staging folder replaces the current one only if the start check
- * passes.
+ * Writes the service's start script, environment and PATH files. Stages them in a temporary folder, and replaces the
+ * current files only if `start.sh --check` succeeds.
  */
 async function writeServiceFiles(context: Context, home: Home, options: readonly string[]): Promise<void> {
   const { env } = context;
   const previousEnvironment = await readSecret(join(home.service, ServiceFiles.environment));
   const environment = mergeEnvironmentFile(previousEnvironment ?? '', env, (await loadConfig(home)).passEnv);
   const stagingFolder = `${home.service}.new`;
-  const launch = { peerHome: home.folder, shell: userInfo().shell || '/bin/sh', node: process.execPath, cli: cliPath };
+  const launchOptions = {
+    peerHome: home.folder,
+    shell: userInfo().shell || '/bin/sh',
+    nodePath: process.execPath,
+    cliEntryPath: cliPath,
+  };
   const files = {
-    [ServiceFiles.script]: generateStartScript({ ...launch, isOnPath: await isOnPath(env), options }),
+    [ServiceFiles.script]: generateStartScript({ ...launchOptions, isOnPath: await isOnPath(env), startArgs: options }),
     [ServiceFiles.environment]: environment,
     [ServiceFiles.path]: env.PATH ?? '',
   };
@@ -87,7 +92,7 @@ async function writeServiceFiles(context: Context, home: Home, options: readonly
     await rm(stagingFolder, { recursive: true, force: true });
     await mkdir(stagingFolder, { mode: 0o700 });
     for (const [name, text] of Object.entries(files)) await writeFile(join(stagingFolder, name), text, { mode: 0o600 });
-    await checkStart(context, join(stagingFolder, ServiceFiles.script));
+    await verifyStartScript(context, join(stagingFolder, ServiceFiles.script));
     await rm(home.service, { recursive: true, force: true });
     await rename(stagingFolder, home.service);
   } finally {
@@ -107,9 +112,10 @@ async function isOnPath(env: Context['env']): Promise<boolean> {
 }
 
 /**
- * Runs the start script with `--check` under the same conditions as the service: a minimal environment and no terminal.
+ * Runs the start script with `--check`, in a minimal environment and without a terminal, as the service manager would.
+ * @throws CliError if the check fails.
  */
-async function checkStart({ env, cwd, err }: Context, script: string): Promise<void> {
+async function verifyStartScript({ env, cwd, err }: Context, script: string): Promise<void> {
   const { username } = userInfo();
   const {
     failed,
@@ -146,13 +152,13 @@ async function waitUntilRunning(context: Context, manager: ServiceManager): Prom
 }
 
 /**
- * Stops the peer and removes the service and its saved keys. Keeps the rest of the state folder. Returns false if no
- * service is installed.
+ * Stops the peer and removes the service, including its saved environment variables. Keeps the rest of the state
+ * folder. Returns false if no service is installed.
  */
 export async function uninstallService({ env }: Context, home: Home): Promise<boolean> {
   const manager = await detectServiceManager(env);
   if (!manager.isInstalled()) return false;
-  assertOwnsService(manager, home);
+  assertServiceBelongsToHome(manager, home);
   await manager.uninstall();
   await rm(home.service, { recursive: true, force: true });
   return true;

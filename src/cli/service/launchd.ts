@@ -6,51 +6,59 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { launchdLogPath } from '../../base/systems/macos.ts';
 import type { Context } from '../context.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { runTool, tryRunTool, writeServiceDefinition } from './tool.ts';
+import { runManagerCommand, tryRunManagerCommand, writeServiceDefinition } from './tool.ts';
 
-const label = 'issue-mesh';
-/** `bootout` returns before the peer exits, and the next peer cannot start until then. */
+const serviceLabel = 'issue-mesh';
+/**
+ * How long to wait for the peer to exit. `launchctl bootout` returns early, and a new peer cannot start while the old
+ * one runs.
+ */
 const stopTimeoutMs = 25_000;
-/** `bootstrap` can keep failing for several seconds after the old peer has exited. */
+/** How long to retry `launchctl bootstrap`, which can fail for several seconds after the old peer has exited. */
 const bootstrapTimeoutMs = 20_000;
-/** `bootstrap` returns before the peer process is spawned. */
+/** How long to wait for the peer process. `launchctl bootstrap` returns before the process is spawned. */
 const spawnTimeoutMs = 5_000;
 
 /** Manages the peer as a launchd agent of the current user. */
 export function createLaunchdManager(env: Context['env']): ServiceManager {
   const home = env.HOME || homedir();
-  const file = join(home, 'Library', 'LaunchAgents', `${label}.plist`);
-  const log = launchdLogPath(home);
-  const logCommand = `tail -F '${log}'`;
+  const plistPath = join(home, 'Library', 'LaunchAgents', `${serviceLabel}.plist`);
+  const logPath = launchdLogPath(home);
+  const logCommand = `tail -F '${logPath}'`;
   const domain = `gui/${userInfo().uid}`;
-  const service = `${domain}/${label}`;
-  const printService = (): Promise<string | null> => tryRunTool(env, ['launchctl', 'print', service]);
+  const serviceTarget = `${domain}/${serviceLabel}`;
+  const readServiceInfo = (): Promise<string | null> =>
+    tryRunManagerCommand(env, ['launchctl', 'print', serviceTarget]);
   // Check for a pid: launchd still lists a peer that the user has stopped.
-  const isActive = async (): Promise<boolean> => /^\s*pid = \d/m.test((await printService()) ?? '');
+  const isActive = async (): Promise<boolean> => /^\s*pid = \d/m.test((await readServiceInfo()) ?? '');
   const stop = async (): Promise<void> => {
-    await tryRunTool(env, ['launchctl', 'bootout', service]);
-    await waitUntil(async () => (await printService()) === null, stopTimeoutMs);
+    await tryRunManagerCommand(env, ['launchctl', 'bootout', serviceTarget]);
+    await waitUntil(async () => (await readServiceInfo()) === null, stopTimeoutMs);
   };
   const start = async (): Promise<void> => {
     const hint = `\`${logCommand}\` may say why`;
-    const command = ['launchctl', 'bootstrap', domain, file] as const;
-    await runTool(env, ['launchctl', 'enable', service], hint);
-    const isStarted = await waitUntil(async () => (await tryRunTool(env, command)) !== null, bootstrapTimeoutMs);
-    if (!isStarted) await runTool(env, command, hint);
+    const command = ['launchctl', 'bootstrap', domain, plistPath] as const;
+    await runManagerCommand(env, ['launchctl', 'enable', serviceTarget], hint);
+    const isStarted = await waitUntil(
+      async () => (await tryRunManagerCommand(env, command)) !== null,
+      bootstrapTimeoutMs,
+    );
+    if (!isStarted) await runManagerCommand(env, command, hint);
     await waitUntil(isActive, spawnTimeoutMs);
   };
   return {
     logCommand,
-    startCommand: `launchctl kickstart ${service}`,
-    bootCommand: null,
+    startCommand: `launchctl kickstart ${serviceTarget}`,
+    enableAtBootCommand: null,
     isActive,
-    isInstalled: () => existsSync(file),
-    scriptPath: () => parsePlistScript(readFileSync(file, 'utf8')),
-    startsAt: async () => 'login',
-    check: () => runTool(env, ['launchctl', 'print', domain], 'log in on the screen of this Mac, and without sudo'),
+    isInstalled: () => existsSync(plistPath),
+    scriptPath: () => parsePlistScript(readFileSync(plistPath, 'utf8')),
+    autoStartTrigger: async () => 'login',
+    assertUsable: () =>
+      runManagerCommand(env, ['launchctl', 'print', domain], 'log in on the screen of this Mac, and without sudo'),
     install: async (script) => {
       await stop();
-      await writeServiceDefinition(file, plistText(script, log));
+      await writeServiceDefinition(plistPath, generatePlist(script, logPath));
       await start();
     },
     restart: async () => {
@@ -59,7 +67,7 @@ export function createLaunchdManager(env: Context['env']): ServiceManager {
     },
     uninstall: async () => {
       await stop();
-      for (const path of [file, log, `${log}.1`]) await rm(path, { force: true });
+      for (const path of [plistPath, logPath, `${logPath}.1`]) await rm(path, { force: true });
     },
   };
 }
@@ -76,15 +84,15 @@ async function waitUntil(condition: () => Promise<boolean>, timeoutMs: number): 
 
 /**
  * Returns the launch agent's plist.
- * `ProcessType`: without it, macOS throttles the peer and every process that its agents run.
- * `ExitTimeOut`: the peer needs up to 10 s to save its agents' work before it exits.
+ * Without `ProcessType`, macOS would throttle the peer and all its child processes.
+ * `ExitTimeOut` gives the peer the 10 s that it may need to save work in progress.
  */
-export const plistText = (script: string, log: string): string => `<?xml version="1.0" encoding="UTF-8"?>
+export const generatePlist = (script: string, logPath: string): string => `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
 <plist version="1.0">
 <dict>
   <key>Label</key>
-  <string>${label}</string>
+  <string>${serviceLabel}</string>
   <key>ProgramArguments</key>
   <array>
     <string>/bin/sh</string>
@@ -104,9 +112,9 @@ export const plistText = (script: string, log: string): string => `<?xml version
   <key>ExitTimeOut</key>
   <integer>20</integer>
   <key>StandardOutPath</key>
-  <string>${escapeXml(log)}</string>
+  <string>${escapeXml(logPath)}</string>
   <key>StandardErrorPath</key>
-  <string>${escapeXml(log)}</string>
+  <string>${escapeXml(logPath)}</string>
 </dict>
 </plist>
 `;

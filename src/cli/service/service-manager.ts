@@ -7,17 +7,18 @@ export interface ServiceManager {
    * Checks that the service manager is usable. Has no side effects.
    * @throws CliError if it is not.
    */
-  check(): Promise<void>;
+  assertUsable(): Promise<void>;
   isInstalled(): boolean;
   /**
-   * Returns the path of the script that the service runs, or null if the user has edited that line of the definition.
+   * Returns the start script's path, as written in the unit file or plist. Returns null if the path cannot be parsed,
+   * for example after a manual edit.
    */
   scriptPath(): string | null;
   isActive(): Promise<boolean>;
-  /** Returns when the service starts automatically. */
-  startsAt(): Promise<'boot' | 'login'>;
+  /** Returns whether the service starts at boot or at login. */
+  autoStartTrigger(): Promise<'boot' | 'login'>;
   /** Shell command that makes the service start at boot instead of at login. Null if unsupported. */
-  readonly bootCommand: string | null;
+  readonly enableAtBootCommand: string | null;
   /** Installs, enables and starts the service with this script. A running service hands over its work first. */
   install(script: string): Promise<void>;
   /** Starts or restarts the service. A running peer hands over its work first. */

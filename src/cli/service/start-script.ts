@@ -3,33 +3,41 @@ import { shellQuote } from '../../base/console-text.ts';
 /** File names in the service's subfolder of the state folder. */
 export const ServiceFiles = { script: 'start.sh', environment: 'environment', path: 'path' } as const;
 
-export interface ServiceLaunch {
+export interface StartScriptOptions {
   /** The state folder. */
   readonly peerHome: string;
   /** The user's login shell. */
   readonly shell: string;
-  /** Absolute paths of the current Node executable and (below) the CLI entry point. */
-  readonly node: string;
-  readonly cli: string;
-  /** Whether `peer` on the PATH resolves to `cli`. */
+  /** Absolute path of the current Node executable. */
+  readonly nodePath: string;
+  /** Absolute path of the CLI entry point. */
+  readonly cliEntryPath: string;
+  /** Whether `peer` on the PATH resolves to `cliEntryPath`. */
   readonly isOnPath: boolean;
   /** The options for `peer start`. */
-  readonly options: readonly string[];
+  readonly startArgs: readonly string[];
 }
 
 /**
- * Generates the shell script that the service manager runs. The script gives the peer the same PATH and keys as a
- * terminal would. It queries the login shell for the PATH on every start, because an upgrade can move Node or the agent
- * CLI.
+ * Generates the shell script that the service manager runs. The script gives the peer the user's PATH and the saved
+ * environment variables. It asks the login shell for the PATH on every start, because an upgrade can move Node or the
+ * agent CLI.
  */
-export function generateStartScript({ peerHome, shell, node, cli, isOnPath, options }: ServiceLaunch): string {
+export function generateStartScript({
+  peerHome,
+  shell,
+  nodePath,
+  cliEntryPath,
+  isOnPath,
+  startArgs,
+}: StartScriptOptions): string {
   const execFromPath = 'command -v peer >/dev/null && exec peer "$@"';
-  const execAbsolutePath = `[ -f ${shellQuote(cli)} ] && exec "$node" ${shellQuote(cli)} "$@"`;
+  const execAbsolutePath = `[ -f ${shellQuote(cliEntryPath)} ] && exec "$node" ${shellQuote(cliEntryPath)} "$@"`;
   return `#!/bin/sh
 # Starts the peer as a service. Written by \`peer service install\`: run it again to change the options.
 PEER_HOME=${shellQuote(peerHome)}
 export PEER_HOME
-set -- start${options.map((option) => ` ${shellQuote(option)}`).join('')} "$@"
+set -- start${startArgs.map((option) => ` ${shellQuote(option)}`).join('')} "$@"
 
 # The PATH of the login shell. If it does not answer in 10 s, its last answer is used.
 here=$(dirname "$0")
@@ -54,7 +62,7 @@ while IFS= read -r line || [ -n "$line" ]; do
   export "$name=$value"
 done <"$here/${ServiceFiles.environment}"
 
-node=${shellQuote(node)}
+node=${shellQuote(nodePath)}
 [ -x "$node" ] || node=$(command -v node)
 if [ -n "$node" ]; then
   PATH=$PATH:$(dirname "$node")

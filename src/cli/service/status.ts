@@ -1,29 +1,29 @@
 import { locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import type { JsonOutput } from '../output/json-output.ts';
-import { findOtherOwner } from './detect-manager.ts';
+import { findOtherServiceHome } from './detect-manager.ts';
 import type { ServiceManager } from './service-manager.ts';
 
 export type ServiceStatus = JsonOutput['service status'];
 
-export async function serviceStatus(context: Context, manager: ServiceManager): Promise<ServiceStatus> {
+export async function fetchServiceStatus(context: Context, manager: ServiceManager): Promise<ServiceStatus> {
   const stoppedFields = { running: false, pid: null, agent: null };
-  if (!manager.isInstalled() || findOtherOwner(manager, locateHome(context.env)) !== null)
+  if (!manager.isInstalled() || findOtherServiceHome(manager, locateHome(context.env)) !== null)
     return { installed: false, ...stoppedFields, startsAt: null, logs: null };
-  const installedFields = { installed: true, startsAt: await manager.startsAt(), logs: manager.logCommand };
+  const installedFields = { installed: true, startsAt: await manager.autoStartTrigger(), logs: manager.logCommand };
   const client = clientOf(context);
   if (!(await manager.isActive()) || !(await client.isPeerRunning())) return { ...installedFields, ...stoppedFields };
-  const { pid, advert } = await client.node();
+  const { pid, advert } = await client.nodeInfo();
   return { ...installedFields, running: true, pid, agent: advert?.executor ?? null };
 }
 
 export function describeService(status: ServiceStatus, manager: ServiceManager): string {
-  const { logCommand, startCommand, bootCommand } = manager;
+  const { logCommand, startCommand, enableAtBootCommand } = manager;
   if (!status.installed) return 'no peer runs as a service here: install it with `peer service install`';
   if (!status.running) {
     return `the service is installed, but its peer does not answer: \`${logCommand}\` says why, \`${startCommand}\` starts it`;
   }
-  const hint = bootCommand === null ? '' : `; to start it with this PC, run \`${bootCommand}\``;
+  const hint = enableAtBootCommand === null ? '' : `; to start it with this PC, run \`${enableAtBootCommand}\``;
   const startTrigger = status.startsAt === 'boot' ? 'with this PC' : `when you log in${hint}`;
   return `the peer runs as a service (process ${status.pid}) and starts ${startTrigger}\nits log: ${logCommand}`;
 }

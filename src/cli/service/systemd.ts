@@ -4,55 +4,56 @@ import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Context } from '../context.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { runTool, tryRunTool, writeServiceDefinition } from './tool.ts';
+import { runManagerCommand, tryRunManagerCommand, writeServiceDefinition } from './tool.ts';
 
-const unit = 'issue-mesh.service';
+const unitName = 'issue-mesh.service';
 
 /** Manages the peer as a systemd user unit. */
 export function createSystemdManager(baseEnv: Context['env']): ServiceManager {
   const { username, uid } = userInfo();
   const configHome = baseEnv.XDG_CONFIG_HOME || join(baseEnv.HOME || homedir(), '.config');
-  const file = join(configHome, 'systemd', 'user', unit);
+  const unitPath = join(configHome, 'systemd', 'user', unitName);
   // systemctl needs XDG_RUNTIME_DIR to find the user's systemd instance. The variable is unset after `su`.
   const env = { ...baseEnv, XDG_RUNTIME_DIR: baseEnv.XDG_RUNTIME_DIR || `/run/user/${uid}` };
   const logCommand = 'journalctl --user -u issue-mesh';
   const systemctl = (...args: readonly string[]): Promise<void> =>
-    runTool(env, ['systemctl', '--user', ...args], `\`${logCommand}\` may say why`);
+    runManagerCommand(env, ['systemctl', '--user', ...args], `\`${logCommand}\` may say why`);
   const isLingerEnabled = async (): Promise<boolean> =>
-    (await tryRunTool(env, ['loginctl', 'show-user', username, '--property=Linger', '--value'])) === 'yes';
-  const restart = (): Promise<void> => systemctl('restart', unit);
+    (await tryRunManagerCommand(env, ['loginctl', 'show-user', username, '--property=Linger', '--value'])) === 'yes';
+  const restart = (): Promise<void> => systemctl('restart', unitName);
   return {
     restart,
     logCommand,
     startCommand: 'systemctl --user start issue-mesh',
-    bootCommand: `sudo loginctl enable-linger ${username}`,
-    isInstalled: () => existsSync(file),
-    scriptPath: () => parseUnitScript(readFileSync(file, 'utf8')),
-    isActive: async () => (await tryRunTool(env, ['systemctl', '--user', 'is-active', unit])) !== null,
-    startsAt: async () => ((await isLingerEnabled()) ? 'boot' : 'login'),
-    check: () => {
+    enableAtBootCommand: `sudo loginctl enable-linger ${username}`,
+    isInstalled: () => existsSync(unitPath),
+    scriptPath: () => parseUnitScript(readFileSync(unitPath, 'utf8')),
+    isActive: async () => (await tryRunManagerCommand(env, ['systemctl', '--user', 'is-active', unitName])) !== null,
+    autoStartTrigger: async () => ((await isLingerEnabled()) ? 'boot' : 'login'),
+    assertUsable: () => {
       const hint = `log in as ${username} without su or sudo; if this PC does not run systemd, let its own init system run \`peer start\``;
-      return runTool(env, ['systemctl', '--user', 'show', '--property=Version'], hint);
+      return runManagerCommand(env, ['systemctl', '--user', 'show', '--property=Version'], hint);
     },
     install: async (script) => {
-      await writeServiceDefinition(file, unitText(script));
-      // Ignore failure: some systems let only administrators enable lingering. The peer then starts at login, as
-      // `startsAt` reports.
-      if (!(await isLingerEnabled())) await tryRunTool(env, ['loginctl', 'enable-linger', username]);
+      await writeServiceDefinition(unitPath, generateUnitFile(script));
+      // Lingering makes the service start at boot. Ignore a failure: some systems let only administrators enable
+      // lingering, and the service then starts at login.
+      if (!(await isLingerEnabled())) await tryRunManagerCommand(env, ['loginctl', 'enable-linger', username]);
       await systemctl('daemon-reload');
-      // Enable the unit by path, because XDG_CONFIG_HOME may be set only in this shell.
-      await systemctl('enable', file);
+      // Enable the unit by path: systemd may not search this folder if XDG_CONFIG_HOME is set only in the current
+      // shell.
+      await systemctl('enable', unitPath);
       await restart();
     },
     uninstall: async () => {
-      await systemctl('disable', '--now', unit);
-      await rm(file, { force: true });
+      await systemctl('disable', '--now', unitName);
+      await rm(unitPath, { force: true });
       await systemctl('daemon-reload');
     },
   };
 }
 
-export const unitText = (script: string): string => `[Unit]
+export const generateUnitFile = (script: string): string => `[Unit]
 Description=issue-mesh peer
 # Never given up: the network may come up hours later.
 StartLimitIntervalSec=0

@@ -8,7 +8,7 @@ import type { Context } from '../context.ts';
 type Argv = readonly [file: string, ...args: string[]];
 
 /** Runs a service manager command and returns its stdout, or null if it fails. */
-export async function tryRunTool(env: Context['env'], [file, ...args]: Argv): Promise<string | null> {
+export async function tryRunManagerCommand(env: Context['env'], [file, ...args]: Argv): Promise<string | null> {
   const { failed, stdout } = await run(file, args, { env });
   return failed ? null : stdout;
 }
@@ -17,7 +17,7 @@ export async function tryRunTool(env: Context['env'], [file, ...args]: Argv): Pr
  * Runs a service manager command.
  * @throws CliError with the last line of stderr and `hint` if the command fails.
  */
-export async function runTool(env: Context['env'], command: Argv, hint: string): Promise<void> {
+export async function runManagerCommand(env: Context['env'], command: Argv, hint: string): Promise<void> {
   const [file, ...args] = command;
   const { failed, stderr, reason: failureReason } = await run(file, args, { env });
   if (!failed) return;

@@ -21,13 +21,13 @@ const pollIntervalMs = 100;
 export async function startInBackground(context: Context, options: readonly string[]): Promise<void> {
   const home = await openHome(context.env);
   await assertNoOtherPeer(context, home);
-  await using log = await openLog(home);
-  const { size: logOffset } = await log.stat();
+  await using logFile = await openLog(home);
+  const { size: logOffset } = await logFile.stat();
   const child = spawn(process.execPath, [...process.execArgv, cliPath, 'start', ...options], {
     cwd: context.cwd,
     env: { ...context.env, PEER_WATCHDOG: 'background' },
     detached: true,
-    stdio: ['ignore', log.fd, log.fd],
+    stdio: ['ignore', logFile.fd, logFile.fd],
   });
   child.unref();
   const isReady = await withProgress(context, 'starting the peer', waitUntilReady(context, child));
@@ -63,8 +63,8 @@ async function waitUntilReady(context: Context, child: ChildProcess): Promise<bo
     child.signalCode === null &&
     performance.now() < deadline
   ) {
-    // Compare pids: if two starts race, the other peer may be the one that answers.
-    if ((await client.isPeerRunning()) && (await client.node()).pid === child.pid) return true;
+    // Compare pids: if two `peer start` commands race, the responding peer may not be our child.
+    if ((await client.isPeerRunning()) && (await client.nodeInfo()).pid === child.pid) return true;
     await delay(pollIntervalMs);
   }
   return false;

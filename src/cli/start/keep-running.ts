@@ -10,11 +10,11 @@ import type { Context } from '../context.ts';
  * Runs a peer until it is stopped deliberately. After a fatal error, the peer hands over its work and restarts.
  * @throws if the peer cannot start, or fails with a `CliError`.
  */
-export async function keepRunning(context: Context, flags: StartFlags): Promise<void> {
+export async function runPeerWithRestarts(context: Context, flags: StartFlags): Promise<void> {
   let wasReady = false;
   const onReady = (crash: (error: unknown) => void): void => {
     wasReady = true;
-    // Node reports unhandled rejections here too.
+    // `uncaughtException` also fires for unhandled promise rejections.
     process.on('uncaughtException', crash);
   };
   try {

@@ -10,13 +10,14 @@ import type { Home } from '../../peer/home/home.ts';
 export type RawOption = readonly [flag: string] | readonly [flag: string, value: string];
 
 /**
- * Options that are not saved for the next start. The name is stored in a separate file, because the peer may have to
- * change it.
+ * Flags that are not saved for the next start. `--name` is saved in a separate file instead, because the peer may have
+ * to rename itself.
  */
 const unsavedFlags = ['--name', '--log-format', '--check', '--background', '--defaults'];
 
 /**
- * Returns an array that fills with the command's options during parsing. A repeated option appears once per occurrence.
+ * Returns an initially empty array, to which each option is appended when Commander parses it. A repeated option
+ * appears once per occurrence.
  */
 export function collectRawOptions(command: Command): readonly RawOption[] {
   const rawOptions: RawOption[] = [];
@@ -30,10 +31,10 @@ export function collectRawOptions(command: Command): readonly RawOption[] {
 }
 
 /**
- * Returns the flags for this start: the given options, plus the previous start's options that neither the command line
- * nor config.json overrides.
+ * Merges the command-line options with the options saved by the previous start. The command line and config.json take
+ * precedence over saved options.
  */
-export async function withLastOptions(
+export async function mergeWithSavedOptions(
   home: Home,
   startCommand: Command,
   rawOptions: readonly RawOption[],
@@ -51,7 +52,7 @@ export async function withLastOptions(
   const optionsToSave = [...reusedOptions, ...rawOptions.filter(([flag]) => !unsavedFlags.includes(flag))];
   return {
     ...parseOptions(startCommand, [...reusedOptions, ...rawOptions]),
-    last: {
+    savedOptions: {
       reusedText: reusedOptions
         .map(([flag, value]) => (value === undefined ? flag : `${flag} ${quoteIfNeeded(value)}`))
         .join(' '),
@@ -69,14 +70,14 @@ const quoteIfNeeded = (value: string): string => (/^[\w./:,@%+-]+$/.test(value) 
 async function readSavedOptions({ lastOptions }: Home, startCommand: Command): Promise<readonly RawOption[]> {
   const json = parseJson((await tryReadFile(lastOptions)) ?? '[]');
   return (Array.isArray(json) ? json : []).filter(
-    (entry): entry is RawOption => isRawOption(entry) && isValid(startCommand, entry),
+    (entry): entry is RawOption => isRawOption(entry) && isValidOption(startCommand, entry),
   );
 }
 
 const isRawOption = (value: unknown): boolean =>
   Array.isArray(value) && (value.length === 1 || value.length === 2) && value.every((word) => typeof word === 'string');
 
-function isValid(startCommand: Command, option: RawOption): boolean {
+function isValidOption(startCommand: Command, option: RawOption): boolean {
   try {
     parseOptions(startCommand, [option]);
     return true;
@@ -97,10 +98,10 @@ const parseOptions = (startCommand: Command, options: readonly RawOption[]): Sta
 
 const silentOutput = { writeErr: () => {}, writeOut: () => {} };
 
-/** These flags form a group: passing either one overrides the saved values of both. */
+/** Flags that select the agent. Passing either flag discards the saved values of both. */
 const agentFlags: readonly string[] = ['--executor', '--command'];
 
-/** The config.json settings that override a flag, for flags whose setting has a different name. */
+/** Maps a flag to the config.json settings that override it. A flag that is not listed maps to its camelCase name. */
 const settingsByFlag: Readonly<Record<string, readonly (keyof Config)[]>> = {
   '--executor': ['executor', 'executors', 'command'],
   '--command': ['executor', 'executors', 'command'],
@@ -108,11 +109,14 @@ const settingsByFlag: Readonly<Record<string, readonly (keyof Config)[]>> = {
   '--no-notify': ['notify', 'desktopNotifications'],
 };
 
+/** Returns a predicate that tells whether the command line or config.json overrides a saved flag. */
 function createOverrideCheck(rawOptions: readonly RawOption[], config: Config): (flag: string) => boolean {
-  const givenFlags = new Set(rawOptions.map(([flag]) => flag));
+  const commandLineFlags = new Set(rawOptions.map(([flag]) => flag));
   const configuredSettings: readonly string[] = Object.keys(config);
   return (flag) =>
-    (agentFlags.includes(flag) ? agentFlags.some((agentFlag) => givenFlags.has(agentFlag)) : givenFlags.has(flag)) ||
+    (agentFlags.includes(flag)
+      ? agentFlags.some((agentFlag) => commandLineFlags.has(agentFlag))
+      : commandLineFlags.has(flag)) ||
     (settingsByFlag[flag] ?? [toSettingName(flag)]).some((name) => configuredSettings.includes(name));
 }
 

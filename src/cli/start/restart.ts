@@ -14,23 +14,23 @@ import { isAlive } from './alive.ts';
 const pollIntervalMs = 100;
 
 /**
- * Restarts the local peer in its current mode (service or manual) and returns the new peer's status. If its config
- * files are invalid, the running peer is left untouched.
+ * Restarts the local peer, whether it runs as a service or was started manually, and returns the new peer's status.
+ * Validates the config files first, so that invalid files do not stop a running peer.
  */
 export async function restart(context: Context): Promise<NodeJson> {
   const client = clientOf(context);
   const home = locateHome(context.env);
   await validateStartupFiles(home);
   const service = await findInstalledService(home, context.env);
-  // The user may have started a peer manually while the service was stopped.
+  // Restart through the service manager, unless the service is stopped and a manually started peer is running.
   if (service !== null && ((await service.isActive()) || !(await client.isPeerRunning()))) {
     await restartService(context, service);
-    return client.node();
+    return client.nodeInfo();
   }
-  const { startedAt } = await client.node();
+  const { startedAt } = await client.nodeInfo();
   const { pid } = await requestRestart(client);
-  const node = await waitForNewPeer(client, startedAt, pid);
-  if (node !== null) return node;
+  const peerStatus = await waitForNewPeer(client, startedAt, pid);
+  if (peerStatus !== null) return peerStatus;
   const hint = `its terminal or ${home.log} says why`;
   throw new CliError(ExitCodes.failed, `the peer stopped and did not start again: ${hint}`);
 }
@@ -59,8 +59,8 @@ async function requestRestart(client: ControlClient): Promise<{ readonly pid: nu
 async function waitForNewPeer(client: ControlClient, previousStartedAt: string, pid: number): Promise<NodeJson | null> {
   const deadline = performance.now() + defaultCommandTimeoutMs;
   while (performance.now() < deadline && isAlive(pid)) {
-    const node = (await client.isPeerRunning()) ? await client.node().catch(() => null) : null;
-    if (node !== null && node.startedAt !== previousStartedAt) return node;
+    const peerStatus = (await client.isPeerRunning()) ? await client.nodeInfo().catch(() => null) : null;
+    if (peerStatus !== null && peerStatus.startedAt !== previousStartedAt) return peerStatus;
     await delay(pollIntervalMs);
   }
   return null;

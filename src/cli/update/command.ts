@@ -3,7 +3,7 @@ import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';
 
-interface Flags {
+interface UpdateFlags {
   readonly all?: boolean;
   readonly yes?: boolean;
   readonly json?: boolean;
@@ -29,26 +29,33 @@ The new version is kept in the state folder, beside the installed one. If it
 ends, crashes or hangs on its first day, the peer goes back to the one before. A
 version that you install with npm later replaces both.`,
     )
-    .action(async (source: string, { all, yes, json }: Flags) => {
+    .action(async (source: string, { all, yes, json }: UpdateFlags) => {
       const { installPackage, activateVersion } = await import('./update-local.ts');
       if (all === true) {
-        const { confirm, countPcs, formatRolloutResult, updateAll } = await import('./update-all.ts');
+        const { confirmUpdate, countPcs, formatRolloutResult, updateAll } = await import('./update-all.ts');
         const pcCountText = pluralize(await countPcs(context), 'PC');
-        const added = await installPackage(context, source, async (packageInfo) => {
+        const installedPackage = await installPackage(context, source, async (packageInfo) => {
           if (yes === true) return;
-          if (packageInfo === null) return confirm(context, 'packing this folder runs its scripts on this PC: go on?');
+          if (packageInfo === null)
+            return confirmUpdate(context, 'packing this folder runs its scripts on this PC: go on?');
           context.err(`version ${sanitizeLine(packageInfo.version)}, SHA-256 ${packageInfo.hash}`);
-          await confirm(context, `run it on ${pcCountText} of the mesh?`);
+          await confirmUpdate(context, `run it on ${pcCountText} of the mesh?`);
         });
-        const result = await updateAll(context, added);
-        return print<'update --all'>(context, json, { ...added, ...result }, formatRolloutResult(result, added));
+        const result = await updateAll(context, installedPackage);
+        return print<'update --all'>(
+          context,
+          json,
+          { ...installedPackage, ...result },
+          formatRolloutResult(result, installedPackage),
+        );
       }
-      const added = await installPackage(context, source, async () => {});
-      const result = await activateVersion(context, added);
-      print<'update'>(context, json, { ...added, result }, resultMessages[result](added.version));
+      const installedPackage = await installPackage(context, source, async () => {});
+      const result = await activateVersion(context, installedPackage);
+      print<'update'>(context, json, { ...installedPackage, result }, resultMessages[result](installedPackage.version));
     });
 }
 
+/** The message for each outcome of a local update. `current` means that the version was already in use. */
 const resultMessages = {
   current: (version: string) => `this PC has version ${version} already`,
   updated: (version: string) => `updated: the peer runs version ${version}`,

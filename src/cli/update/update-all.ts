@@ -1,17 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { pluralize, sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
-import type { Program } from '../../daemon/updater/package.ts';
+import type { PackageVersion } from '../../daemon/updater/package.ts';
 import { type RolloutJson, rolloutSchema, updatePath } from '../../daemon/updater/routes.ts';
 import { ControlError } from '../../peer/control/client.ts';
 import { type Context, clientOf } from '../context.ts';
 
-const defaultFollowTiming = {
-  everyMs: 1_000,
+const defaultRolloutTiming = {
+  intervalMs: 1_000,
   /** Give up if no PC changes state for this long. Updating one PC takes up to 100 s. */
-  stalledMs: 180_000,
+  stallTimeoutMs: 180_000,
   /** Time for the other peers to reconnect after the local peer restarts. */
-  reconnectMs: 20_000,
+  reconnectTimeoutMs: 20_000,
 };
 
 type RolloutPc = RolloutJson['pcs'][number];
@@ -20,7 +20,7 @@ type RolloutPc = RolloutJson['pcs'][number];
  * Asks the user to confirm an `--all` update.
  * @throws CliError unless the answer is yes.
  */
-export async function confirm({ ask }: Context, question: string): Promise<void> {
+export async function confirmUpdate({ ask }: Context, question: string): Promise<void> {
   if (ask === null) throw usageError('to confirm this package for all PCs without a terminal, add --yes');
   if (!/^y(es)?$/i.test((await ask(`${question} [y/N] `)).trim())) throw usageError('nothing was changed');
 }
@@ -41,12 +41,12 @@ export async function countPcs(context: Context): Promise<number> {
 }
 
 /**
- * Rolls out `program` to all PCs of the mesh, one at a time, and waits for the online PCs.
+ * Rolls out the package to all PCs of the mesh, one at a time. Waits until the online PCs have updated.
  * @throws CliError if a PC fails or the rollout stalls, after printing the state of each PC.
  */
-export async function updateAll(context: Context, program: Program): Promise<RolloutJson> {
+export async function updateAll(context: Context, packageInfo: PackageVersion): Promise<RolloutJson> {
   const client = clientOf(context);
-  const initialState = await client.requestJson(updatePath, rolloutSchema, { method: 'POST', body: program });
+  const initialState = await client.requestJson(updatePath, rolloutSchema, { method: 'POST', body: packageInfo });
   // Ignore poll errors: the local peer does not answer while it restarts into the new version.
   const finalState = await followRollout(
     initialState,
@@ -57,8 +57,8 @@ export async function updateAll(context: Context, program: Program): Promise<Rol
   if (failedNames.length === 0 && !finalState.pcs.some(isPending)) return finalState;
   const reason =
     failedNames.length > 0
-      ? `version ${program.version} does not run on ${failedNames.join(', ')}`
-      : `no PC has got further for ${defaultFollowTiming.stalledMs / 60_000} minutes`;
+      ? `version ${packageInfo.version} does not run on ${failedNames.join(', ')}`
+      : `no PC has got further for ${defaultRolloutTiming.stallTimeoutMs / 60_000} minutes`;
   context.err(formatPcStates(finalState));
   const hint = 'the log there says why; PCs that have changed keep the new version';
   throw new CliError(ExitCodes.failed, `\`peer update --all\` stopped, because ${reason}: ${hint}`);
@@ -74,25 +74,26 @@ export async function followRollout(
   initialState: RolloutJson,
   poll: () => Promise<RolloutJson | null>,
   report: (text: string) => void,
-  { everyMs, stalledMs, reconnectMs } = defaultFollowTiming,
+  { intervalMs, stallTimeoutMs, reconnectTimeoutMs } = defaultRolloutTiming,
 ): Promise<RolloutJson> {
   const lastSeenByPeer = new Map<string, RolloutPc>();
   let rollout = initialState;
-  let changedAt = performance.now();
-  for (; ; await delay(everyMs)) {
+  let lastChangeAtMs = performance.now();
+  for (; ; await delay(intervalMs)) {
     rollout = (await poll()) ?? rollout;
     for (const pc of rollout.pcs.filter(({ peer, state }) => lastSeenByPeer.get(peer)?.state !== state)) {
       if (pc.state !== null && pc.state !== 'waiting') report(`${sanitizeName(pc.name)}: ${pc.state}`);
-      // A PC that keeps reconnecting must not reset the stall timer.
-      if (!lastSeenByPeer.has(pc.peer) || pc.state !== 'waiting') changedAt = performance.now();
+      // A return to `waiting` is not progress. Otherwise a PC that keeps reconnecting would reset the stall timer
+      // forever.
+      if (!lastSeenByPeer.has(pc.peer) || pc.state !== 'waiting') lastChangeAtMs = performance.now();
       lastSeenByPeer.set(pc.peer, pc);
     }
     const timeoutMs = rollout.pcs.some(isPending)
-      ? stalledMs
+      ? stallTimeoutMs
       : [...lastSeenByPeer.values()].some(isPending)
-        ? reconnectMs
+        ? reconnectTimeoutMs
         : 0;
-    if (performance.now() - changedAt >= timeoutMs || rollout.pcs.some(({ state }) => state === 'failed'))
+    if (performance.now() - lastChangeAtMs >= timeoutMs || rollout.pcs.some(({ state }) => state === 'failed'))
       return rollout;
   }
 }
@@ -105,7 +106,7 @@ const formatPcStates = ({ pcs, off }: RolloutJson): string =>
     ...off.map((name) => `  ${sanitizeName(name)}: off; it gets the order when it is back`),
   ].join('\n');
 
-export function formatRolloutResult(result: RolloutJson, { version }: Program): string {
-  const updated = result.pcs.filter(({ state }) => state === 'updated');
-  return `${pluralize(updated.length, 'PC')} updated to version ${version}\n${formatPcStates(result)}`;
+export function formatRolloutResult(result: RolloutJson, { version }: PackageVersion): string {
+  const updatedPcs = result.pcs.filter(({ state }) => state === 'updated');
+  return `${pluralize(updatedPcs.length, 'PC')} updated to version ${version}\n${formatPcStates(result)}`;
 }

@@ -5,7 +5,7 @@ import { hasCommit, splitNul } from '../../git/git-queries.ts';
 import { type CheckoutResult, checkOut } from '../../git/local/branch.ts';
 import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
-import { type TakeReply, takeReplySchema, type WorkJson } from '../../peer/control/work-shapes.ts';
+import { type TakeOverReply, takeOverReplySchema, type WorkJson } from '../../peer/control/work-shapes.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { defaultName, readSavedName } from '../../peer/home/name.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -22,8 +22,8 @@ import {
   extractPack,
   type FetchContext,
   fetchCommits,
+  formatNoWorkReason,
   formatWorkAge,
-  noWorkText,
   requestWork,
 } from './saved-work.ts';
 
@@ -34,7 +34,7 @@ export interface CheckoutFlags {
 
 type Work = NonNullable<WorkJson['work']>;
 
-/** Implements `peer checkout`. Runs the checks that can reject the command before it stops the agent. */
+/** Implements `peer checkout`. Validates the clone first, so that a rejected `--take` does not stop the agent. */
 export async function checkout(
   context: Context,
   connection: MeshConnection,
@@ -49,41 +49,44 @@ export async function checkout(
   const fetchWork = () => withProgress(context, 'fetching the saved work', requestWork(client, task));
   let { repository, work } = await fetchWork();
   const remote = await findRemoteFor(repository, clone, context);
-  // Accept a fork: it has a different URL but the same commits.
+  // Accept a fork of the task's repository: its URL differs, but it contains the base commit.
   if (remote === null && !(work?.base && (await hasCommit(work.base, clone.options))))
     throw wrongFolderError('this is a clone of another repository');
-  if (flags.take === true && task.retriedAs !== null) throw new CliError(ExitCodes.failed, noWorkText(task));
-  const fetchContext: FetchContext = { context, repository, cloneRemote: remote, options: clone.options };
+  if (flags.take === true && task.retriedAs !== null) throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
+  const fetchContext: FetchContext = { context, repository, cloneRemote: remote, gitOptions: clone.options };
   await fetchMissing(work?.base ? [work.base] : [], fetchContext);
-  const takeTask = createTakeTask(context, connection, task);
-  let takeResult = flags.take === true ? await takeTask(false) : null;
+  const requestTake = createTakeRequester(context, connection, task);
+  let takeResult = flags.take === true ? await requestTake(false) : null;
   if (takeResult !== null) ({ work } = await fetchWork());
   if (work === null && takeResult !== 'taken' && takeResult !== 'idle')
-    throw new CliError(ExitCodes.failed, noWorkText(task));
-  const result = work && (await importAndCheckOut(context, clone, task, work, fetchContext));
+    throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
+  const checkoutResult = work && (await importAndCheckOut(context, clone, task, work, fetchContext));
   // Taking an idle task cancels it, which deletes its saved work. So cancel only after the work is in the clone.
-  if (takeResult === 'idle') takeResult = await takeTask(true);
-  const branch = result?.branch ?? null;
-  const data = {
+  if (takeResult === 'idle') takeResult = await requestTake(true);
+  const branch = checkoutResult?.branch ?? null;
+  const jsonOutput = {
     id: task.id,
     branch,
     commit: work?.commit ?? null,
     at: work?.at ?? null,
-    switched: result?.switchError === null,
+    switched: checkoutResult?.switchError === null,
     taken: takeResult === 'taken',
-    resume: result?.resume ?? null,
+    resume: checkoutResult?.resume ?? null,
   };
   const lines = [
     work === null
       ? `${taskName(task)} had saved nothing`
-      : `${data.switched ? 'switched to' : 'made the'} branch ${branch}: ${taskName(task)}, ${formatWorkAge(work)}`,
+      : `${jsonOutput.switched ? 'switched to' : 'made the'} branch ${branch}: ${taskName(task)}, ${formatWorkAge(work)}`,
     ...formatTakeResult(await client.task(task.id), takeResult),
-    ...(data.resume === null ? [] : [`to continue the conversation: ${data.resume}`]),
+    ...(jsonOutput.resume === null ? [] : [`to continue the conversation: ${jsonOutput.resume}`]),
   ];
-  print<'checkout'>(context, flags.json, data, lines.join('\n'));
-  if (result?.switchError != null) {
+  print<'checkout'>(context, flags.json, jsonOutput, lines.join('\n'));
+  if (checkoutResult?.switchError != null) {
     const hint = `commit or move that, or run \`git stash --include-untracked\`; then \`git switch ${branch}\``;
-    throw new CliError(ExitCodes.failed, `did not switch, because ${sanitizeLine(result.switchError)}: ${hint}`);
+    throw new CliError(
+      ExitCodes.failed,
+      `did not switch, because ${sanitizeLine(checkoutResult.switchError)}: ${hint}`,
+    );
   }
   if (takeResult === 'unanswered') {
     const hint = `try again, or end the task with \`peer cancel ${task.id.slice(0, 8)}\``;
@@ -94,21 +97,22 @@ export async function checkout(
   }
 }
 
-function createTakeTask(context: Context, { client, isClient }: MeshConnection, { id }: TaskJson) {
-  return async (cancel: boolean): Promise<TakeReply['type']> => {
-    const by = isClient
+/** Returns a function that asks the mesh to stop the task's agent and leave the task to the user (`--take`). */
+function createTakeRequester(context: Context, { client, isTemporaryClient }: MeshConnection, { id }: TaskJson) {
+  return async (cancel: boolean): Promise<TakeOverReply['type']> => {
+    const by = isTemporaryClient
       ? ((await readSavedName(locateHome(context.env))) ?? defaultName())
       : (await client.peers()).name;
-    const request = client.requestJson(`/api/tasks/${id}/take`, takeReplySchema, {
+    const request = client.requestJson(`/api/tasks/${id}/take`, takeOverReplySchema, {
       method: 'POST',
       body: { by, cancel },
-      waitMs: 90_000,
+      timeoutMs: 90_000,
     });
     return (await withProgress(context, 'waiting for the agent to save its work and stop', request)).type;
   };
 }
 
-function formatTakeResult(task: TaskJson, takeResult: TakeReply['type'] | null): readonly string[] {
+function formatTakeResult(task: TaskJson, takeResult: TakeOverReply['type'] | null): readonly string[] {
   const shortId = task.id.slice(0, 8);
   if (takeResult === 'taken')
     return ['the task is yours: the mesh has stopped, and `peer submit --here --prompt …` hands the work back'];
@@ -120,7 +124,7 @@ function formatTakeResult(task: TaskJson, takeResult: TakeReply['type'] | null):
 
 async function fetchMissing(commits: readonly Work['commit'][], fetchContext: FetchContext): Promise<void> {
   const missing: Work['commit'][] = [];
-  for (const commit of new Set(commits)) if (!(await hasCommit(commit, fetchContext.options))) missing.push(commit);
+  for (const commit of new Set(commits)) if (!(await hasCommit(commit, fetchContext.gitOptions))) missing.push(commit);
   if (missing.length > 0) await fetchCommits(missing, fetchContext);
 }
 
@@ -143,15 +147,16 @@ async function importAndCheckOut(
     fetchContext,
   );
   if (pack !== null) await importPack(pack, options);
-  // Avoid the name of the result branch: if the repository is this folder, the mesh needs that name to be free.
+  // Unpublished work gets its own branch name. If this clone is the task's repository, the mesh will push the result
+  // branch here, so that name must stay free.
   const checkedOut = await checkOut(clone, work.branch ?? `task/${task.id.slice(0, 8)}`, work.commit);
   await warnAboutToolConfig(context, clone, work);
   const executor = work.bundle?.session;
-  const session = pack?.session;
+  const session = pack?.sessionCommit;
   if (executor == null || session == null) return { ...checkedOut, resume: null };
   const paths = splitNul((await git(['ls-tree', '-r', '-z', '--name-only', session], options)).stdout);
   const read = async (path: string) => (await git(['cat-file', 'blob', `${session}:${path}`], options)).stdout;
-  return { ...checkedOut, resume: await importConversation(context, { executor, paths, read }) };
+  return { ...checkedOut, resume: await importConversation(context, { executor, paths, readFileAt: read }) };
 }
 
 /**

@@ -3,7 +3,7 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
-import { parseTaskHandle, taskArgumentHelp } from '../option-parsers.ts';
+import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
 import { taskName } from '../output/task-name.ts';
@@ -13,18 +13,18 @@ export function addDiffCommand(program: Command, context: Context): void {
   program
     .command('diff')
     .description('show what an agent has changed, while it works and afterwards')
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option('--stat', 'only the files, and how much of each has changed')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer diff 7\n  peer diff 3f9a --stat')
     .action(async (id: string, { stat = false, json = false }: { stat?: boolean; json?: boolean }) => {
       const isInteractive = context.isTerminal && !json;
-      const { task, work, note, text, hasColours } = await fetchDiff(context, id, stat, isInteractive);
+      const { task, work, ageText, text, hasColours } = await fetchDiff(context, id, stat, isInteractive);
       if (json) {
         const { base, commit, at } = work;
         return context.out(JSON.stringify({ id: task.id, base, commit, at, diff: text } satisfies JsonOutput['diff']));
       }
-      const heading = `${taskName(task)}: ${note}${text === '' ? '; no file has changed' : ''}`;
+      const heading = `${taskName(task)}: ${ageText}${text === '' ? '; no file has changed' : ''}`;
       if (isInteractive) {
         const { showInPager } = await import('./pager.ts');
         return showInPager(
@@ -38,7 +38,10 @@ export function addDiffCommand(program: Command, context: Context): void {
     });
 }
 
-/** Fetches the diff in a separate function, so the mesh connection closes before the pager starts. */
+/**
+ * Connects to the mesh and computes the task's diff. The connection closes on return, so it is not held open while the
+ * pager runs.
+ */
 async function fetchDiff(context: Context, id: string, stat: boolean, isInteractive: boolean) {
   await using connection = await connectToMesh(context, { needsTasks: true });
   const { client } = connection;
@@ -56,7 +59,7 @@ export function addCheckoutCommand(program: Command, context: Context): void {
   program
     .command('checkout')
     .description("make a task's work a branch of this clone, and switch to it")
-    .argument('<id>', taskArgumentHelp, parseTaskHandle)
+    .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option('--take', 'the agent saves its work and stops, and the mesh leaves the task to you')
     .option('--json', 'as JSON')
     .addHelpText(

@@ -8,22 +8,25 @@ import { parseJson } from '../../base/parse-json.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { Context } from '../context.ts';
 
-/** Copies conversations between the user's local Claude Code or Codex and a checkpoint's session. */
+/** Copies conversation transcripts between the user's own Claude Code or Codex and a task's checkpoint. */
 
 type ShellContext = Pick<Context, 'env' | 'cwd'>;
 
 interface AgentCli {
-  readonly title: string;
-  /** Returns the folder that holds the CLI's conversations. A checkpoint's session uses the same folder name. */
-  readonly folder: (shell: ShellContext) => string;
-  /** Matches a conversation's path within that folder. The group captures the id, which ends up on a command line. */
-  readonly pattern: RegExp;
-  /** The environment variable that holds the conversation id when the agent runs a command. */
+  readonly displayName: string;
+  /** Returns the folder in which the CLI stores conversations. Checkpoints store them under the same folder name. */
+  readonly conversationFolderOf: (shell: ShellContext) => string;
+  /**
+   * Matches a transcript's path relative to the conversation folder. Group 1 is the conversation id. The pattern is
+   * strict because the id is used in a command line.
+   */
+  readonly transcriptPattern: RegExp;
+  /** The environment variable in which the CLI passes the conversation id to the commands that it runs. */
   readonly sessionIdVariable: string;
-  /** Maps a conversation's original path to its path for the working directory `cwd`. */
-  readonly pathFor: (path: string, cwd: string) => string;
+  /** Returns the relative path at which the CLI expects the transcript `path` when it runs in `cwd`. */
+  readonly transcriptPathFor: (path: string, cwd: string) => string;
   /** The command that resumes a conversation, without the id. */
-  readonly resume: string;
+  readonly resumeCommand: string;
 }
 
 const uuidPattern = '([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})';
@@ -32,27 +35,27 @@ const homeOf = ({ env }: ShellContext): string => env.HOME || homedir();
 /** Keyed by executor name. */
 const agentClis: Readonly<Record<string, AgentCli>> = {
   'claude-code': {
-    title: 'Claude Code',
-    folder: (shell) => join(shell.env.CLAUDE_CONFIG_DIR || join(homeOf(shell), '.claude'), 'projects'),
-    pattern: new RegExp(`^[^/]+/${uuidPattern}\\.jsonl$`),
+    displayName: 'Claude Code',
+    conversationFolderOf: (shell) => join(shell.env.CLAUDE_CONFIG_DIR || join(homeOf(shell), '.claude'), 'projects'),
+    transcriptPattern: new RegExp(`^[^/]+/${uuidPattern}\\.jsonl$`),
     sessionIdVariable: 'CLAUDE_CODE_SESSION_ID',
-    pathFor: (path, cwd) => join(cwd.replaceAll(/[^a-zA-Z0-9]/g, '-').slice(0, 200), basename(path)),
-    resume: 'claude --resume',
+    transcriptPathFor: (path, cwd) => join(cwd.replaceAll(/[^a-zA-Z0-9]/g, '-').slice(0, 200), basename(path)),
+    resumeCommand: 'claude --resume',
   },
   codex: {
-    title: 'Codex',
-    folder: (shell) => join(shell.env.CODEX_HOME || join(homeOf(shell), '.codex'), 'sessions'),
-    pattern: new RegExp(`^\\d{4}/\\d\\d/\\d\\d/rollout-[\\dT-]{19}-${uuidPattern}\\.jsonl$`),
+    displayName: 'Codex',
+    conversationFolderOf: (shell) => join(shell.env.CODEX_HOME || join(homeOf(shell), '.codex'), 'sessions'),
+    transcriptPattern: new RegExp(`^\\d{4}/\\d\\d/\\d\\d/rollout-[\\dT-]{19}-${uuidPattern}\\.jsonl$`),
     sessionIdVariable: 'CODEX_THREAD_ID',
-    pathFor: (path) => path,
+    transcriptPathFor: (path) => path,
     // Without `--cd`, Codex returns to the folder in which the conversation began.
-    resume: 'codex --cd . resume',
+    resumeCommand: 'codex --cd . resume',
   },
 };
 
 export interface LocalConversation {
   readonly executor: string;
-  readonly title: string;
+  readonly cliName: string;
   readonly id: string;
   readonly folder: string;
   readonly path: string;
@@ -62,14 +65,16 @@ export interface LocalConversation {
 /** Lists the local conversations of all agent CLIs, newest first. */
 async function listConversations(shell: ShellContext): Promise<readonly LocalConversation[]> {
   const conversations: LocalConversation[] = [];
-  for (const [executor, { title, folder: folderOf, pattern }] of Object.entries(agentClis)) {
+  for (const [executor, { displayName, conversationFolderOf: folderOf, transcriptPattern }] of Object.entries(
+    agentClis,
+  )) {
     const folder = folderOf(shell);
     for (const path of await readdir(folder, { recursive: true }).catch(() => [])) {
-      const id = pattern.exec(path)?.[1];
+      const id = transcriptPattern.exec(path)?.[1];
       if (id !== undefined)
         conversations.push({
           executor,
-          title,
+          cliName: displayName,
           id,
           folder,
           path,
@@ -81,9 +86,9 @@ async function listConversations(shell: ShellContext): Promise<readonly LocalCon
 }
 
 /**
- * Finds a conversation by id. Without an id, returns the conversation that runs this command, or else the latest one in
- * this clone.
- * @throws CliError if there is none.
+ * Finds a conversation by id. Without an id, returns the conversation whose agent started this process, or else the
+ * latest conversation in the clone at `root`.
+ * @throws CliError if no conversation matches.
  */
 export async function findConversation(
   shell: ShellContext,
@@ -107,22 +112,21 @@ export async function findConversation(
 }
 
 /**
- * Whether the conversation's working directory is one of `folders`. Claude Code encodes it in the path, and Codex
- * records it near the start of the file.
+ * Whether the conversation's working directory is one of `folders`. Claude Code encodes the directory in the
+ * transcript's path. Codex records it near the start of the transcript.
  */
 async function ranInFolder(
   { executor, folder, path }: LocalConversation,
   folders: readonly string[],
 ): Promise<boolean> {
-  if (executor === 'claude-code') return folders.some((cwd) => agentClis[executor]?.pathFor(path, cwd) === path);
+  if (executor === 'claude-code')
+    return folders.some((cwd) => agentClis[executor]?.transcriptPathFor(path, cwd) === path);
   const file = await open(join(folder, path));
   const { buffer } = await file.read({ buffer: Buffer.alloc(4_096) }).finally(() => file.close());
   return folders.some((cwd) => buffer.includes(`"cwd":${JSON.stringify(cwd)}`));
 }
 
-/**
- * JSON replacer that redacts secrets in every string, whatever the key: a tool's input may have a token in its `url`.
- */
+/** JSON replacer that redacts secrets in every string value. No key is exempt: even a `url` may contain a token. */
 const redactStrings = (_: string, value: unknown): unknown =>
   typeof value === 'string' ? secrets.redact(value) : value;
 
@@ -149,47 +153,48 @@ export async function exportConversation(
 const stripModelProvider = (transcript: string): string =>
   transcript.replaceAll(/"model_provider(?:_id)?":"[^"\\]*",|,"model_provider(?:_id)?":"[^"\\]*"/g, '');
 
-/** The files of a checkpoint's session. */
+/** The conversation files that a checkpoint contains. */
 export interface SavedSession {
   readonly executor: string;
   readonly paths: readonly string[];
-  readonly read: (path: string) => Promise<string>;
+  readonly readFileAt: (path: string) => Promise<string>;
 }
 
 /**
  * Imports a saved conversation into the user's agent CLI, and returns the command that resumes it. Returns null if the
- * executor is unsupported or there is no transcript. Copies only the transcript, because the agent may have written
- * settings or memories next to it.
+ * executor is unsupported or there is no transcript.
+ *
+ * Copies only the transcript: settings or memories that the agent wrote next to it are untrusted.
  */
 export async function importConversation(
   shell: ShellContext,
-  { executor, paths, read }: SavedSession,
+  { executor, paths, readFileAt }: SavedSession,
 ): Promise<string | null> {
-  const agent = Object.hasOwn(agentClis, executor) ? agentClis[executor] : undefined;
-  if (agent === undefined) return null;
-  const folder = agent.folder(shell);
+  const agentCli = Object.hasOwn(agentClis, executor) ? agentClis[executor] : undefined;
+  if (agentCli === undefined) return null;
+  const folder = agentCli.conversationFolderOf(shell);
   const prefix = `${basename(folder)}/`;
-  const currentId = paths.includes('id') ? (await read('id')).trim() : '';
+  const currentId = paths.includes('id') ? (await readFileAt('id')).trim() : '';
   // Take the earliest file: Codex names files by start time, and subagents start after the main conversation.
   const [path] = paths
     .flatMap((candidate) => (candidate.startsWith(prefix) ? candidate.slice(prefix.length) : []))
-    .filter((candidate) => agent.pattern.test(candidate) && candidate.includes(currentId))
+    .filter((candidate) => agentCli.transcriptPattern.test(candidate) && candidate.includes(currentId))
     .toSorted();
-  const savedId = path === undefined ? undefined : agent.pattern.exec(path)?.[1];
+  const savedId = path === undefined ? undefined : agentCli.transcriptPattern.exec(path)?.[1];
   if (path === undefined || savedId === undefined) return null;
-  const transcript = `${await read(prefix + path)}\n`;
+  const transcript = `${await readFileAt(prefix + path)}\n`;
   const localConversations = await listConversations(shell);
-  // Never overwrite the user's conversation with the same id. The new id is derived from the content, so the import is
-  // idempotent.
+  // If the user already has a conversation with this id, import under a new id. Deriving the new id from the content
+  // keeps the import idempotent.
   const id = localConversations.some((candidate) => candidate.id === savedId)
     ? deriveUuid(transcript + shell.cwd)
     : savedId;
-  const target = join(folder, agent.pathFor(path.replace(savedId, id), shell.cwd));
+  const target = join(folder, agentCli.transcriptPathFor(path.replace(savedId, id), shell.cwd));
   if (!localConversations.some((candidate) => candidate.id === id)) {
     await mkdir(dirname(target), { recursive: true, mode: 0o700 });
     await writeFile(target, stripModelProvider(transcript).replaceAll(savedId, id), { flag: 'wx', mode: 0o600 });
   }
-  return `${agent.resume} ${id}`;
+  return `${agentCli.resumeCommand} ${id}`;
 }
 
 const deriveUuid = (text: string): string =>

@@ -16,21 +16,22 @@ import {
   createScratchFolder,
   extractPack,
   fetchCommits,
+  formatNoWorkReason,
   formatWorkAge,
-  noWorkText,
   requestWork,
 } from './saved-work.ts';
 
 export interface Diff {
   readonly work: NonNullable<WorkJson['work']>;
-  /** Describes the age of this state of the work. */
-  readonly note: string;
-  /** The output of `git diff`. Coloured only if the agent's files contain no terminal control characters. */
+  /** Says when the work was saved, such as `saved at 14:05, 40 s ago`. */
+  readonly ageText: string;
+  /** The output of `git diff`. Has no colours if the changed files contain terminal control characters. */
   readonly text: string;
   readonly hasColours: boolean;
 }
 
 export interface DiffStyle {
+  /** Whether to show only a summary per file, like `git diff --stat`. */
   readonly stat?: boolean;
   readonly colours?: boolean;
   readonly columns?: number | null;
@@ -47,32 +48,32 @@ export async function computeDiff(
   { stat = false, colours = false, columns = null }: DiffStyle = {},
 ): Promise<Diff> {
   const { repository, work } = await requestWork(client, task);
-  if (work === null) throw new CliError(ExitCodes.failed, noWorkText(task));
+  if (work === null) throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
   await using scratch = await createScratchFolder(context);
   const options = await createScratchRepository(context, repository, work, scratch.path);
   const statArgs = stat ? [columns === null ? '--stat' : `--stat=${columns}`] : [];
   const args = ['diff', '--no-ext-diff', '--no-textconv', ...statArgs, work.base ?? `${work.commit}^`, work.commit];
   const runDiff = async (colour: string) =>
-    (await git([...args, `--color=${colour}`], { ...options, asPerson: true })).stdout;
+    (await git([...args, `--color=${colour}`], { ...options, loadsUserConfig: true })).stdout;
   const plainDiff = await runDiff('never');
   const hasColours = colours && !/[^\P{Cc}\t\n]|[\u202a-\u202e\u2066-\u2069]/u.test(plainDiff.replaceAll('\r\n', '\n'));
   const note = `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}`;
-  return { work, note, text: hasColours ? await runDiff('always') : plainDiff, hasColours };
+  return { work, ageText: note, text: hasColours ? await runDiff('always') : plainDiff, hasColours };
 }
 
 /**
- * Creates a temporary bare repository that contains the work. Borrows the base from a local clone or mirror through git
- * alternates, or else fetches it shallowly.
+ * Creates a temporary bare repository that contains the work. Reads the base commit from a local clone or mirror
+ * through git alternates. Falls back to a shallow fetch.
  */
 async function createScratchRepository(
   context: Pick<Context, 'env' | 'cwd'>,
   repository: WorkJson['repository'],
   work: Diff['work'],
-  scratch: string,
+  scratchDir: string,
 ): Promise<GitOptions> {
-  const gitDir = join(scratch, 'work.git');
-  const options = { gitDir, cwd: scratch };
-  const pack = work.branch === null ? await extractPack(work, scratch) : null;
+  const gitDir = join(scratchDir, 'work.git');
+  const options = { gitDir, cwd: scratchDir };
+  const pack = work.branch === null ? await extractPack(work, scratchDir) : null;
   const requiredCommits = [...(work.base === null ? [] : [work.base]), ...(pack?.prerequisites ?? [work.commit])];
   const clone = await findLocalClone(context.cwd);
   const { mirrors } = locateHome(context.env);
@@ -95,8 +96,8 @@ async function createScratchRepository(
       context,
       repository,
       cloneRemote: remote,
-      options,
-      flags: [`--depth=${work.base === null ? 2 : 1}`],
+      gitOptions: options,
+      fetchFlags: [`--depth=${work.base === null ? 2 : 1}`],
     });
   }
   if (pack !== null) await importPack(pack, options);

@@ -8,10 +8,9 @@ import { formatRepository, type Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import type { Context } from '../context.ts';
 
-/**
- * The git remote through which a clone reaches a repository. `remote` is null if the clone is the repository itself.
- */
+/** The git remote that points from a clone to a task's repository. */
 export interface RepositoryRemote {
+  /** The remote's name, such as `origin`. Null if the clone is itself the repository. */
   readonly remote: string | null;
   readonly url: string;
 }

@@ -16,10 +16,13 @@ import type { Context } from '../context.ts';
 import { taskName } from '../output/task-name.ts';
 import { isRemoteError, type RepositoryRemote, withRemote } from './repository.ts';
 
-/** Long enough to copy the largest checkpoint over a slow network. */
+/** Timeout for copying a checkpoint between PCs. Allows for the largest checkpoint on a slow network. */
 export const transferTimeoutMs = 11 * 60_000;
 
-/** Creates a temporary folder inside the state folder, because the peer may not see this process's temp folder. */
+/**
+ * Creates a temporary folder that is deleted on dispose. Uses the peer's state folder, because the peer process may not
+ * share this process's temp folder.
+ */
 export async function createScratchFolder({
   env,
 }: Pick<Context, 'env'>): Promise<AsyncDisposable & { readonly path: string }> {
@@ -30,24 +33,27 @@ export async function createScratchFolder({
 }
 
 /**
- * Rethrows `not-found` as "the peer is outdated". Callers have just resolved the task, so only the route can be
- * unknown.
+ * Rethrows a `not-found` error as "the peer runs an older version". Callers have already checked that the task exists,
+ * so the error means that the peer lacks the API route.
  */
 export function rethrowAsOutdatedPeer(error: unknown): never {
   if (!(error instanceof ControlError && error.code === 'not-found')) throw error;
   throw new CliError(ExitCodes.failed, 'the peer on this PC runs an older version: run `peer restart`');
 }
 
-/** Requests a task's latest work. The peer first copies the checkpoint to this PC. */
+/** Requests a task's latest work from the local peer, which first downloads the checkpoint to this PC. */
 export const requestWork = (client: ControlClient, { id }: TaskJson): Promise<WorkJson> =>
   client
-    .requestJson(`/api/tasks/${id}/work`, workJsonSchema, { waitMs: transferTimeoutMs })
+    .requestJson(`/api/tasks/${id}/work`, workJsonSchema, { timeoutMs: transferTimeoutMs })
     .catch(rethrowAsOutdatedPeer);
 
-export const extractPack = ({ bundle }: NonNullable<WorkJson['work']>, scratch: string): Promise<BundlePack> | null =>
-  bundle && splitBundle(bundle.file, join(scratch, 'pack'));
+export const extractPack = (
+  { bundle }: NonNullable<WorkJson['work']>,
+  scratchDir: string,
+): Promise<BundlePack> | null => bundle && splitBundle(bundle.file, join(scratchDir, 'pack'));
 
-export function noWorkText(task: TaskJson): string {
+/** Explains why a task has no saved work. */
+export function formatNoWorkReason(task: TaskJson): string {
   const name = taskName(task);
   if (task.retriedAs !== null) return `the work of ${name} went on as ${task.retriedAs.slice(0, 8)}: name that task`;
   if (!isEnded(task)) return `${name} has saved nothing yet: a working agent's changes are saved every minute`;
@@ -63,8 +69,8 @@ export interface FetchContext {
   readonly context: Pick<Context, 'env'>;
   readonly repository: WorkJson['repository'];
   readonly cloneRemote: RepositoryRemote | null;
-  readonly options: GitOptions;
-  readonly flags?: readonly string[];
+  readonly gitOptions: GitOptions;
+  readonly fetchFlags?: readonly string[];
 }
 
 /**
@@ -73,11 +79,11 @@ export interface FetchContext {
  */
 export async function fetchCommits(
   commits: readonly CommitId[],
-  { context, repository, cloneRemote, options, flags = [] }: FetchContext,
+  { context, repository, cloneRemote, gitOptions, fetchFlags = [] }: FetchContext,
 ): Promise<void> {
   try {
     await withRemote(context, repository, cloneRemote, (remote) =>
-      git([...quietFetchArgs, ...flags, '--', remote.url, ...commits], { ...options, remote }),
+      git([...quietFetchArgs, ...fetchFlags, '--', remote.url, ...commits], { ...gitOptions, remote }),
     );
   } catch (error) {
     if (!isRemoteError(error)) throw error;

@@ -21,7 +21,7 @@ Example:
     );
 }
 
-/** The SKILL.md that `peer skill` prints. A test runs the commands in it. `~` stands for a backtick. */
+/** The SKILL.md that `peer skill` prints. A test runs its example commands. Each `~` is replaced with a backtick. */
 const skill = `---
 name: issue-mesh
 description: Hands coding work to the user's other PCs with the peer command, and fetches the results. Use it when the user wants work to go on in the background or while this PC is off, wants a large job done in parallel, or asks about such a task.

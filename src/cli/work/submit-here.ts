@@ -53,10 +53,18 @@ export async function submitHere(
   await using scratch = await createScratchFolder(context);
   const sessionDir = conversation && join(scratch.path, 'session');
   if (conversation !== null && sessionDir !== null) await exportConversation(conversation, sessionDir);
-  const packing = packHandover({ clone, changes, head, base, message: draft.title, sessionDir, scratch: scratch.path });
-  const packed = await withProgress(context, 'packing your work', packing);
-  if (changes.leftOut.length > 0)
-    context.err(`not sent, as possible secrets or other repositories: ${formatPaths(changes.leftOut)}`);
+  const packPromise = packHandover({
+    clone,
+    changes,
+    head,
+    base,
+    message: draft.title,
+    sessionDir,
+    scratch: scratch.path,
+  });
+  const packed = await withProgress(context, 'packing your work', packPromise);
+  if (changes.excludedPaths.length > 0)
+    context.err(`not sent, as possible secrets or other repositories: ${formatPaths(changes.excludedPaths)}`);
   if (packed === null) {
     context.err(`note: this clone has no work beyond ${sanitizeLine(branch)}, so the task starts from there`);
     return client.submit({ draft, again });
@@ -69,12 +77,12 @@ export async function submitHere(
     session: conversation?.executor ?? null,
   });
   const body = { draft: withHandover(draft, handover), again, file: packed.file };
-  const sending = client.requestJson('/api/handovers', handoverReplySchema, {
+  const uploadPromise = client.requestJson('/api/handovers', handoverReplySchema, {
     method: 'POST',
     body,
-    waitMs: transferTimeoutMs,
+    timeoutMs: transferTimeoutMs,
   });
-  const { reply, holders } = await withProgress(context, 'copying your work to the other PCs', sending).catch(
+  const { reply, holders } = await withProgress(context, 'copying your work to the other PCs', uploadPromise).catch(
     rethrowAsOutdatedPeer,
   );
   if (reply.type === 'existing') {
@@ -83,14 +91,15 @@ export async function submitHere(
       : `end that with \`peer cancel ${reply.task.slice(0, 8)}\`, and add --again`;
     throw new CliError(ExitCodes.failed, `your work was not sent, because the issue has a task already: ${hint}`);
   }
-  if (reply.type !== 'refused') reportHolders(context, holders, draft.repository);
+  if (reply.type !== 'refused') reportCopyLocations(context, holders, draft.repository);
   return reply;
 }
 
-function reportHolders(context: Context, holders: readonly string[], { type }: Repository): void {
+/** Tells the user which other PCs have a copy of the work. Sets a failure exit code if no PC has a copy. */
+function reportCopyLocations(context: Context, holders: readonly string[], { type }: Repository): void {
   if (holders.length === 0) {
     context.err('no other PC has your work: keep this PC on, or the task waits until it is back');
-    return context.exit(ExitCodes.failed);
+    return context.setExitCode(ExitCodes.failed);
   }
   const holdersText = `your work is on ${joinWords(holders.map(sanitizeName), 'and')}`;
   context.err(
@@ -100,7 +109,7 @@ function reportHolders(context: Context, holders: readonly string[], { type }: R
   );
 }
 
-/** Resolves HEAD, the target branch of the result, and their merge base. */
+/** Returns HEAD, the branch that the task's result targets, and the merge base of the two. */
 async function findMergeBase(
   context: Context,
   { options }: LocalClone,
@@ -113,7 +122,8 @@ async function findMergeBase(
   const remoteDefault = await withRemote(context, repository, cloneRemote, (remote) =>
     readDefaultBase(remote, AbortSignal.timeout(20_000)),
   ).catch(() => null);
-  // Fall back to the local remote HEAD: another PC may reach the repository even if this one cannot.
+  // If the remote is unreachable, use the clone's cached default branch (such as `origin/HEAD`). Another PC may still
+  // be able to run the task.
   const branch =
     requestedBranch ??
     remoteDefault?.branch ??
@@ -152,7 +162,10 @@ async function createCheckpoint(
   });
 }
 
-/** Keeps the source small: older peers store an unknown kind of source only up to a size limit. */
+/**
+ * Maximum number of issue labels in a task source with handed-over work. Older peers treat such a source as unknown
+ * data, which has a size limit.
+ */
 const maxLabels = 10;
 
 function withHandover({ source, ...draft }: Draft, handover: Checkpoint): Draft {
@@ -167,14 +180,14 @@ function formatHandoverSummary(
   conversation: LocalConversation | null,
   branch: string,
 ): string {
-  const files = [...new Set([...changes.written.keys(), ...changes.deleted])];
+  const files = [...new Set([...changes.writtenFileSizes.keys(), ...changes.deletedPaths])];
   const workLines = [
     ...(commitCount === 0 ? [] : [`  ${pluralize(commitCount, 'commit')} that ${sanitizeLine(branch)} does not have`]),
     ...(files.length === 0 ? [] : [`  ${pluralize(files.length, 'uncommitted file')}: ${formatPaths(files)}`]),
   ];
   const conversationText =
     conversation &&
-    `your ${conversation.title} conversation ${conversation.id} (last used ${formatElapsed(Date.now() - conversation.modifiedAtMs)} ago)`;
+    `your ${conversation.cliName} conversation ${conversation.id} (last used ${formatElapsed(Date.now() - conversation.modifiedAtMs)} ago)`;
   return [
     ...(workLines.length === 0 ? [] : ['sending your work, which will be published with the result:', ...workLines]),
     ...(conversationText === null ? [] : [`sending ${conversationText}, which stays on your PCs`]),

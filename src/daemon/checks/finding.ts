@@ -1,7 +1,8 @@
-/** The result of a startup check. A warning may describe a deliberate setup. */
+/** The result of a startup check. */
 export interface Finding {
+  /** A `warning` is not necessarily a fault: the user may have chosen that setup. */
   readonly state: 'good' | 'warning' | 'bad';
-  /** Describes the result and how to fix it. */
+  /** Describes the result and, for a problem, how to fix it. */
   readonly detail: string;
 }
 

@@ -13,13 +13,13 @@ export async function recordSandboxState(
   mode: StartOptions['sandbox'],
   { sandboxes }: Offer,
 ): Promise<void> {
-  if (mode === 'off') await rm(home.hadSandbox, { force: true });
-  else if (sandboxes.name !== null) await writeFile(home.hadSandbox, '');
+  if (mode === 'off') await rm(home.sandboxMarker, { force: true });
+  else if (sandboxes.name !== null) await writeFile(home.sandboxMarker, '');
 }
 
-/** Replaces the agent selection on a PC that has lost its sandbox. */
-export const noAgentsWithoutSandbox: ExecutorChoiceFailure = {
+/** The reason given for running no agents on a PC whose sandbox worked before and no longer does. */
+export const lostSandboxFailure: ExecutorChoiceFailure = {
   reason: 'its sandbox is gone',
   fixes: ['bring its sandbox back as `peer doctor` says', 'start its peer with `--sandbox off`'],
-  isRefusal: false,
+  isFatal: false,
 };

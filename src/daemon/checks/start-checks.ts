@@ -33,21 +33,21 @@ import type { Offer } from '../offer.ts';
 import { missingSpecialistWarning } from '../specialists.ts';
 import { resolveStartOptions, type StartFlags, type StartOptions } from '../start-options.ts';
 import { findCommandProblem } from '../validate-command.ts';
-import { webhookSecret } from '../watching/webhooks.ts';
+import { requireWebhookSecret } from '../watching/webhooks.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from './finding.ts';
-import { noAgentsWithoutSandbox } from './lost-sandbox.ts';
+import { lostSandboxFailure } from './lost-sandbox.ts';
 
 export interface StartReport {
   readonly checks: readonly Check[];
-  /** The resolved options and agents to start with. Null if a check failed. */
-  readonly ready: { readonly options: StartOptions; readonly offer: Offer } | null;
+  /** The resolved options and the agents, sandbox and specialists that the peer starts with. Null if a check failed. */
+  readonly startup: { readonly options: StartOptions; readonly offer: Offer } | null;
 }
 
 interface CheckContext {
   readonly context: Pick<ProcessContext, 'env' | 'cwd'>;
   readonly home: Home;
   readonly flags: StartFlags;
-  /** True for `peer run`, where no other PC could take the work. */
+  /** True for `peer run`, which runs a task on this PC without a mesh. */
   readonly isAlone: boolean;
   readonly log: Log;
 }
@@ -59,15 +59,15 @@ interface ResolvedContext extends CheckContext {
   readonly prices: PriceList;
 }
 
-/** A check's findings, plus a value that the peer uses if it starts. */
+/** A check's findings, plus whatever the check loaded or computed for the peer's startup. */
 type CheckResult<T> = readonly [findings: readonly Finding[], value: T];
 
-/** Runs one check, records its findings and returns its value. Returns null if the check throws. */
+/** Runs one check, records its findings and returns its value. Returns null if the check throws a user-facing error. */
 type RunCheck = <T>(name: string, check: () => Promise<CheckResult<T>>) => Promise<T | null>;
 
 /**
- * Checks everything that a peer needs to start, without side effects. `peer doctor`, `peer start --check` and `peer
- * start` share this function, so their results agree.
+ * Checks everything that a peer needs to start, without side effects. Shared by `peer doctor` and `peer start`, so
+ * their results agree.
  */
 export async function checkStart(input: CheckContext): Promise<StartReport> {
   const checks: Check[] = [];
@@ -76,22 +76,24 @@ export async function checkStart(input: CheckContext): Promise<StartReport> {
     checks.push(...findings.map((finding) => ({ name, ...finding })));
     return value;
   };
-  const resolved = await resolveOptions(input, runCheck);
-  const offer = resolved && (await checkOffer(resolved, runCheck));
-  if (resolved === null) {
+  const resolvedContext = await resolveOptions(input, runCheck);
+  const offer = resolvedContext && (await checkOffer(resolvedContext, runCheck));
+  if (resolvedContext === null) {
     const skippedFinding = warningFinding(`see ${checks.find(({ state }) => state === 'bad')?.name}`);
     const skippedChecks = ['executor', 'sandbox'].filter((name) => checks.every((check) => check.name !== name));
     checks.push(...skippedChecks.map((name) => ({ name, ...skippedFinding })));
   }
   // Run these checks even if the options are invalid, so the user sees all problems at once.
-  const catalogue = await runCheck('specialists', () => checkSpecialists(input, resolved?.options.specialties ?? []));
+  const catalogue = await runCheck('specialists', () =>
+    checkSpecialists(input, resolvedContext?.options.specialties ?? []),
+  );
   await runCheck('identity', () => checkIdentity(input));
   await runCheck('mesh', () => checkMesh(input));
   await runCheck('GitHub', () => checkGitHubUrls(input));
-  if (resolved !== null) await runCheck('secrets', () => checkPortSecrets(resolved));
+  if (resolvedContext !== null) await runCheck('secrets', () => checkServerSecrets(resolvedContext));
   const hasPassed = checks.every(({ state }) => state !== 'bad');
-  if (!hasPassed || resolved === null || offer === null || catalogue === null) return { checks, ready: null };
-  return { checks, ready: { options: resolved.options, offer: { ...offer, catalogue } } };
+  if (!hasPassed || resolvedContext === null || offer === null || catalogue === null) return { checks, startup: null };
+  return { checks, startup: { options: resolvedContext.options, offer: { ...offer, catalogue } } };
 }
 
 async function resolveOptions(input: CheckContext, runCheck: RunCheck): Promise<ResolvedContext | null> {
@@ -106,14 +108,22 @@ async function resolveOptions(input: CheckContext, runCheck: RunCheck): Promise<
   return { ...input, config, options, prices };
 }
 
-async function checkOffer(resolved: ResolvedContext, runCheck: RunCheck): Promise<Omit<Offer, 'catalogue'> | null> {
-  await runCheck('addresses', () => checkAddresses(resolved));
-  const chosen = await runCheck('executor', () => checkAgents(resolved));
-  const reviewing = await runCheck('review', () => checkReviewer(resolved));
-  const confinement = await runCheck('sandbox', () => checkSandbox(resolved));
-  if (chosen === null || confinement === null) return null;
-  if (confinement.problems.length > 0) return { chosen: noAgentsWithoutSandbox, reviewing: null, ...confinement };
-  return { chosen, reviewing, ...confinement };
+/**
+ * Checks this PC's addresses, agents, reviewer and sandbox. Returns what the PC can offer to the mesh, or null if a
+ * check throws.
+ */
+async function checkOffer(
+  resolvedContext: ResolvedContext,
+  runCheck: RunCheck,
+): Promise<Omit<Offer, 'catalogue'> | null> {
+  await runCheck('addresses', () => checkAddresses(resolvedContext));
+  const agentChoice = await runCheck('executor', () => checkAgents(resolvedContext));
+  const reviewerChoice = await runCheck('review', () => checkReviewer(resolvedContext));
+  const sandboxSetup = await runCheck('sandbox', () => checkSandbox(resolvedContext));
+  if (agentChoice === null || sandboxSetup === null) return null;
+  if (sandboxSetup.problems.length > 0)
+    return { agentChoice: lostSandboxFailure, reviewerChoice: null, ...sandboxSetup };
+  return { agentChoice, reviewerChoice, ...sandboxSetup };
 }
 
 /** Converts user-facing errors into findings. Rethrows any other error, because it is a bug. */
@@ -127,11 +137,11 @@ async function checkConfig({ context, home }: CheckContext): Promise<CheckResult
   const warnings: Finding[] = [];
   const config = await loadNormalizedConfig(context.env, home, (reason) => void warnings.push(warningFinding(reason)));
   const names = Object.keys(config);
-  const { missing } = await readPersonalConfig(config.personal ?? [], context.env, '');
-  if (missing.length > 0)
+  const { missingItems } = await readPersonalConfig(config.personal ?? [], context.env, '');
+  if (missingItems.length > 0)
     warnings.push(
       warningFinding(
-        `"personal" names ${missing.join(', ')}, but your set-up of Claude Code and Codex has no such thing`,
+        `"personal" names ${missingItems.join(', ')}, but your set-up of Claude Code and Codex has no such thing`,
       ),
     );
   return [warnings.length > 0 ? warnings : [goodFinding(names.join(', ') || 'empty: the defaults apply')], config];
@@ -142,7 +152,7 @@ const checkOptions = async ({ home, flags }: CheckContext, config: Config): Prom
   resolveStartOptions(flags, config, await readSavedName(home)),
 ];
 
-/** Validates network addresses. This needs libp2p, so it cannot happen while the flags and config.json are parsed. */
+/** Validates the listen and peer addresses. This is separate from option parsing because it needs libp2p. */
 async function checkAddresses({ home, flags, config }: ResolvedContext): Promise<CheckResult<null>> {
   const findings: Finding[] = [];
   const isInvalid = (address: string): boolean => !isDialable(toMultiaddr(address));
@@ -161,36 +171,40 @@ async function checkAddresses({ home, flags, config }: ResolvedContext): Promise
   return [findings, null];
 }
 
-async function checkAgents(resolved: ResolvedContext): Promise<CheckResult<ChosenAgents | ExecutorChoiceFailure>> {
-  const { context, home, flags, config, options, prices, isAlone } = resolved;
+async function checkAgents(
+  resolvedContext: ResolvedContext,
+): Promise<CheckResult<ChosenAgents | ExecutorChoiceFailure>> {
+  const { context, home, flags, config, options, prices, isAlone } = resolvedContext;
   const { env } = context;
   const startedBy = isAlone ? 'peer run' : 'peer start';
-  const chosen = await chooseAgents(options.executors, {
+  const agentChoice = await chooseAgents(options.executors, {
     command: options.command,
     personal: options.personal,
     env,
     prices,
-    startedBy,
+    startCommand: startedBy,
   });
-  if ('reason' in chosen && chosen.isRefusal) {
+  if ('reason' in agentChoice && agentChoice.isFatal) {
     const setting = config.executors === undefined ? 'executor' : 'executors';
     const isFromFlag = flags.executor !== undefined;
     const fix = isFromFlag ? 'start with --executor auto' : `remove "${setting}"`;
     const location = isFromFlag ? '' : `${await locateSetting(home, [setting])}: `;
-    return [[badFinding(`${location}${chosen.reason}; or ${fix}`)], chosen];
+    return [[badFinding(`${location}${agentChoice.reason}; or ${fix}`)], agentChoice];
   }
   const isFromFlag = flags.command !== undefined;
   const problem = await findCommandProblem(options, isFromFlag ? context.cwd : home.folder);
   if (problem !== null) {
     const location = isFromFlag ? '--command' : `${await locateSetting(home, ['command'])}: "command"`;
-    return [[badFinding(`${location}: ${problem}`)], chosen];
+    return [[badFinding(`${location}: ${problem}`)], agentChoice];
   }
-  if (!('reason' in chosen)) {
-    const agentFindings = chosen.agents.map((agent) => goodFinding(`${formatExecutor(agent)} (${agent.why})`));
-    return [[...agentFindings, ...chosen.missing.map(({ reason }) => warningFinding(reason))], chosen];
+  if (!('reason' in agentChoice)) {
+    const agentFindings = agentChoice.agents.map((agent) =>
+      goodFinding(`${formatExecutor(agent)} (${agent.choiceReason})`),
+    );
+    return [[...agentFindings, ...agentChoice.unavailable.map(({ reason }) => warningFinding(reason))], agentChoice];
   }
-  if (isAlone) return [[badFinding(`this PC has no agent to run: ${chosen.fixes.join(', or ')}`)], chosen];
-  return [[warningFinding(`this PC takes no work: ${chosen.reason}`)], chosen];
+  if (isAlone) return [[badFinding(`this PC has no agent to run: ${agentChoice.fixes.join(', or ')}`)], agentChoice];
+  return [[warningFinding(`this PC takes no work: ${agentChoice.reason}`)], agentChoice];
 }
 
 async function checkReviewer({ context, options, prices }: ResolvedContext): Promise<CheckResult<Reviewer | null>> {
@@ -207,34 +221,37 @@ async function checkReviewer({ context, options, prices }: ResolvedContext): Pro
   ];
 }
 
-async function checkSandbox(resolved: ResolvedContext): Promise<CheckResult<Pick<Offer, 'sandboxes' | 'problems'>>> {
-  const { context, home, flags, options, isAlone } = resolved;
+async function checkSandbox(
+  resolvedContext: ResolvedContext,
+): Promise<CheckResult<Pick<Offer, 'sandboxes' | 'problems'>>> {
+  const { context, home, flags, options, isAlone } = resolvedContext;
   const { sandbox: mode, allowHosts } = options;
-  const opened = await openSandboxes({ mode, peerHome: home.folder, allowHosts });
-  const applySharing = (sandboxes: SandboxFactory): Promise<SandboxFactory> =>
+  const sandboxResult = await openSandboxes({ mode, peerHome: home.folder, allowHosts });
+  const addSharedAccess = (sandboxes: SandboxFactory): Promise<SandboxFactory> =>
     withSharedAccess(sandboxes, options, context.env);
-  if (opened.type === 'sandbox')
+  if (sandboxResult.type === 'sandbox')
     return [
-      [goodFinding(opened.sandboxes.name ?? '')],
-      { sandboxes: await applySharing(opened.sandboxes), problems: [] },
+      [goodFinding(sandboxResult.sandboxes.name ?? '')],
+      { sandboxes: await addSharedAccess(sandboxResult.sandboxes), problems: [] },
     ];
-  const sandboxes = await applySharing(noSandboxFactory);
-  if (mode === 'auto' && existsSync(home.hadSandbox)) {
-    const problem = { type: 'sandbox-gone', reason: opened.reason } as const;
+  const sandboxes = await addSharedAccess(noSandboxFactory);
+  if (mode === 'auto' && existsSync(home.sandboxMarker)) {
+    const problem = { type: 'sandbox-gone', reason: sandboxResult.reason } as const;
     return [[(isAlone ? badFinding : warningFinding)(problemLine(problem))], { sandboxes, problems: [problem] }];
   }
   const unsandboxed = { sandboxes, problems: [] };
-  if (mode !== 'require') return [[warningFinding(`agents can read what you can: ${opened.reason}`)], unsandboxed];
+  if (mode !== 'require')
+    return [[warningFinding(`agents can read what you can: ${sandboxResult.reason}`)], unsandboxed];
   const isFromFlag = flags.sandbox !== undefined;
   const text = isFromFlag
-    ? `no sandbox: ${opened.reason}; or start with --sandbox auto`
-    : `${await locateSetting(home, ['sandbox'])}: "sandbox" requires one: ${opened.reason}`;
+    ? `no sandbox: ${sandboxResult.reason}; or start with --sandbox auto`
+    : `${await locateSetting(home, ['sandbox'])}: "sandbox" requires one: ${sandboxResult.reason}`;
   return [[badFinding(text)], unsandboxed];
 }
 
 /**
- * Checks the specialist files. A malformed file is an error: otherwise agents would run with a different prompt or more
- * tools.
+ * Checks the specialist definition files. A malformed file is an error, because skipping it could run an agent with the
+ * wrong prompt or too many tools.
  */
 async function checkSpecialists(
   { home }: CheckContext,
@@ -242,13 +259,13 @@ async function checkSpecialists(
 ): Promise<CheckResult<SpecialistCatalogue>> {
   const catalogue = await readCatalogue(home.folder);
   const customCount = catalogue.specialists.filter(({ origin }) => origin === 'home').length;
-  const missing = missingSpecialistWarning(specialties, catalogue);
+  const missingWarning = missingSpecialistWarning(specialties, catalogue);
   const findings = [
     goodFinding(`${catalogue.specialists.length - customCount} built in, ${customCount} of your own`),
     ...catalogue.problems.map((problem) => badFinding(`${formatSpecialistProblem(problem)}: fix or remove it`)),
-    // List this warning first, because startup logs only the first few.
-    ...(missing === null ? [] : [warningFinding(missing)]),
-    ...specialistWarningsOf(catalogue).map((doubt) => warningFinding(formatSpecialistProblem(doubt))),
+    // Put this warning before the other warnings: startup logs only the first few.
+    ...(missingWarning === null ? [] : [warningFinding(missingWarning)]),
+    ...specialistWarningsOf(catalogue).map((warning) => warningFinding(formatSpecialistProblem(warning))),
   ];
   return [findings, catalogue];
 }
@@ -276,8 +293,8 @@ async function checkGitHubUrls({ context }: CheckContext): Promise<CheckResult<n
 }
 
 /** Validates the HTTP API token and the webhook secret, if those ports are enabled. */
-async function checkPortSecrets({ context, options }: ResolvedContext): Promise<CheckResult<null>> {
+async function checkServerSecrets({ context, options }: ResolvedContext): Promise<CheckResult<null>> {
   if (options.http !== null) tokenFromEnv(context.env);
-  if (options.webhook !== null) webhookSecret(context);
+  if (options.webhook !== null) requireWebhookSecret(context);
   return [[], null];
 }

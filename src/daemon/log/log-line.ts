@@ -1,6 +1,6 @@
 import { formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
-import type { StoryEvent } from '../../protocol/summary.ts';
-import { storyText } from '../../view/cause-text.ts';
+import type { TaskHistoryEvent } from '../../protocol/summary.ts';
+import { historyEventText } from '../../view/cause-text.ts';
 import { eventWord } from '../../view/task-text.ts';
 
 type LogFields = Readonly<Record<string, unknown>>;
@@ -14,9 +14,10 @@ function formatSentence(event: string, fields: LogFields): string | null {
   const { attempt, name, peer, reason } = fields;
   const task = shortId(String(fields.task));
   switch (event) {
+    /** An entry in a task's history. */
     case 'story': {
-      const story = fields.story as StoryEvent;
-      return `${task} ${eventWord(story.event)}: ${storyText(story, formatLocalTime)}`;
+      const historyEntry = fields.story as TaskHistoryEvent;
+      return `${task} ${eventWord(historyEntry.event)}: ${historyEventText(historyEntry, formatLocalTime)}`;
     }
     case 'attempt-started':
       return `${task} attempt ${attempt} started on this PC`;
@@ -30,6 +31,7 @@ function formatSentence(event: string, fields: LogFields): string | null {
       return `this PC is now called ${name}, because another PC has its name`;
     case 'peer-refused':
       return `refused the peer ${shortId(String(peer))}: ${reason}`;
+    /** The task had forked during a network partition, and only one copy continues. */
     case 'fork-met':
       return `${task} was continued on two PCs that could not reach each other; now only one continues`;
     case 'never-begun':

@@ -7,22 +7,23 @@ export const maxLogBytes = 10 * 1024 ** 2;
 const checkIntervalMs = 60_000;
 
 /**
- * Rotates the log periodically, because a background peer writes to it for months. Touches only `path` and launchd's
- * log, never a file that the user redirected the output to. Recreates a deleted log. Returns a function that stops the
- * rotation.
+ * Checks the log's size periodically and rotates it, because a background peer runs for months. Also recreates a
+ * deleted log. Returns a function that stops the checks.
+ *
+ * Rotates only `path` and launchd's log, never a file that the user redirected the output to.
  */
-export function startLogRotation(path: string, serviceLog = launchdLogPath()): () => void {
+export function startLogRotation(path: string, serviceLogPath = launchdLogPath()): () => void {
   const check = (): void => {
     stderrWriter().reopenIfDeleted(path);
-    for (const log of [path, serviceLog]) rotateIfTooLarge(log, stderrWriter().fd);
+    for (const logPath of [path, serviceLogPath]) rotateIfTooLarge(logPath, stderrWriter().fd);
   };
   const timer = setInterval(check, checkIntervalMs).unref();
   return () => clearInterval(timer);
 }
 
 /**
- * Copies the log to `<path>.1` and truncates it, if `fd` refers to `path` and exceeds `maxBytes`. The file must be open
- * in append mode, like the log of `peer start --background`.
+ * Copies the log to `<path>.1` and truncates the original. Does nothing unless `fd` refers to `path` and the file
+ * exceeds `maxBytes`. `fd` must be open in append mode.
  */
 export function rotateIfTooLarge(path: string, fd: number, maxBytes: number = maxLogBytes): void {
   try {

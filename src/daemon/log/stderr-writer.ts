@@ -12,7 +12,7 @@ const retryDelayMs = 100;
  */
 export class StderrWriter {
   #fd: number;
-  /** The first buffer may be the remainder of a partial write. */
+  /** Output that is waiting to be written. The first entry may be the remainder of a partial write. */
   readonly #queue: Buffer[] = [];
   #bufferedBytes = 0;
   #droppedLines = 0;

@@ -7,8 +7,10 @@ import type { PeerService } from '../../peer/service.ts';
 const pollIntervalMs = 1_000;
 
 /**
- * Polls the peer's problems, and logs each one once for as long as it persists. Calls `onFatal` if another process was
- * already running with this peer's identity, because both would vote. Returns a function that stops polling.
+ * Polls the peer's problems and logs each new one. Returns a function that stops polling.
+ *
+ * Calls `onFatal` if an older process is running with this peer's identity, because that identity would then vote
+ * twice.
  */
 export function watchProblems(
   service: Pick<PeerService, 'problems'>,
@@ -26,7 +28,10 @@ export function watchProblems(
   });
 }
 
-/** Logs failures of background jobs. In a series of failures, only the 1st, 2nd, 4th, 8th, … is logged as a warning. */
+/**
+ * Logs failures of background jobs. If a job keeps failing, only failures 1, 2, 4, 8, … are warnings. The rest are
+ * debug lines.
+ */
 export const logFailures = (log: Log): (() => void) =>
   onFailure(({ name, error, count }) => {
     log(Number.isInteger(Math.log2(count)) ? 'warn' : 'debug', 'failed', { reason: `${name}: ${messageOf(error)}` });

@@ -10,17 +10,17 @@ const discoveryTimeoutMs = 3_000;
 const maxListedMeshes = 5;
 
 /**
- * Creates a mesh for a PC that is not in one.
- * @throws CliError if a mesh is found nearby, because this PC most likely belongs there. Saves the options first, so
- * the start after `peer join` can reuse them.
+ * Creates a new mesh for a PC that does not belong to any.
+ * @throws CliError if mDNS finds an existing mesh, because the user probably wants to join that mesh. Calls
+ * `saveOptions` before throwing, so the user need not repeat the start options after `peer join`.
  */
 export async function createFirstMesh(
   context: ProcessContext,
   home: Home,
-  mdns: boolean,
+  useMdns: boolean,
   saveOptions: () => Promise<void>,
 ): Promise<MeshCredentials> {
-  if (mdns) {
+  if (useMdns) {
     context.err('this PC is not in a mesh yet; looking for one nearby …');
     const nearbyMeshes = await listenForMeshes(discoveryTimeoutMs);
     if (nearbyMeshes.length > 0) {

@@ -39,10 +39,7 @@ export class MeshFileWriter {
     return this.#pendingWrite.then(() => null, messageOf);
   }
 
-  /**
-   * Stops the peer and calls `onFatal` when this PC is removed from the mesh, because other peers then take over its
-   * work. Returns a function that unsubscribes.
-   */
+  /** Stops the peer and calls `onFatal` when this PC is removed from the mesh. Returns a function that unsubscribes. */
   stopWhenRemoved(service: PeerService, onFatal: (error: unknown) => void): () => void {
     const checkMembership = (): void => {
       const selfMember = service

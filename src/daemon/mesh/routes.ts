@@ -18,36 +18,41 @@ export const invitationSchema = z.object({ mesh: z.string(), code: z.string(), u
 
 export const membersSchema = z.object({
   mesh: z.string(),
-  /** Whether the key alone is enough to join. */
+  /** Whether any PC that has the mesh key can join without an invitation. */
   isOpen: z.boolean(),
   members: z.array(
     z.object({
       peer: z.string(),
       name: z.string(),
-      /** `here` is this PC. A `removed` PC stays out until it is invited again. */
+      /** `here` is this PC, `on` is online and `off` is offline. A `removed` PC needs a new invitation to rejoin. */
       state: z.enum(['here', 'on', 'off', 'removed']),
-      /** The PC that invited or removed this member, and (`at`) when. Null if the member joined with the key. */
+      /** Name of the PC that invited or removed this member. Null if the member joined with the mesh key. */
       by: z.string().nullable(),
+      /** When the member was invited or removed. */
       at: z.iso.datetime().nullable(),
     }),
   ),
 });
 export type MembersJson = z.infer<typeof membersSchema>;
 
-/** A null `name` removes no member. It only rotates the key, which invalidates all join codes. */
+/**
+ * Names the member to remove. If `name` is null, the request only rotates the mesh key, which invalidates all join
+ * codes.
+ */
 const removalRequestSchema = z.strictObject({ name: z.string().nullable() });
 
 export const removalResultSchema = z.object({
+  /** Name of the removed PC. Null if only the mesh key was rotated. */
   removed: z.string().nullable(),
-  /** PCs that run the first version. They are locked out until they are updated. */
+  /** Names of PCs whose release is too old to receive the new mesh key. They are locked out until they are updated. */
   outdated: z.array(z.string()),
-  /** The other remaining members, each with its inviter, if any. */
+  /** The remaining members, except this PC. `by` names the member's inviter, unless that is this PC. */
   members: z.array(z.object({ name: z.string(), by: z.string().nullable() })),
   /** The error message if this PC could not save the change, otherwise null. */
   unsaved: z.string().nullable(),
-  /** Repositories whose watch the removed PC added or last changed. These watches remain active. */
+  /** Watched repositories that the removed PC added or last configured. The mesh keeps watching them. */
   watches: z.array(z.string()).default([]),
-  /** The version that runs on this PC, if the removed PC rolled it out. */
+  /** The issue-mesh version that this PC runs, if the removed PC rolled that version out. Otherwise null. */
   program: z.string().nullable().default(null),
 });
 
@@ -73,12 +78,12 @@ export const memberRoutes =
     service: PeerService,
     meshFile: MeshFileWriter,
     rollout: Pick<Rollout, 'versionIssuedBy'> | null,
-  ): ControlAppDeps['extend'] =>
+  ): ControlAppDeps['addExtraRoutes'] =>
   (app) => {
     app.post(invitationsPath, (c) => {
       const code = createInvitation(service);
-      const until = new Date(Date.now() + invitationTtlMs).toISOString();
-      return c.json({ mesh: service.mesh, code, until } satisfies z.infer<typeof invitationSchema>);
+      const expiresAt = new Date(Date.now() + invitationTtlMs).toISOString();
+      return c.json({ mesh: service.mesh, code, until: expiresAt } satisfies z.infer<typeof invitationSchema>);
     });
     app.get(membersPath, (c) => c.json(membersJson(service)));
     app.post(removePath, async (c) => {
@@ -96,10 +101,10 @@ export const memberRoutes =
       if (matches.length > 1) return errorResponse(c, 'ambiguous', formatAmbiguousName(name ?? '', matches, service));
       const [member = null] = matches;
       const key = randomBytes(32);
-      const reply = await service.command({ type: 'remove-member', peer: member?.peer ?? null, key });
+      const reply = await service.sendCommand({ type: 'remove-member', peer: member?.peer ?? null, key });
       if (reply.type === 'is-self')
         return errorResponse(c, 'bad-request', 'this PC cannot remove itself: run `peer remove` on another one');
-      const unsaved = await meshFile.lastSaveError();
+      const saveError = await meshFile.lastSaveError();
       const names = new Map(service.view().names());
       const outdated = reply.type === 'member-removed' ? reply.outdated.map((peer) => names.get(peer) ?? peer) : [];
       const members = service
@@ -109,14 +114,19 @@ export const memberRoutes =
         .map(({ name: memberName, by }) => ({ name: memberName, by: by === service.name ? null : by }));
       const removed = member?.name ?? null;
       const watches = member === null ? [] : service.view().watchesBy(member.peer);
-      const program = member && (rollout?.versionIssuedBy(member.peer) ?? null);
-      return c.json({ removed, outdated, members, unsaved, watches, program } satisfies z.infer<
-        typeof removalResultSchema
-      >);
+      const rolledOutVersion = member && (rollout?.versionIssuedBy(member.peer) ?? null);
+      return c.json({
+        removed,
+        outdated,
+        members,
+        unsaved: saveError,
+        watches,
+        program: rolledOutVersion,
+      } satisfies z.infer<typeof removalResultSchema>);
     });
   };
 
-/** Finds members by name, or by an id suffix, which tells apart PCs with the same name. */
+/** Finds members by name or by peer id suffix. The suffix distinguishes PCs with the same name. */
 const findMembers = (name: string, service: PeerService): readonly MemberView[] =>
   service
     .view()

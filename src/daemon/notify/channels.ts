@@ -9,7 +9,10 @@ const deliveryTimeoutMs = 10_000;
 /** Delivers a notification. Returns an error message, or null on success. */
 export type Channel = (notice: Notice, signal: AbortSignal) => Promise<string | null>;
 
-/** Variables that the notifier needs to find the desktop session. No others are passed, so it never sees a key. */
+/**
+ * Environment variables that `notify-send` and `osascript` need to reach the desktop session. Only these are passed, so
+ * the commands never see API keys.
+ */
 const sessionVariables = [
   'PATH',
   'HOME',
@@ -34,7 +37,7 @@ export const createDesktopChannel =
     return describeFailure(result);
   };
 
-/** Linux desktops interpret the notification body as markup. */
+/** Escapes a notification body, which Linux desktops interpret as markup. */
 const escapeMarkup = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
@@ -42,7 +45,10 @@ const escapeMarkup = (text: string): string =>
 export const createCustomChannel = (target: string, env: ProcessContext['env']): Channel =>
   /^https?:\/\//i.test(target) ? createWebhookChannel(target) : createCommandChannel(target, env);
 
-/** Runs the user's command verbatim. The notification is passed only as data, in environment variables and on stdin. */
+/**
+ * Runs the user's shell command. The notification goes in environment variables and on stdin, never into the command
+ * line, which prevents shell injection.
+ */
 const createCommandChannel =
   (commandLine: string, env: ProcessContext['env']): Channel =>
   async (notice, signal) => {
@@ -60,13 +66,13 @@ export const noticeVariables = ({ event, title, text, url }: Notice): Readonly<R
 
 /** POSTs the notification as JSON. Errors name only the host, because the full URL often contains a token. */
 const createWebhookChannel =
-  (address: string): Channel =>
+  (url: string): Channel =>
   async (notice, signal) => {
-    const { host } = new URL(address);
+    const { host } = new URL(url);
     try {
-      const response = await fetch(stripCredentials(address), {
+      const response = await fetch(stripCredentials(url), {
         method: 'POST',
-        headers: { ...basicAuthHeaders(address), 'content-type': 'application/json', 'user-agent': 'issue-mesh' },
+        headers: { ...basicAuthHeaders(url), 'content-type': 'application/json', 'user-agent': 'issue-mesh' },
         body: JSON.stringify(notice),
         signal: AbortSignal.any([signal, AbortSignal.timeout(deliveryTimeoutMs)]),
       });
@@ -78,12 +84,12 @@ const createWebhookChannel =
     }
   };
 
-/** `fetch` rejects a URL that contains credentials. */
+/** Removes the username and password, because `fetch` rejects a URL that contains them. */
 const stripCredentials = (address: string): URL => Object.assign(new URL(address), { username: '', password: '' });
 
 function basicAuthHeaders(address: string): Readonly<Record<string, string>> {
   const { username, password } = new URL(address);
-  // An empty username alone still counts as a login: some services take a token as the password.
+  // Send the header even if the username is empty: some services take a token as the password.
   if (username === '' && password === '') return {};
   const credentials = [username, password].map(decodeLeniently).join(':');
   return { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` };

@@ -8,14 +8,19 @@ import { explainWait, isWaitingForUser } from '../../view/wait-reason.ts';
 export const NoticeEvents = ['waiting', 'failed', 'finished', 'closed', 'merged'] as const;
 export type NoticeEvent = (typeof NoticeEvents)[number];
 
-/** A notification about a task. Its strings contain no control characters and never begin with untrusted text. */
+/**
+ * A notification about a task. Its strings contain no control characters. They never begin with untrusted text, which a
+ * command could parse as an option.
+ */
 export interface Notice {
   readonly event: NoticeEvent;
   readonly title: string;
   readonly text: string;
   /** The URL of the pull request, or else of the issue. */
   readonly url: string | null;
+  /** The task id. */
   readonly task: string;
+  /** The task key, such as `github:acme/widgets#7`. */
   readonly key: string;
   readonly repository: string;
 }
@@ -24,8 +29,8 @@ const maxTitleLength = 100;
 const maxReasonLength = 300;
 
 /**
- * Returns the notification that is due for a task, or null. `lastSent` is the last event that was sent for the task.
- * Pure.
+ * Returns the notification that is due for a task, or null. `lastSent` is the event of the task's previous
+ * notification.
  */
 export function nextNotice(task: TaskJson, lastSent: NoticeEvent | null): Notice | null {
   const event = eventOf(task);
@@ -50,7 +55,8 @@ function eventOf({ status, result, waiting }: TaskJson): NoticeEvent | null {
       return 'finished';
     case 'merged':
     case 'closed':
-      // Without a pull request, the user merged or deleted the branch locally and needs no notification of that.
+      // Without a pull request, the user merged or deleted the branch by hand. Do not notify the user of their own
+      // action.
       return result?.pullRequest ? status : 'finished';
     case 'failed':
     case 'needs-answer':

@@ -10,9 +10,9 @@ import { type Notice, nextNotice } from './notice.ts';
 import { openSentNotifications } from './sent-notifications.ts';
 
 /** Delay before a waiting task triggers a notification. Long enough for a PC to restart. */
-const waitingMs = 60_000;
-/** Delay before the first retry of a failed delivery. Retries stop after `retryTimeoutMs`. */
-const retryAfterMs = 30_000;
+const defaultWaitingMs = 60_000;
+/** Delay before the first retry of a failed delivery. */
+const defaultRetryAfterMs = 30_000;
 const retryTimeoutMs = 10 * 60_000;
 
 /** The notification channels. A null channel is disabled. */
@@ -20,10 +20,10 @@ export interface Channels {
   /** Notifies about tasks that were submitted on this PC. */
   readonly desktop: Channel | null;
   /** The user's command or webhook. Notifies about all tasks of the mesh. */
-  readonly own: Channel | null;
+  readonly custom: Channel | null;
 }
 
-interface Options {
+interface NotifierOptions {
   /** The file that records sent notifications. */
   readonly path: string;
   readonly channels: Channels;
@@ -36,7 +36,7 @@ interface Options {
 /** Sends notifications when tasks finish, fail or need the user. Returns a function that stops the notifier. */
 export async function startNotifier(
   service: Pick<PeerService, 'self' | 'view' | 'subscribe'>,
-  { path, channels, log, ...options }: Options,
+  { path, channels, log, ...options }: NotifierOptions,
 ): Promise<() => void> {
   const sentNotifications = await openSentNotifications(path, Date.now());
   const shutdown = new AbortController();
@@ -47,26 +47,26 @@ export async function startNotifier(
     if (shutdown.signal.aborted) return;
     // Persist before sending: after a crash, a missed notification is better than a duplicate.
     await sentNotifications.save().catch((error) => log('warn', 'notify', { reason: messageOf(error) }));
-    const { desktop, own } = channels;
-    const [desktopError, deliveryError] = await Promise.all([
+    const { desktop, custom } = channels;
+    const [desktopError, customChannelError] = await Promise.all([
       isSubmittedHere ? desktop?.(notice, shutdown.signal) : null,
-      own?.(notice, shutdown.signal),
+      custom?.(notice, shutdown.signal),
     ]);
     if (desktopError) log('debug', 'notify', { reason: `no notification on the desktop: ${desktopError}` });
-    if (!deliveryError) return;
-    log('warn', 'notify', { reason: `"notify" in config.json failed: ${deliveryError}` });
+    if (!customChannelError) return;
+    log('warn', 'notify', { reason: `"notify" in config.json failed: ${customChannelError}` });
     // Skip the retry if a newer notification about the task has superseded this one.
     const retry = async (): Promise<void> => {
       const retryError =
         sentNotifications.lastSent(notice.task as TaskId) === notice.event
-          ? await own?.(notice, shutdown.signal)
+          ? await custom?.(notice, shutdown.signal)
           : null;
       if (retryError) throw new Error(retryError);
     };
     const retryUntil = AbortSignal.any([shutdown.signal, AbortSignal.timeout(retryTimeoutMs)]);
     setTimeout(
       () => retryUntil.aborted || spawn('"notify" in config.json', retry, { retryUntil }),
-      options.retryAfterMs ?? retryAfterMs,
+      options.retryAfterMs ?? defaultRetryAfterMs,
     ).unref();
   };
 
@@ -79,7 +79,7 @@ export async function startNotifier(
     const notice = nextNotice(foundTaskJson(view, { type: 'found', view: taskView }), sentNotifications.lastSent(id));
     if (notice === null) return;
     if (notice.event === 'waiting' && !hasWaited) {
-      if (!waitTimers.has(id)) waitTimers.set(id, setTimeout(onWaitElapsed, options.waitingMs ?? waitingMs, id));
+      if (!waitTimers.has(id)) waitTimers.set(id, setTimeout(onWaitElapsed, options.waitingMs ?? defaultWaitingMs, id));
       return;
     }
     sentNotifications.record(id, notice.event);

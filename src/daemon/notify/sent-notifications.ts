@@ -5,32 +5,36 @@ import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { type NoticeEvent, NoticeEvents } from './notice.ts';
 
+/** `since` is when the file was created. `told` maps each task id to the event of its last notification. */
 const fileSchema = z.object({ since: z.number(), told: z.record(z.string(), z.enum(NoticeEvents)) });
 
 /**
  * Tasks that ended longer ago than this trigger no notification, so a PC that was off for days does not send a backlog.
  */
 const maxAgeMs = 24 * 3_600_000;
-/** More than the number of tasks that a mesh ends within `maxAgeMs`. */
+/** Maximum number of tasks in the file. Must exceed the number of tasks that can end within `maxAgeMs`. */
 const maxEntries = 2_000;
 
 /**
- * Opens the persistent record of the last notification per task, which prevents duplicates after a restart. A missing
- * or corrupt file counts as this PC's first start: tasks that ended earlier trigger no notification.
+ * Opens the file that records each task's last notification, which prevents duplicates after a restart. If the file is
+ * missing or corrupt, tasks that ended before `nowMs` trigger no notification.
  */
 export async function openSentNotifications(path: string, nowMs: number) {
-  const saved = parseJsonAs(fileSchema, (await tryReadFile(path)) ?? '');
-  const { since, told: savedEvents } = saved ?? { since: nowMs, told: {} };
+  const storedFile = parseJsonAs(fileSchema, (await tryReadFile(path)) ?? '');
+  const { since, told: savedEvents } = storedFile ?? { since: nowMs, told: {} };
   /** The last event sent for each task, newest last. */
   const lastEventByTask = new Map<string, NoticeEvent>(Object.entries(savedEvents));
-  /** @throws HomeError `not-writable`. */
+  /**
+   * Writes the file.
+   * @throws HomeError with the code `not-writable`.
+   */
   const save = (): Promise<void> =>
     writeAtomically(
       path,
       JSON.stringify({ since, told: Object.fromEntries(lastEventByTask) } satisfies z.infer<typeof fileSchema>),
     );
-  // Ignore a failure: the first notification saves again and logs the error.
-  if (saved === null) await save().catch(() => {});
+  // Ignore a write error here: sending a notification saves again and logs the error.
+  if (storedFile === null) await save().catch(() => {});
   return {
     save,
     lastSent: (task: TaskId): NoticeEvent | null => lastEventByTask.get(task) ?? null,

@@ -13,7 +13,7 @@ import type { OptionText } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
 import { gitHubSettings } from '../../github/api/settings.ts';
-import type { FoundIssue } from '../../github/blocked/blockers.ts';
+import type { IssueWithBlockers } from '../../github/blocked/blockers.ts';
 import type { IssueSnapshot } from '../../github/issues.ts';
 import { stripInvisible } from '../../github/text/invisible.ts';
 import { ControlError } from '../../peer/control/errors.ts';
@@ -28,36 +28,42 @@ import { loadNormalizedConfig } from '../config.ts';
 /** The options that a user can set when submitting a task. */
 export interface TaskOptions {
   readonly repo?: string;
+  /** The specialties that the task needs. */
   readonly requires?: readonly string[];
   readonly priority: Priority;
+  /** The branch to start from. */
   readonly base?: string;
+  /** The command that tests the change. */
   readonly verify?: string;
   readonly allowWorkflows?: boolean;
   readonly model?: string;
+  /** Whether to include issue comments by users without write access. */
   readonly allComments?: boolean;
   /** Labels for the pull request. */
   readonly label?: readonly string[];
+  /** The repository subfolder to work in. */
   readonly path?: string;
   readonly budgetUsd?: number;
   /** In milliseconds. */
   readonly timeout?: number;
+  /** Whether to submit an issue even if it is closed or its task has ended. */
   readonly again?: boolean;
 }
 
 /** The environment and working directory of a request. Relative paths resolve against `cwd`. */
 type RequestContext = Pick<ProcessContext, 'env' | 'cwd'>;
 
-/** The request's context, plus a way to report warnings to its sender. */
+/** The request's context, plus a callback for warnings. */
 export interface RequestOrigin extends RequestContext {
   /** Shows the user a warning that does not block the submission. */
-  readonly note: (text: OptionText) => void;
+  readonly warn: (text: OptionText) => void;
 }
 
-export const defaultWallMs = 60 * 60_000;
-export const defaultIdleMs = 10 * 60_000;
+export const defaultTaskTimeoutMs = 60 * 60_000;
+export const defaultIdleTimeoutMs = 10 * 60_000;
 const maxTitleLength = 100;
-/** Each candidate costs two GitHub requests. */
-const maxPlaceCandidates = 5;
+/** Maximum number of branch and folder candidates to try for a URL. Each costs two GitHub requests. */
+const maxTargetCandidates = 5;
 
 /** The work that a user requests: a prompt, or an issue that has not been fetched yet. */
 export type SubmitRequest = (
@@ -65,10 +71,10 @@ export type SubmitRequest = (
   | { readonly type: 'issue'; readonly number: number; readonly repository: GitHubRepository }
 ) & {
   /**
-   * Candidate (branch, folder) splits of a repository URL that points to a folder. The split is ambiguous, because a
-   * branch name can contain slashes.
+   * The possible ways to split a `…/tree/…` URL into a branch and a folder. There can be several, because a branch name
+   * can contain slashes.
    */
-  readonly places?: readonly Pick<TaskTarget, 'base' | 'path'>[];
+  readonly targetCandidates?: readonly Pick<TaskTarget, 'base' | 'path'>[];
 };
 
 type GitHubRepository = Extract<Repository, { type: 'github' }>;
@@ -80,12 +86,12 @@ export async function createPromptRequest(
 ): Promise<SubmitRequest> {
   checkPrompt(prompt);
   const repository = await resolveRepository(context, flags, {
-    'not-a-repository': (nameOf) =>
-      `a prompt needs a repository: go to your clone, or add ${nameOf('repo')} OWNER/NAME`,
-    'no-origin': (nameOf) =>
-      `this repository has no remote named origin: add ${nameOf('repo')} . to use the repository on this PC, or ${nameOf('repo')} OWNER/NAME`,
+    'not-a-repository': (formatOption) =>
+      `a prompt needs a repository: go to your clone, or add ${formatOption('repo')} OWNER/NAME`,
+    'no-origin': (formatOption) =>
+      `this repository has no remote named origin: add ${formatOption('repo')} . to use the repository on this PC, or ${formatOption('repo')} OWNER/NAME`,
   });
-  return { type: 'prompt', prompt, repository, ...candidatePlaces(flags) };
+  return { type: 'prompt', prompt, repository, ...parseTargetCandidates(flags) };
 }
 
 export async function createIssueRequest(
@@ -98,7 +104,8 @@ export async function createIssueRequest(
     return { type: 'issue', number, repository: issueRepository };
   const { serverUrl } = gitHubSettings(context.env);
   const requirement = `issue ${number} needs a repository on ${serverUrl}`;
-  const noCloneText: OptionText = (nameOf) => `${requirement}: go to your clone, or add ${nameOf('repo')} OWNER/NAME`;
+  const noCloneText: OptionText = (formatOption) =>
+    `${requirement}: go to your clone, or add ${formatOption('repo')} OWNER/NAME`;
   const repository = await resolveRepository(context, flags, {
     'not-a-repository': noCloneText,
     'no-origin': noCloneText,
@@ -106,43 +113,45 @@ export async function createIssueRequest(
   if (repository.type !== 'github')
     throw new RepositoryError(
       'not-an-issue',
-      (nameOf) => `${requirement}, and ${formatRepository(repository)} is not there: give ${nameOf('repo')} OWNER/NAME`,
+      (formatOption) =>
+        `${requirement}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME`,
     );
   if (issueRepository !== null && slugOf(issueRepository) !== slugOf(repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;
     throw new RepositoryError(
       'not-an-issue',
-      (nameOf) => `${mismatch}, but ${nameOf('repo')} is ${slugOf(repository)}: omit ${nameOf('repo')}`,
+      (formatOption) =>
+        `${mismatch}, but ${formatOption('repo')} is ${slugOf(repository)}: omit ${formatOption('repo')}`,
     );
   }
-  return { type: 'issue', number, repository, ...candidatePlaces(flags) };
+  return { type: 'issue', number, repository, ...parseTargetCandidates(flags) };
 }
 
 /**
- * Lists the candidate branches and folders in a URL. `https://github.com/acme/widgets/tree/develop/web` can mean the
- * branch `develop` and the folder `web`. Explicit flags take precedence.
+ * Lists the possible (branch, folder) pairs in the `repo` URL. For example, `…/tree/develop/web` can mean the branch
+ * `develop` and the folder `web`, or the branch `develop/web`. Returns no candidates if `base` or `path` is set.
  */
-function candidatePlaces({ repo = '', base, path }: TaskOptions): Pick<SubmitRequest, 'places'> {
+function parseTargetCandidates({ repo = '', base, path }: TaskOptions): Pick<SubmitRequest, 'targetCandidates'> {
   const segments = base === undefined && path === undefined ? (parseReference(repo)?.tree?.split('/') ?? []) : [];
   if (segments.length === 0) return {};
-  const places = segments.map((_, index) => ({
+  const candidates = segments.map((_, index) => ({
     base: segments.slice(0, index + 1).join('/'),
     path: segments.slice(index + 1).join('/') || null,
   }));
-  return { places: places.slice(0, maxPlaceCandidates) };
+  return { targetCandidates: candidates.slice(0, maxTargetCandidates) };
 }
 
-/**
- * The lookups needed to validate a submission. The CLI delegates them to the running peer, which queries GitHub and its
- * own tasks.
- */
+/** The GitHub and task queries that validate a submission. The CLI delegates them to the running peer. */
 export interface SubmissionLookups {
-  fetchIssue(repository: IssueSnapshot['repository'], number: number, allComments: boolean): Promise<FoundIssue>;
-  checkPlace(place: TaskTarget): Promise<TargetCheckResult>;
+  fetchIssue(repository: IssueSnapshot['repository'], number: number, allComments: boolean): Promise<IssueWithBlockers>;
+  checkTarget(target: TaskTarget): Promise<TargetCheckResult>;
   /** Whether a task exists or existed for the issue, given as `acme/widgets#7`. */
   hasTaskFor(issue: string): Promise<boolean>;
-  /** Whether no other peer is known. Another peer might have credentials for the repository. */
-  isAlone(): Promise<boolean>;
+  /**
+   * Whether this is the only known peer. If so, no other peer can have access to a repository that this peer cannot
+   * reach.
+   */
+  isOnlyPeer(): Promise<boolean>;
 }
 
 /**
@@ -160,12 +169,18 @@ export async function buildCheckedDraft(
       ? contentFromPrompt(request)
       : contentFromIssue(context, await fetchOpenIssue(context, flags, request, lookups));
   const draft = await buildDraft(context, flags, content);
-  const [first = draft, ...fallbacks] = (request.places ?? []).map((place) => ({ ...draft, ...place }));
-  return firstExistingDraft(context, first, fallbacks, lookups);
+  const [firstDraft = draft, ...fallbacks] = (request.targetCandidates ?? []).map((target) => ({
+    ...draft,
+    ...target,
+  }));
+  return firstExistingDraft(context, firstDraft, fallbacks, lookups);
 }
 
-/** Whether the repository, branch or folder is missing. A running peer reports this with the code `forge`. */
-const isMissing = (error: unknown): boolean =>
+/**
+ * Whether the error says that the repository, branch or folder does not exist. The control API reports that case with
+ * the code `forge`.
+ */
+const isTargetMissingError = (error: unknown): boolean =>
   (error instanceof RepositoryError && error.code === 'not-there') ||
   (error instanceof ControlError && error.code === 'forge');
 
@@ -184,17 +199,17 @@ async function firstExistingDraft(
     return draft;
   } catch (error) {
     const [next, ...rest] = fallbacks;
-    if (next === undefined || !isMissing(error)) throw error;
+    if (next === undefined || !isTargetMissingError(error)) throw error;
     return firstExistingDraft(context, next, rest, lookups).catch(() => Promise.reject(error));
   }
 }
 
 /**
- * Fetches the issue, and throws if it is closed. A closed issue is accepted with `again`, or if it already has a task,
- * so the submission can report how that task ended.
+ * Fetches the issue, and throws if it is closed. Accepts a closed issue if the `again` option is set. Also accepts it
+ * if it already has a task, so the submission can report that task's outcome.
  */
 async function fetchOpenIssue(
-  { note }: RequestOrigin,
+  { warn }: RequestOrigin,
   { again, allComments }: TaskOptions,
   { repository, number }: Extract<SubmitRequest, { type: 'issue' }>,
   lookups: SubmissionLookups,
@@ -204,15 +219,16 @@ async function fetchOpenIssue(
   if (issue.state === 'open' || again === true || (await lookups.hasTaskFor(name))) {
     const { blockedBy = [], solvedBy = [] } = issue;
     if (blockedBy.length > 0)
-      note(() => `issue #${number} is blocked by ${blockedBy.join(', ')}, but the work starts anyway`);
-    // Skip the warning for a known issue: the mesh's reply mentions its own pull requests.
+      warn(() => `issue #${number} is blocked by ${blockedBy.join(', ')}, but the work starts anyway`);
+    // Skip the warning if the issue already has a task: the pull request may be the mesh's own, and the submit reply
+    // mentions it.
     if (solvedBy.length > 0 && !(await lookups.hasTaskFor(name)))
-      note(() => `${solvedBy.join(', ')} would close issue #${number} already, but the work starts anyway`);
+      warn(() => `${solvedBy.join(', ')} would close issue #${number} already, but the work starts anyway`);
     return issue;
   }
   throw new RepositoryError(
     'closed-issue',
-    (nameOf) => `${name} is closed: add ${nameOf('again')} to work on it anyway`,
+    (formatOption) => `${name} is closed: add ${formatOption('again')} to work on it anyway`,
   );
 }
 
@@ -220,20 +236,20 @@ async function fetchOpenIssue(
  * Fails early on a missing repository, branch or folder, which would fail every attempt. If the check is inconclusive,
  * warns and lets the submission continue.
  */
-async function checkRepository({ note }: RequestOrigin, draft: Draft, lookups: SubmissionLookups): Promise<void> {
+async function checkRepository({ warn }: RequestOrigin, draft: Draft, lookups: SubmissionLookups): Promise<void> {
   // The issue was just fetched, so its repository exists.
   if (draft.source.type === 'issue' && draft.base === null && draft.path === null) return;
-  const result = await lookups.checkPlace(draft);
+  const result = await lookups.checkTarget(draft);
   if (result.type === 'there') return;
   const reason = sanitizeLine(result.reason);
-  if (result.type === 'unasked') return note(() => `could not check the repository: ${reason}`);
-  if (await lookups.isAlone()) throw usageError(reason);
-  note(() => `${reason}; submitting it anyway, because another peer may have access`);
+  if (result.type === 'unasked') return warn(() => `could not check the repository: ${reason}`);
+  if (await lookups.isOnlyPeer()) throw usageError(reason);
+  warn(() => `${reason}; submitting it anyway, because another peer may have access`);
 }
 
 /** Combines the task's content with the flags and config.json into a draft. */
 export async function buildDraft(
-  { env, note }: RequestOrigin,
+  { env, warn }: RequestOrigin,
   flags: TaskOptions,
   { labels, ...content }: TaskContent,
 ): Promise<Draft> {
@@ -251,9 +267,13 @@ export async function buildDraft(
     path: flags.path ?? null,
     verify: flags.verify ?? null,
     allowWorkflows: flags.allowWorkflows ?? settingFor(content.repository, config.allowWorkflows ?? {}) ?? false,
-    requires: await withSpecialist(requires, locateHome(env).folder, (text) => note(() => text)),
+    requires: await withSpecialist(requires, locateHome(env).folder, (text) => warn(() => text)),
     priority: flags.priority,
-    limits: { wallMs: flags.timeout ?? defaultWallMs, idleMs: defaultIdleMs, budgetUsd: flags.budgetUsd ?? null },
+    limits: {
+      wallMs: flags.timeout ?? defaultTaskTimeoutMs,
+      idleMs: defaultIdleTimeoutMs,
+      budgetUsd: flags.budgetUsd ?? null,
+    },
   };
 }
 
@@ -262,9 +282,9 @@ type TaskContent = Pick<Draft, 'key' | 'title' | 'prompt' | 'source' | 'reposito
 };
 
 /** Builds a task's content from an issue. Embeds the issue's text, so all workers see the same version. */
-export function contentFromIssue({ note }: RequestOrigin, issue: IssueSnapshot): TaskContent {
-  if (issue.truncated) note(() => `issue #${issue.number} is too long, so a part of it is omitted`);
-  if (issue.strangers > 0) note(omittedCommentsNote(issue));
+export function contentFromIssue({ warn }: RequestOrigin, issue: IssueSnapshot): TaskContent {
+  if (issue.truncated) warn(() => `issue #${issue.number} is too long, so a part of it is omitted`);
+  if (issue.strangers > 0) warn(omittedCommentsWarning(issue));
   const { key, title, number, url, author, labels, branch } = issue;
   return {
     ...(branch !== undefined && { branch }),
@@ -277,10 +297,10 @@ export function contentFromIssue({ note }: RequestOrigin, issue: IssueSnapshot):
   };
 }
 
-const omittedCommentsNote =
+const omittedCommentsWarning =
   ({ number, strangers }: IssueSnapshot): OptionText =>
-  (nameOf) =>
-    `issue #${number}: ${strangers === 1 ? '1 comment is' : `${strangers} comments are`} left out, by people without write access: add ${nameOf('allComments')} to include them`;
+  (formatOption) =>
+    `issue #${number}: ${strangers === 1 ? '1 comment is' : `${strangers} comments are`} left out, by people without write access: add ${formatOption('allComments')} to include them`;
 
 export const contentFromPrompt = ({ prompt, repository }: Pick<Draft, 'prompt' | 'repository'>): TaskContent => ({
   key: promptKey(randomUUID()),
@@ -322,9 +342,9 @@ function checkPrompt(prompt: string): void {
   }
 }
 
-/** Matches the YAML front matter that note editors add: lines such as `title: …` between two `---`. */
+/** Matches YAML front matter: lines such as `title: …` between two `---` lines. */
 const frontMatter = /^\s*---\n[\w-]+:.*\n(?:(?:[\w-]+:|[ \t-]).*\n)*---(?:\n|$)/;
-/** GitHub issue templates put their instructions in HTML comments. */
+/** Matches an HTML comment, such as the instructions in a GitHub issue template. */
 const htmlComment = /<!--(?:(?!<!--)[\s\S])*?-->/g;
 
 /**
@@ -344,11 +364,11 @@ function titleOf(prompt: string): string {
 }
 
 /**
- * Loads the specialist parser only if the user has custom specialists. Most users have none, and the parser is slow to
- * load.
+ * Embeds the user's custom specialist in the task's requirements, if one applies. Imports the slow specialist parser
+ * only if the user has custom specialists.
  */
-async function withSpecialist(requires: Draft['requires'], home: string, note: (text: string) => void) {
-  if (!existsSync(join(home, 'agents'))) return requires;
+async function withSpecialist(requires: Draft['requires'], stateFolder: string, warn: (text: string) => void) {
+  if (!existsSync(join(stateFolder, 'agents'))) return requires;
   const { embedUserSpecialist } = await import('../../agents/specialists/catalogue.ts');
-  return embedUserSpecialist(requires, home, note);
+  return embedUserSpecialist(requires, stateFolder, warn);
 }

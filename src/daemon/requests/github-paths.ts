@@ -1,7 +1,9 @@
 /** Control API paths that github.ts serves. */
 export const gitHubRoutePaths = {
   issue: '/api/github/issue',
+  /** Checks that a repository, branch and folder exist. */
   place: '/api/github/place',
   login: '/api/github/login',
+  /** Checks the GitHub login's permissions on a repository. */
   rights: '/api/github/rights',
 } as const;

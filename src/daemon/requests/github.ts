@@ -6,7 +6,7 @@ import { checkToken, hasLogin } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { checkPermissions } from '../../github/api/permissions.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
-import { findIssue } from '../../github/blocked/blockers.ts';
+import { fetchIssueWithBlockers } from '../../github/blocked/blockers.ts';
 import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import { knownRepositorySchema } from '../../protocol/record.ts';
 import { gitHubRoutePaths } from './github-paths.ts';
@@ -18,7 +18,8 @@ export const issueSchema = z.strictObject({
   allComments: z.boolean(),
 });
 export const repositoryNameSchema = z.strictObject({ owner: z.string(), name: z.string() });
-export const placeSchema = z.strictObject({
+/** A task's target: a repository, a base branch and a subfolder. */
+export const targetRequestSchema = z.strictObject({
   repository: knownRepositorySchema,
   base: z.string().nullable(),
   path: z.string().nullable(),
@@ -26,15 +27,15 @@ export const placeSchema = z.strictObject({
 
 /** Adds routes that let CLI commands use the peer's GitHub login, because their own shell may have no token. */
 export const gitHubRoutes =
-  (env: Environment): ControlAppDeps['extend'] =>
+  (env: Environment): ControlAppDeps['addExtraRoutes'] =>
   (app) => {
     app.get(gitHubRoutePaths.login, async (c) => {
-      const token = await checkToken(env);
-      return c.json(token.type === 'refused' ? { type: 'refused', reason: token.error.message } : token);
+      const tokenCheck = await checkToken(env);
+      return c.json(tokenCheck.type === 'refused' ? { type: 'refused', reason: tokenCheck.error.message } : tokenCheck);
     });
     app.post(gitHubRoutePaths.issue, (c) =>
       handleRequest(c, issueSchema, ({ number, allComments, ...repository }) =>
-        findIssue(env, repository, number, { allComments }),
+        fetchIssueWithBlockers(env, repository, number, { allComments }),
       ),
     );
     app.post(gitHubRoutePaths.rights, (c) =>
@@ -43,13 +44,13 @@ export const gitHubRoutes =
       ),
     );
     app.post(gitHubRoutePaths.place, (c) =>
-      handleRequest(c, placeSchema, (place) => checkTarget(env, place, { formatError })),
+      handleRequest(c, targetRequestSchema, (target) => checkTarget(env, target, { formatError })),
     );
   };
 
 /**
- * Says where to fix a rejected token: the user reads this in another terminal, and a token set there would not reach
- * the peer.
+ * Returns the error's message. For a rejected token, adds that the token must be fixed in the peer's environment, not
+ * in the user's current shell.
  */
 const formatError = (error: Error): string =>
   error instanceof ForgeError && error.code === 'unauthorized'

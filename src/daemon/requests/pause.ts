@@ -7,32 +7,32 @@ import { readIfExists, writeAtomically } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
-import { isoTime } from '../../view/cause-text.ts';
+import { toIsoTime } from '../../view/cause-text.ts';
 
 /**
- * Creates the callback that persists a pause across restarts. The file contains the end time, or is empty for an
- * indefinite pause.
+ * Creates the callback that persists `peer pause` across restarts. The pause file contains the end time, or is empty
+ * for an indefinite pause.
  */
 export const createPauseSaver =
-  (home: Pick<Home, 'paused'>, log: Log): ControlAppDeps['persistPause'] =>
+  (home: Pick<Home, 'pauseMarker'>, log: Log): ControlAppDeps['persistPause'] =>
   (isPaused, until) =>
     (isPaused
-      ? writeAtomically(home.paused, until === undefined ? '' : isoTime(until))
-      : rm(home.paused, { force: true })
+      ? writeAtomically(home.pauseMarker, until === undefined ? '' : toIsoTime(until))
+      : rm(home.pauseMarker, { force: true })
     ).catch((error) => log('warn', 'paused', { reason: `the next start will not know of this: ${messageOf(error)}` }));
 
 /** Reapplies a saved pause at startup, or deletes it if it has expired. */
 export async function restorePause(
-  service: Pick<PeerService, 'command'>,
-  home: Pick<Home, 'paused'>,
+  service: Pick<PeerService, 'sendCommand'>,
+  home: Pick<Home, 'pauseMarker'>,
   log: Log,
 ): Promise<void> {
-  const text = await readIfExists(home.paused);
+  const text = await readIfExists(home.pauseMarker);
   if (text === null) return;
   const endMs = Date.parse(text);
-  if (endMs <= Date.now()) return rm(home.paused, { force: true });
+  if (endMs <= Date.now()) return rm(home.pauseMarker, { force: true });
   const until = Number.isNaN(endMs) ? null : wallMs(endMs);
-  await service.command({ type: 'pause', ...(until && { until }) });
+  await service.sendCommand({ type: 'pause', ...(until && { until }) });
   log('warn', 'paused', {
     reason: `this PC takes no new tasks until ${until === null ? '`peer resume`' : formatLocalTime(until)}`,
   });

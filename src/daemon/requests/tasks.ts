@@ -2,11 +2,11 @@ import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import { parseIssue } from '../../agents/intake/repository.ts';
 import { CliError } from '../../base/exit.ts';
-import { expectedFolder, parseSubfolder } from '../../base/files/subfolder.ts';
+import { invalidFolderMessage, parseSubfolder } from '../../base/files/subfolder.ts';
 import { asField } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { ForgeError } from '../../github/api/errors.ts';
-import { findIssue } from '../../github/blocked/blockers.ts';
+import { fetchIssueWithBlockers } from '../../github/blocked/blockers.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { findTask } from '../../peer/control/lookup.ts';
@@ -24,17 +24,17 @@ import {
 } from './draft.ts';
 
 /** Creates the draft builder for `POST /api/tasks`. Works like `peer submit`, with JSON fields instead of flags. */
-export function createDraftBuilder(context: ProcessContext, service: PeerService): ControlAppDeps['draft'] {
+export function createDraftBuilder(context: ProcessContext, service: PeerService): ControlAppDeps['createDraft'] {
   const lookups = createLookups(service, context.env);
   return async (request) => {
-    const notes: string[] = [];
+    const warnings: string[] = [];
     // Resolve relative paths against `/`: the caller does not know this peer's working directory.
-    const origin: RequestOrigin = { env: context.env, cwd: '/', note: (text) => void notes.push(text(asField)) };
+    const origin: RequestOrigin = { env: context.env, cwd: '/', warn: (text) => void warnings.push(text(asField)) };
     try {
       const flags = toTaskOptions(request);
       return {
-        draft: await buildCheckedDraft(origin, flags, await toSubmitRequest(origin, request, flags), lookups),
-        notes,
+        createDraft: await buildCheckedDraft(origin, flags, await toSubmitRequest(origin, request, flags), lookups),
+        notes: warnings,
       };
     } catch (error) {
       throw toControlError(error);
@@ -43,10 +43,10 @@ export function createDraftBuilder(context: ProcessContext, service: PeerService
 }
 
 const createLookups = (service: PeerService, env: ProcessContext['env']): SubmissionLookups => ({
-  fetchIssue: (repository, number, allComments) => findIssue(env, repository, number, { allComments }),
-  checkPlace: (place) => checkTarget(env, place),
+  fetchIssue: (repository, number, allComments) => fetchIssueWithBlockers(env, repository, number, { allComments }),
+  checkTarget: (place) => checkTarget(env, place),
   hasTaskFor: async (issue) => findTask(service.view(), issue).type !== 'none',
-  isAlone: async () =>
+  isOnlyPeer: async () =>
     service
       .view()
       .peers()
@@ -64,7 +64,7 @@ function toTaskOptions({ issue, prompt, path, timeoutMs, labels, ...sharedFields
 
 function parseFolder(path: string): string {
   const folder = parseSubfolder(path);
-  if (folder === null) throw new ControlError('bad-request', `path: ${expectedFolder}`);
+  if (folder === null) throw new ControlError('bad-request', `path: ${invalidFolderMessage}`);
   return folder;
 }
 
@@ -84,7 +84,7 @@ function toSubmitRequest(
 
 /** Maps an error to an API error: `bad-request` for an invalid request, `forge` for any other GitHub failure. */
 function toControlError(error: unknown): unknown {
-  if (error instanceof RepositoryError) return badRequest(error.text(asField));
+  if (error instanceof RepositoryError) return badRequest(error.formatMessage(asField));
   if (error instanceof CliError) return badRequest(error.message);
   // config.json became invalid after the peer started.
   if (error instanceof HomeError) return new ControlError('conflict', error.message);

@@ -13,25 +13,29 @@ import { dirname, join } from 'node:path';
 import type { Home } from '../../peer/home/home.ts';
 
 /**
- * Selects the version of issue-mesh that `peer` runs with this state folder. A version is identified by its package
- * hash. Any older installed version may read this file, so fields may be added but never changed.
+ * The content of choice.json, which selects the version of issue-mesh that `peer` runs: either the version installed by
+ * npm, or an update unpacked in the state folder. Updates are identified by their package hash.
+ *
+ * Older versions also read this file, so fields may be added but never changed.
  */
-export interface ProgramChoice {
+export interface VersionChoice {
   /**
-   * Build id of the installed version that made this choice. A different installed version is newer and overrides the
-   * choice.
+   * Build id of the installed version when this file was written. Installing a different build invalidates the file.
    */
   readonly installed: string;
-  /** The active version. Null means the installed version. */
+  /** Package hash of the active update. Null means that the installed version is active. */
   readonly current: string | null;
-  /** A new version that has not become ready yet. Older installed versions count their start attempts in `starts`. */
+  /**
+   * An update that has not yet started successfully. `program` is its package hash. `starts` counts start attempts, and
+   * only older versions use it.
+   */
   readonly trial: { readonly program: string; readonly starts: number } | null;
   /**
-   * Set for the first day of `current`: the version to roll back to, and the end of the probation in epoch
-   * milliseconds.
+   * Set during the first day of the active update, when a crash causes a rollback. `previous` is the version to roll
+   * back to. `until` is the end of that day in epoch ms.
    */
   readonly probation?: { readonly previous: string | null; readonly until: number } | null;
-  /** The version that failed most recently. */
+  /** Package hash of the update that failed most recently. */
   readonly failed: string | null;
 }
 
@@ -42,52 +46,53 @@ type ProgramsFolder = Pick<Home, 'programs'>;
 const choiceFile = ({ programs }: ProgramsFolder): string => join(programs, 'choice.json');
 
 /** Returns the path of an unpacked version's `cli.js`. */
-export const cliPathOf = ({ programs }: ProgramsFolder, program: string): string =>
-  join(programs, program, 'package', 'dist', 'cli.js');
+export const cliPathOf = ({ programs }: ProgramsFolder, packageHash: string): string =>
+  join(programs, packageHash, 'package', 'dist', 'cli.js');
 
-/** Whether `cli` belongs to a version that was unpacked into a state folder, rather than to the installed version. */
-export const isUnpackedCli = (cli: string): boolean =>
-  /\/programs\/[0-9a-f]{64}(?:\.new)?\/package\/dist\/cli\.js$/.test(cli);
+/** Whether `cliPath` belongs to an update in a state folder, rather than to the installed version. */
+export const isUnpackedCli = (cliPath: string): boolean =>
+  /\/programs\/[0-9a-f]{64}(?:\.new)?\/package\/dist\/cli\.js$/.test(cliPath);
 
 /**
- * Returns an id that changes with every build. Hashing `cli.js` covers all code, because it refers to the other files
- * by content hash.
+ * Returns an id that changes with every build. Hashing `cli.js` covers all code, because the names of the files that it
+ * imports contain content hashes.
  */
-export const buildIdOf = (cli: string): string =>
+export const buildIdOf = (cliPath: string): string =>
   createHash('sha256')
-    .update(readFileSync(cli))
-    .update(readFileSync(join(dirname(cli), '..', 'package.json')))
+    .update(readFileSync(cliPath))
+    .update(readFileSync(join(dirname(cliPath), '..', 'package.json')))
     .digest('hex');
 
 /** Reads the saved choice. Returns the default if there is none, or if a different installed version saved it. */
-export function readChoice(home: ProgramsFolder, installed: string): ProgramChoice {
-  const defaults = { installed, current: null, trial: null, failed: null };
-  const saved = { ...defaults, ...Object(readJson(choiceFile(home))) };
-  return saved.installed === installed ? saved : defaults;
+export function readChoice(home: ProgramsFolder, installedBuildId: string): VersionChoice {
+  const defaults = { installed: installedBuildId, current: null, trial: null, failed: null };
+  const savedChoice = { ...defaults, ...Object(readJson(choiceFile(home))) };
+  return savedChoice.installed === installedBuildId ? savedChoice : defaults;
 }
 
-export const writeChoice = (home: ProgramsFolder, choice: ProgramChoice): void => writeJson(choiceFile(home), choice);
+export const writeChoice = (home: ProgramsFolder, choice: VersionChoice): void => writeJson(choiceFile(home), choice);
 
-/** Returns `program` if its files exist, otherwise null. */
-export const ifUnpacked = (home: ProgramsFolder, program: string | null): string | null =>
-  typeof program === 'string' && existsSync(cliPathOf(home, program)) ? program : null;
+/** Returns `packageHash` if that version is unpacked on disk, otherwise null. */
+export const ifUnpacked = (home: ProgramsFolder, packageHash: string | null): string | null =>
+  typeof packageHash === 'string' && existsSync(cliPathOf(home, packageHash)) ? packageHash : null;
 
-export const programToStart = (home: ProgramsFolder, { trial, current }: ProgramChoice): string | null =>
+/** Returns the package hash of the update to start, or null to start the installed version. */
+export const selectVersionToStart = (home: ProgramsFolder, { trial, current }: VersionChoice): string | null =>
   ifUnpacked(home, trial?.program ?? null) ?? ifUnpacked(home, current);
 
-/** Returns a version's stage: `trial` until it first becomes ready, then `probation` for a day, then `proven`. */
+/** Returns a version's stage: `trial` until its first successful start, then `probation` for a day, then `proven`. */
 export function stageOf(
-  choice: ProgramChoice,
-  program: string | null,
+  choice: VersionChoice,
+  packageHash: string | null,
   nowMs: number,
 ): 'trial' | 'probation' | 'proven' {
-  if (program === null) return 'proven';
-  if (program === choice.trial?.program) return 'trial';
-  return program === choice.current && nowMs < (choice.probation?.until ?? 0) ? 'probation' : 'proven';
+  if (packageHash === null) return 'proven';
+  if (packageHash === choice.trial?.program) return 'trial';
+  return packageHash === choice.current && nowMs < (choice.probation?.until ?? 0) ? 'probation' : 'proven';
 }
 
-/** Returns the choice after the trial version has become ready. */
-export const promoteTrial = (choice: ProgramChoice, nowMs: number): ProgramChoice => ({
+/** Returns a new choice in which the trial version is active and on probation. */
+export const promoteTrial = (choice: VersionChoice, nowMs: number): VersionChoice => ({
   ...choice,
   current: choice.trial?.program ?? null,
   trial: null,
@@ -95,13 +100,13 @@ export const promoteTrial = (choice: ProgramChoice, nowMs: number): ProgramChoic
   failed: null,
 });
 
-/** Returns the choice after a version on trial or on probation has failed. */
-export const rollBack = (choice: ProgramChoice, failed: string | null): ProgramChoice =>
-  failed === choice.trial?.program
-    ? { ...choice, trial: null, failed }
-    : { ...choice, current: choice.probation?.previous ?? null, probation: null, failed };
+/** Returns a new choice that reverts the failed version, which was on trial or on probation. */
+export const rollBack = (choice: VersionChoice, failedHash: string | null): VersionChoice =>
+  failedHash === choice.trial?.program
+    ? { ...choice, trial: null, failed: failedHash }
+    : { ...choice, current: choice.probation?.previous ?? null, probation: null, failed: failedHash };
 
-/** Returns undefined if the file is missing or corrupt. */
+/** Reads and parses a JSON file. Returns undefined if the file is missing or corrupt. */
 export function readJson(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));
@@ -112,11 +117,11 @@ export function readJson(file: string): unknown {
 
 /** Writes atomically and durably. Synchronous, so that no other code runs in the middle of a read-modify-write. */
 export function writeJson(file: string, value: unknown): void {
-  const temporary = `${file}.${process.pid}.new`;
+  const temporaryPath = `${file}.${process.pid}.new`;
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(temporary, `${JSON.stringify(value, null, 2)}\n`, { mode: 0o600, flush: true });
-  renameSync(temporary, file);
-  const folder = openSync(dirname(file), 'r');
-  fsyncSync(folder);
-  closeSync(folder);
+  writeFileSync(temporaryPath, `${JSON.stringify(value, null, 2)}\n`, { mode: 0o600, flush: true });
+  renameSync(temporaryPath, file);
+  const folderFd = openSync(dirname(file), 'r');
+  fsyncSync(folderFd);
+  closeSync(folderFd);
 }

@@ -6,7 +6,7 @@ import { probeWriteError } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { StoreError } from '../../peer/store/store.ts';
 
-/** With less free space, the peer would soon fail again. */
+/** Free disk space that is required before the peer restarts. With less, it would soon fail again. */
 const minFreeBytes = 64 * 2 ** 20;
 
 /** Errors for exhausted space, inodes, quota or file descriptors. These may clear up without intervention. */
@@ -24,8 +24,10 @@ const defaultDiskProbe: DiskProbe = {
 };
 
 /**
- * If `thrown` means that the disk is full, waits until there is space again, so the peer can restart. Rethrows any
- * other error. A peer that cannot write has to stop, because it could break the promises it made as an elector.
+ * If `thrown` means that the disk is full, waits for free space so that the caller can restart the peer. Rethrows any
+ * other error.
+ *
+ * The peer stops on a full disk because it can no longer persist its election votes.
  */
 export async function waitForDiskSpace(
   thrown: unknown,
@@ -35,7 +37,7 @@ export async function waitForDiskSpace(
   const error = unwrapSuppressedError(thrown);
   const { folder } = locateHome(env);
   if (!(error instanceof StoreError) || error.code !== 'unwritable') throw error;
-  if (!transientErrorCodes.includes(error.refusal ?? '') && (await hasFreeSpace(folder))) throw error;
+  if (!transientErrorCodes.includes(error.systemErrorCode ?? '') && (await hasFreeSpace(folder))) throw error;
   err(`peer: ${error.message}. The peer starts again once it can write.`);
   do await delay(intervalMs);
   while (!(await hasFreeSpace(folder)));

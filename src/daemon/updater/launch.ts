@@ -2,46 +2,57 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { watchdogOf } from '../../base/process-context.ts';
 import { type Home, locateHome, normalizeHomeEnv } from '../../peer/home/home.ts';
-import { buildIdOf, cliPathOf, ifUnpacked, isUnpackedCli, programToStart, readChoice, stageOf } from './choice.ts';
+import {
+  buildIdOf,
+  cliPathOf,
+  ifUnpacked,
+  isUnpackedCli,
+  readChoice,
+  selectVersionToStart,
+  stageOf,
+} from './choice.ts';
 
 /**
- * Returns the import URL of the version that should run this command, or null to run the installed version. If the peer
- * needs a watchdog, this process becomes the watchdog and the call never returns.
+ * Selects the issue-mesh version that runs this command. Returns the import URL of an unpacked update, or null for the
+ * installed version.
+ *
+ * If the peer needs a watchdog, this process becomes the watchdog and the call never returns.
  */
-export async function selectProgram(installedUrl: string, args: readonly string[]): Promise<string | null> {
-  const cli = fileURLToPath(installedUrl);
+export async function selectVersion(installedUrl: string, args: readonly string[]): Promise<string | null> {
+  const cliPath = fileURLToPath(installedUrl);
   const home = tryLocateHome();
-  // A version that was itself selected must not delegate again.
-  if (isUnpackedCli(cli) || home === null) return null;
-  const choice = cli.endsWith('.js') && existsSync(home.programs) ? readChoice(home, buildIdOf(cli)) : null;
+  // Only the installed version delegates. An unpacked update runs the command itself.
+  if (isUnpackedCli(cliPath) || home === null) return null;
+  const choice = cliPath.endsWith('.js') && existsSync(home.programs) ? readChoice(home, buildIdOf(cliPath)) : null;
   if (!isPeerStartCommand(args)) return importUrlOf(home, ifUnpacked(home, choice?.current ?? null));
-  const program = choice && programToStart(home, choice);
+  const packageHash = choice && selectVersionToStart(home, choice);
   const watchdog = watchdogOf(process.env);
   if (watchdog !== null) {
-    const { ChildExits } = await import('./re-exec.ts');
-    // The peer re-executed in this process, and an update has since selected another version. Let the watchdog start
-    // that version.
-    if (watchdog.program !== program) process.exit(ChildExits.otherProgram);
-    // Die with the watchdog: `kill -9` of the process that the user or service manager started must end the peer.
+    const { ChildExitCodes } = await import('./re-exec.ts');
+    // The selected version has changed since the watchdog spawned this process. Exit, so the watchdog starts the right
+    // version.
+    if (watchdog.program !== packageHash) process.exit(ChildExitCodes.switchVersion);
+    // Exit when the watchdog dies, which closes stdin. This way `kill -9` on the watchdog also ends the peer.
     process.stdin.on('close', () => process.kill(process.pid, 'SIGKILL')).on('error', () => {});
     process.stdin.resume().unref?.();
-    return importUrlOf(home, program);
+    return importUrlOf(home, packageHash);
   }
   const watchdogMode = process.env.PEER_WATCHDOG;
-  if (watchdogMode === undefined && (choice === null || stageOf(choice, program, Date.now()) === 'proven'))
-    return importUrlOf(home, program);
+  if (watchdogMode === undefined && (choice === null || stageOf(choice, packageHash, Date.now()) === 'proven'))
+    return importUrlOf(home, packageHash);
   const { probePeerPid, runWatchdog } = await import('./watchdog.ts');
   const { socketPath } = await import('../../peer/home/socket.ts');
-  // Let the command report that another peer is running. The watchdog would mistake that for a failure of the new
-  // version.
+  // Another peer is already running. Skip the watchdog and let `peer start` report the conflict: the watchdog would
+  // count the failed start against the new version.
   if ((await probePeerPid(socketPath(home))) !== null) return null;
-  return process.exit(await runWatchdog(home, cli, args, watchdogMode === 'crashed' ? 1 : 0));
+  return process.exit(await runWatchdog(home, cliPath, args, watchdogMode === 'crashed' ? 1 : 0));
 }
 
-/** Returns null on error, and leaves it to the command to report the problem. */
+/** Locates the state folder. Returns null on error: the command reports that error later. */
 function tryLocateHome(): Home | null {
   try {
-    // Normalize the variables: Docker and systemd do not strip quotes or expand `~`.
+    // Normalize the environment variables that locate the state folder: Docker and systemd do not strip quotes or
+    // expand `~`.
     normalizeHomeEnv(process.env);
     return locateHome(process.env);
   } catch {
@@ -52,5 +63,5 @@ function tryLocateHome(): Home | null {
 export const isPeerStartCommand = ([command, ...options]: readonly string[]): boolean =>
   command === 'start' && !['--background', '--check', '--help', '-h'].some((flag) => options.includes(flag));
 
-const importUrlOf = (home: Home, program: string | null): string | null =>
-  program === null ? null : pathToFileURL(cliPathOf(home, program)).href;
+const importUrlOf = (home: Home, packageHash: string | null): string | null =>
+  packageHash === null ? null : pathToFileURL(cliPathOf(home, packageHash)).href;

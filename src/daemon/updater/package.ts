@@ -9,16 +9,16 @@ import { parseJson } from '../../base/parse-json.ts';
 import { run } from '../../base/run.ts';
 import { syncFolder } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
-import { cliPathOf, type ProgramChoice } from './choice.ts';
+import { cliPathOf, type VersionChoice } from './choice.ts';
 
 /** Maximum size of a package tarball. The real package is about 4 MB. */
 export const maxPackageBytes = 64 * 1024 ** 2;
-/** Timeout for each step, sized for a slow PC. */
-const stepTimeoutMs = 60_000;
+/** Timeout for each external command, such as `tar`. Generous enough for a slow PC. */
+const commandTimeoutMs = 60_000;
 
 /** A runnable version of issue-mesh. */
-export interface Program {
-  /** The SHA-256 of its package. */
+export interface PackageVersion {
+  /** The SHA-256 of the package tarball. */
   readonly hash: string;
   readonly version: string;
 }
@@ -34,38 +34,38 @@ export const tarballPathOf = ({ programs }: Pick<Home, 'programs'>, hash: string
 
 /**
  * Returns a package's version and hash without running any of its code.
- * @throws CliError
+ * @throws CliError if the file is not a usable issue-mesh package.
  */
-export async function inspectPackage(tarball: string): Promise<Program> {
+export async function inspectPackage(tarball: string): Promise<PackageVersion> {
   if ((await stat(tarball)).size > maxPackageBytes)
     throw usageError(`${tarball} has more than ${maxPackageBytes / 1024 ** 2} MiB`);
-  const { stdout } = await run('tar', ['-xzOf', tarball, 'package/package.json'], { timeoutMs: stepTimeoutMs });
+  const { stdout } = await run('tar', ['-xzOf', tarball, 'package/package.json'], { timeoutMs: commandTimeoutMs });
   const packageJson = packageJsonSchema.safeParse(parseJson(stdout)).data;
   if (packageJson === undefined)
     throw usageError('this is not a package of issue-mesh: `npm pack` in its checkout makes one');
-  // Only the first release did not bundle its dependencies.
+  // Reject the first release, which has no `peer update`. It is the only release without `bundleDependencies`.
   if (packageJson.bundleDependencies === undefined)
     throw usageError('this version has no `peer update`, so there would be no way back: install it with npm instead');
   return { hash: await hashFile(tarball), version: packageJson.version };
 }
 
 /**
- * Unpacks a package next to the other versions, and checks that it starts with this Node. Deletes versions that the
- * choice no longer refers to.
- * @throws CliError
+ * Unpacks a package into the state folder, and checks that it runs with this PC's Node. Deletes unpacked versions that
+ * are not active, on trial or needed for a rollback.
+ * @throws CliError if the package is invalid or does not run.
  */
-export async function addProgram(
+export async function addVersion(
   home: Home,
   tarball: string,
-  { current, trial, probation }: ProgramChoice,
-): Promise<Program> {
-  const program = await inspectPackage(tarball);
-  const hashesInUse = [program.hash, current, trial?.program, probation?.previous];
+  { current, trial, probation }: VersionChoice,
+): Promise<PackageVersion> {
+  const packageVersion = await inspectPackage(tarball);
+  const hashesInUse = [packageVersion.hash, current, trial?.program, probation?.previous];
   await mkdir(home.programs, { recursive: true, mode: 0o700 });
   for (const name of await readdir(home.programs))
     if (/^[0-9a-f]{64}/.test(name) && !hashesInUse.includes(name)) await rm(join(home.programs, name), rmOptions);
-  if (!existsSync(join(home.programs, program.hash))) await unpack(home, tarball, program);
-  return program;
+  if (!existsSync(join(home.programs, packageVersion.hash))) await unpack(home, tarball, packageVersion);
+  return packageVersion;
 }
 
 const rmOptions = { recursive: true, force: true } as const;
@@ -76,7 +76,7 @@ export async function hashFile(file: string): Promise<string> {
   return hash.digest('hex');
 }
 
-async function unpack(home: Home, tarball: string, { hash, version }: Program): Promise<void> {
+async function unpack(home: Home, tarball: string, { hash, version }: PackageVersion): Promise<void> {
   const name = `${hash}.new`;
   const folder = join(home.programs, name);
   try {
@@ -91,7 +91,7 @@ async function unpack(home: Home, tarball: string, { hash, version }: Program): 
     if (reportedVersion !== version)
       throw usageError(`the package says that it is version ${version}, and its program ${reportedVersion}`);
     // Flush to disk before the rename, so a partially written version never replaces a working one.
-    await run('sync', [], { timeoutMs: stepTimeoutMs });
+    await run('sync', [], { timeoutMs: commandTimeoutMs });
     await rename(folder, join(home.programs, hash));
     await syncFolder(home.programs);
   } finally {
@@ -105,7 +105,7 @@ async function unpack(home: Home, tarball: string, { hash, version }: Program): 
  */
 async function runOrThrow(command: readonly string[], cwd: string, errorPrefix: string): Promise<string> {
   const [file = '', ...args] = command;
-  const { failed, stdout, stderr, reason } = await run(file, args, { cwd, timeoutMs: stepTimeoutMs });
+  const { failed, stdout, stderr, reason } = await run(file, args, { cwd, timeoutMs: commandTimeoutMs });
   if (!failed) return stdout;
   throw new CliError(ExitCodes.failed, `${errorPrefix}: ${stderr.trim().split('\n').at(-1) || reason}`);
 }

@@ -5,22 +5,27 @@ import { findNodeExecutable } from '../../base/node-executable.ts';
 import { watchdogOf } from '../../base/process-context.ts';
 
 /**
- * Settings that stop an idle peer from holding on to memory. By default, V8 reserves up to 128 MB for short-lived
- * objects, and malloc retains up to 64 MB. The low mmap threshold returns the 64 kB buffer of each network read to the
- * OS. These settings take effect only at process start.
+ * Node and malloc settings that reduce an idle peer's memory use. They take effect only at process start.
+ *
+ * By default, V8 reserves up to 128 MB for short-lived objects, and malloc retains up to 64 MB. The low mmap threshold
+ * makes malloc return each 64 kB network buffer to the OS.
  */
 export const lowMemorySettings = {
-  option: '--max-semi-space-size=4',
+  nodeOption: '--max-semi-space-size=4',
   env: { MALLOC_TRIM_THRESHOLD_: '131072', MALLOC_MMAP_THRESHOLD_: '32768' },
 } as const;
 
-/** Exit codes that tell the watchdog what to do: EX_SOFTWARE and EX_TEMPFAIL from sysexits.h. */
-export const ChildExits = { crashed: 70, otherProgram: 75 } as const;
+/**
+ * Exit codes with which the peer process asks its watchdog for a restart. The values are EX_SOFTWARE and EX_TEMPFAIL
+ * from sysexits.h.
+ */
+export const ChildExitCodes = { crashed: 70, switchVersion: 75 } as const;
 
-/** Has the watchdog restart the peer after a delay. If there is no watchdog yet, this process becomes the watchdog. */
+/** Makes the watchdog restart the peer after a delay. Without a watchdog, re-executes this process as the watchdog. */
 export async function restartAfterCrash(): Promise<void> {
-  if (watchdogOf(process.env) !== null) process.exit(ChildExits.crashed);
-  // An older installed version has no watchdog, so wait here to avoid a tight crash loop.
+  if (watchdogOf(process.env) !== null) process.exit(ChildExitCodes.crashed);
+  // The previous re-exec did not start a watchdog, so the installed version is too old to have one. Wait here to avoid
+  // a tight crash loop.
   if (process.env.PEER_WATCHDOG === 'crashed') await delay(60_000);
   reExec([], { ...process.env, PEER_WATCHDOG: 'crashed' });
 }
@@ -38,12 +43,9 @@ export function reExec(nodeOptions: readonly string[] = [], env: NodeJS.ProcessE
   process.execve?.(node, [node, ...nodeOptions, ...process.execArgv, script, ...args], env);
 }
 
-/**
- * Re-executes with the low-memory settings, unless they already apply. The extra 0.1 s is negligible for a peer that
- * runs for months.
- */
+/** Re-executes this process with `lowMemorySettings`, unless they already apply. Costs about 0.1 s. */
 export function reExecWithLowMemory(): void {
-  // A forked process would lose its IPC channel to the parent.
-  if (process.execArgv.includes(lowMemorySettings.option) || process.send !== undefined) return;
-  reExec([lowMemorySettings.option], { ...process.env, ...lowMemorySettings.env });
+  // Skip the re-exec in a forked process, which would lose its IPC channel.
+  if (process.execArgv.includes(lowMemorySettings.nodeOption) || process.send !== undefined) return;
+  reExec([lowMemorySettings.nodeOption], { ...process.env, ...lowMemorySettings.env });
 }

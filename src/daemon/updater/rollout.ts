@@ -15,9 +15,9 @@ import { type FileHandler, type Network, RefusedError } from '../../peer/network
 import type { PeerService } from '../../peer/service.ts';
 import type { Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { buildIdOf, cliPathOf, type ProgramChoice, readChoice, writeChoice } from './choice.ts';
+import { buildIdOf, cliPathOf, readChoice, type VersionChoice, writeChoice } from './choice.ts';
 import { cliPath } from './cli-path.ts';
-import { addProgram, hashFile, maxPackageBytes, tarballPathOf } from './package.ts';
+import { addVersion, hashFile, maxPackageBytes, tarballPathOf } from './package.ts';
 import {
   hasValidSignature,
   isOutdated,
@@ -30,13 +30,17 @@ import {
 } from './update-manifest.ts';
 
 const defaultTiming = {
-  /** How often a waiting PC requests its turn. */
-  everyMs: 2_000,
+  /** How often a PC that is waiting to update asks the other PCs for permission. */
+  intervalMs: 2_000,
   /** How long the first PC must run the new version before the others follow. */
   soakMs: 30_000,
 };
 const maxMessageBytes = 10_000;
 
+/**
+ * Names of the resources that peers put and get. `order` is the update manifest, `turn` requests permission to update,
+ * and `leaving` announces the restart.
+ */
 const resourceNames = {
   order: 'program/order',
   state: 'program/state',
@@ -44,9 +48,9 @@ const resourceNames = {
   leaving: 'program/leaving',
 };
 
-export const ProgramStates = ['updated', 'waiting', 'updating', 'failed'] as const;
-const stateSchema = z.object({ hash: z.string(), state: z.enum(ProgramStates) });
-export type ProgramState = (typeof ProgramStates)[number];
+export const UpdateStates = ['updated', 'waiting', 'updating', 'failed'] as const;
+const stateSchema = z.object({ hash: z.string(), state: z.enum(UpdateStates) });
+export type UpdateState = (typeof UpdateStates)[number];
 
 export interface RolloutDeps {
   readonly home: Home;
@@ -57,24 +61,26 @@ export interface RolloutDeps {
 }
 
 /**
- * Rolls out a version that the user confirmed on one PC to every PC of the mesh, one PC at a time.
+ * Rolls out a version to every PC of the mesh, one PC at a time.
  *
- * Each peer forwards the update manifest to every peer that connects, so offline PCs catch up when they return. A peer
- * updates only if every connected peer grants it the turn. A peer refuses while it is requesting a turn itself, or
- * while it knows of a PC that began its update and has not reported success. Peers that accept no updates do not vote.
+ * A signed update manifest names the version. Each peer forwards the manifest to every peer that connects, so offline
+ * PCs catch up.
+ *
+ * Before it updates, a peer requests a "turn", which every connected peer must grant. A peer refuses while it is
+ * requesting its own turn, or while any update is unfinished. Peers with updates disabled are not asked.
  */
 export class Rollout implements FileHandler {
   readonly #deps: Required<RolloutDeps>;
   readonly #startedAt = performance.now();
   /**
-   * Holds back incoming requests until `start`. Other peers send the manifest only once, possibly before this PC has
-   * read its own files.
+   * Resolved by `start`. Incoming requests wait for it instead of failing, because other peers send the manifest only
+   * once.
    */
-  readonly #started = Promise.withResolvers<void>();
+  readonly #startSignal = Promise.withResolvers<void>();
   #service: PeerService | null = null;
   #storedManifest: StoredManifest | null = null;
   #isRequestingTurn = false;
-  #currentStep: Promise<void> | null = null;
+  #pendingUpdate: Promise<void> | null = null;
   #restart = (): void => {};
   #stopLoop = (): void => {};
 
@@ -83,44 +89,46 @@ export class Rollout implements FileHandler {
   }
 
   /**
-   * Starts taking part in rollouts. `restart` hands over this PC's work and restarts its peer. Returns a function that
-   * stops taking part.
+   * Starts taking part in rollouts, and returns a function that stops doing so. The `restart` callback must restart the
+   * peer gracefully.
    */
   start(service: PeerService, restart: () => void): () => void {
     this.#service = service;
     this.#storedManifest = readManifest(this.#deps.home);
-    this.#started.resolve();
+    this.#startSignal.resolve();
     this.#restart = restart;
-    const unsubscribe = service.subscribe((event) => event.type === 'peer-up' && this.#advance([event.peer]));
-    this.#advance(this.#neighbours());
+    const unsubscribe = service.subscribe(
+      (event) => event.type === 'peer-up' && this.#forwardAndRestartLoop([event.peer]),
+    );
+    this.#forwardAndRestartLoop(this.#connectedPeers());
     return () => {
       unsubscribe();
       this.#stopLoop();
     };
   }
 
-  /** Issues a manifest that tells all PCs to run this version. Its package must already be on this PC. */
+  /** Signs and sends a manifest that tells all PCs to run the given version. The package must already be on this PC. */
   async issueManifest(hash: string, version: string): Promise<void> {
-    const { peer: by, sign } = this.#deps.identity;
+    const { peer: issuer, sign } = this.#deps.identity;
     // Always supersede the previous manifest, even if its issuer's clock is ahead.
-    const at = Math.max(Date.now(), (this.#manifest?.at ?? 0) + 1);
-    this.#accept(signManifest({ hash, version, at, by }, sign));
-    this.#advance([]);
-    // Wait for delivery: a PC without the manifest would appear to accept no updates.
-    await this.#sendManifest(this.#neighbours());
+    const issuedAt = Math.max(Date.now(), (this.#manifest?.at ?? 0) + 1);
+    this.#acceptManifest(signManifest({ hash, version, at: issuedAt, by: issuer }, sign));
+    this.#forwardAndRestartLoop([]);
+    // Wait for delivery: `pollProgress` would report a PC without the manifest as having updates disabled.
+    await this.#sendManifest(this.#connectedPeers());
   }
 
   /**
-   * Returns the state of each PC that is connected or is restarting for the update. Null means that the PC accepts no
-   * updates.
+   * Returns the update state of each PC that is connected or is restarting for the update. Null means that the PC does
+   * not accept updates.
    */
-  async progress(): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
+  async pollProgress(): Promise<ReadonlyMap<PeerId, UpdateState | null>> {
     const states = await this.#pollStates();
-    const restarting = this.#unfinishedPeers().map((peer) => [peer, 'updating'] as const);
-    return new Map([[this.#deps.identity.peer, this.#state()], ...restarting, ...states]);
+    const restartingStates = this.#unfinishedPeers().map((peer) => [peer, 'updating'] as const);
+    return new Map([[this.#deps.identity.peer, this.#localState()], ...restartingStates, ...states]);
   }
 
-  /** Returns the version that runs on this PC if `peer` issued its manifest, otherwise null. */
+  /** Returns the running version if it came from a manifest that `peer` issued, otherwise null. */
   versionIssuedBy(peer: PeerId): string | null {
     return this.#storedManifest?.by === peer && this.#readChoice().current === this.#storedManifest.hash
       ? this.#storedManifest.version
@@ -128,39 +136,41 @@ export class Rollout implements FileHandler {
   }
 
   async onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#started.promise;
+    await this.#startSignal.promise;
     const payload = await text(limitBytes(chunks, maxMessageBytes));
     if (name === resourceNames.order) {
-      if (this.#accept(updateManifestSchema.parse(parseJson(payload)))) this.#advance(this.#neighbours());
+      if (this.#acceptManifest(updateManifestSchema.parse(parseJson(payload))))
+        this.#forwardAndRestartLoop(this.#connectedPeers());
     } else if (payload !== this.#manifest?.hash) throw new Error('another program is wanted here');
     else if (name === resourceNames.leaving) this.#recordPeerState(from, 'updating');
     else if (name !== resourceNames.turn) throw new Error('not wanted here');
     else {
       await this.#pollStates(this.#unfinishedPeers());
-      const isBusy = this.#isRequestingTurn || ['updating', 'failed'].includes(this.#state());
+      const isBusy = this.#isRequestingTurn || ['updating', 'failed'].includes(this.#localState());
       if (isBusy || this.#unfinishedPeers().some((peer) => peer !== from)) throw new Error('not now');
     }
   }
 
   async onGet(_from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null> {
-    await this.#started.promise;
+    await this.#startSignal.promise;
     const manifest = this.#manifest;
     if (manifest === null) return null;
-    if (name === resourceNames.state) return toStream(JSON.stringify({ hash: manifest.hash, state: this.#state() }));
+    if (name === resourceNames.state)
+      return toStream(JSON.stringify({ hash: manifest.hash, state: this.#localState() }));
     const file = tarballPathOf(this.#deps.home, manifest.hash);
     return name === `program/${manifest.hash}` && existsSync(file) ? createReadStream(file) : null;
   }
 
-  /** The current manifest. A manifest from a removed PC is void. */
+  /** The current manifest, or null if there is none or its issuer has been removed from the mesh. */
   get #manifest(): StoredManifest | null {
     return this.#storedManifest !== null && this.#isMember(this.#storedManifest.by) ? this.#storedManifest : null;
   }
 
   /**
-   * Stores the manifest if it is the newest, and returns whether it was stored. Rejects a manifest dated in the future,
-   * which could never be superseded.
+   * Stores the manifest if it is newer than the current one, and returns whether it was stored. Throws if it is dated
+   * over an hour ahead, because it would block later manifests.
    */
-  #accept(manifest: UpdateManifest): boolean {
+  #acceptManifest(manifest: UpdateManifest): boolean {
     const { home, identity, log } = this.#deps;
     if (this.#manifest !== null && this.#manifest.at >= manifest.at) return false;
     if (!this.#isMember(manifest.by) || !hasValidSignature(manifest, identity.verify))
@@ -176,30 +186,33 @@ export class Rollout implements FileHandler {
   }
 
   /**
-   * Forwards the manifest to `peers`, and restarts the update loop without backoff. Called when there is a new manifest
-   * or a new source for the package.
+   * Forwards the manifest to `peers`, and restarts the update loop to reset its backoff. Called when a manifest arrives
+   * or a peer connects.
    */
-  #advance(peers: readonly PeerId[]): void {
+  #forwardAndRestartLoop(peers: readonly PeerId[]): void {
     spawn('passing on an update', () => this.#sendManifest(peers));
     this.#stopLoop();
-    this.#stopLoop = every('updating this PC', this.#deps.timing.everyMs, () => {
-      this.#currentStep ??= this.#step().finally(() => {
-        this.#currentStep = null;
+    this.#stopLoop = every('updating this PC', this.#deps.timing.intervalMs, () => {
+      this.#pendingUpdate ??= this.#tryUpdate().finally(() => {
+        this.#pendingUpdate = null;
       });
-      return this.#currentStep;
+      return this.#pendingUpdate;
     });
   }
 
-  async #step(): Promise<void> {
+  /**
+   * Runs one iteration of the update loop: downloads the package, or requests a turn and restarts into the new version.
+   */
+  async #tryUpdate(): Promise<void> {
     const { home, log, timing } = this.#deps;
     const manifest = this.#manifest;
     if (manifest === null || manifest.isSettled) return this.#stopLoop();
-    const state = this.#state();
+    const state = this.#localState();
     if (state === 'updating') return;
     if (state !== 'waiting') return this.#saveManifest({ ...manifest, isSettled: true });
     if (!existsSync(tarballPathOf(home, manifest.hash))) return this.#fetchPackage(manifest);
     // Add jitter: if two PCs request a turn at the same time, neither gets it.
-    await delay(Math.random() * timing.everyMs, null, { ref: false });
+    await delay(Math.random() * timing.intervalMs, null, { ref: false });
     this.#isRequestingTurn = true;
     try {
       const states = await this.#pollStates();
@@ -207,9 +220,12 @@ export class Rollout implements FileHandler {
       if (this.#unfinishedPeers().length > 0 || !(await this.#putToAll(voters, resourceNames.turn, manifest.hash)))
         return;
       await this.#putToAll(voters, resourceNames.leaving, manifest.hash);
-      const latest = this.#manifest;
-      if (latest?.at !== manifest.at) return;
-      this.#saveManifest({ ...latest, isFirst: voters.length > 0 && ![...states.values()].includes('updated') });
+      const latestManifest = this.#manifest;
+      if (latestManifest?.at !== manifest.at) return;
+      this.#saveManifest({
+        ...latestManifest,
+        isFirst: voters.length > 0 && ![...states.values()].includes('updated'),
+      });
       writeChoice(home, { ...this.#readChoice(), trial: { program: manifest.hash, starts: 0 } });
     } finally {
       this.#isRequestingTurn = false;
@@ -218,7 +234,7 @@ export class Rollout implements FileHandler {
     this.#restart();
   }
 
-  #state(): ProgramState {
+  #localState(): UpdateState {
     const manifest = this.#manifest;
     if (manifest === null) return 'updated';
     const { installed, current, trial, failed } = this.#readChoice();
@@ -228,13 +244,15 @@ export class Rollout implements FileHandler {
     const isSoaking = manifest.isFirst && performance.now() - this.#startedAt < this.#deps.timing.soakMs;
     if (current === manifest.hash) return isSoaking ? 'updating' : 'updated';
     // The installed version may already be the requested build.
-    const cli = cliPathOf(this.#deps.home, manifest.hash);
-    return current === null && existsSync(cli) && buildIdOf(cli) === installed ? 'updated' : 'waiting';
+    const targetCliPath = cliPathOf(this.#deps.home, manifest.hash);
+    return current === null && existsSync(targetCliPath) && buildIdOf(targetCliPath) === installed
+      ? 'updated'
+      : 'waiting';
   }
 
   /**
-   * Downloads the package from the first neighbour that has it. Marks the update as failed if the package does not run
-   * on this PC.
+   * Downloads the package from the first connected peer that has it. Marks the update as failed if the package does not
+   * run on this PC.
    */
   async #fetchPackage({ hash, version }: UpdateManifest): Promise<void> {
     const { home, network, log } = this.#deps;
@@ -245,12 +263,12 @@ export class Rollout implements FileHandler {
     };
     let reason = 'no connected PC has the package';
     try {
-      for (const peer of this.#neighbours()) {
+      for (const peer of this.#connectedPeers()) {
         const onError = (error: unknown): void => {
           if (!(error instanceof RefusedError)) reason = `the package did not arrive: ${messageOf(error)}`;
         };
         if (!(await tryDownload(peer).catch(onError)) || this.#manifest?.hash !== hash) continue;
-        return await addProgram(home, file, this.#readChoice()).then(
+        return await addVersion(home, file, this.#readChoice()).then(
           () => {},
           (error: unknown) => {
             log('warn', 'update', { reason: `this PC cannot change to version ${version}: ${messageOf(error)}` });
@@ -265,11 +283,11 @@ export class Rollout implements FileHandler {
   }
 
   /**
-   * Asks peers for their update state. Only an explicit refusal means that a peer accepts no updates. After any other
-   * error, the peer keeps its vote.
+   * Asks peers for their update state. The state is null only if a peer explicitly refuses the request, which means
+   * that it does not accept updates. Other errors count as `waiting` or `updating`.
    */
-  async #pollStates(peers = this.#neighbours()): Promise<ReadonlyMap<PeerId, ProgramState | null>> {
-    const stateOf = async (peer: PeerId): Promise<ProgramState | null> => {
+  async #pollStates(peers = this.#connectedPeers()): Promise<ReadonlyMap<PeerId, UpdateState | null>> {
+    const stateOf = async (peer: PeerId): Promise<UpdateState | null> => {
       try {
         const payload = await text(limitBytes(this.#deps.network.get(peer, resourceNames.state), maxMessageBytes));
         const { hash, state } = stateSchema.parse(parseJson(payload));
@@ -282,7 +300,7 @@ export class Rollout implements FileHandler {
     return new Map(await Promise.all(peers.map(async (peer) => [peer, await stateOf(peer)] as const)));
   }
 
-  #recordPeerState(peer: PeerId, state: ProgramState): ProgramState {
+  #recordPeerState(peer: PeerId, state: UpdateState): UpdateState {
     const manifest = this.#manifest;
     if (manifest === null || state === 'waiting' || manifest.unfinished.includes(peer) === (state !== 'updated'))
       return state;
@@ -313,7 +331,7 @@ export class Rollout implements FileHandler {
     return this.#manifest?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
   }
 
-  #readChoice(): ProgramChoice {
+  #readChoice(): VersionChoice {
     return readChoice(this.#deps.home, buildIdOf(cliPath));
   }
 
@@ -322,7 +340,7 @@ export class Rollout implements FileHandler {
     return members.some((member) => member.peer === peer && member.isMember);
   }
 
-  #neighbours(): readonly PeerId[] {
+  #connectedPeers(): readonly PeerId[] {
     const peers = this.#service?.view().peers() ?? [];
     return peers.filter(({ self, connected }) => !self && connected).map(({ advert }) => advert.peer);
   }

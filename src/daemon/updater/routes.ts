@@ -2,15 +2,18 @@ import { z } from 'zod';
 import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { compareStrings } from '../../protocol/values/ids.ts';
-import { ProgramStates, type Rollout } from './rollout.ts';
+import { type Rollout, UpdateStates } from './rollout.ts';
 
 export const updatePath = '/api/update';
 
 const updateRequestSchema = z.strictObject({ hash: z.string(), version: z.string() });
 
-/** Rollout progress. `state` is null if the PC accepts no updates, for example because its version is too old. */
+/**
+ * The progress of a rollout. A PC's `state` is null if it does not accept updates, for example because its version is
+ * too old.
+ */
 export const rolloutSchema = z.object({
-  pcs: z.array(z.object({ peer: z.string(), name: z.string(), state: z.enum(ProgramStates).nullable() })),
+  pcs: z.array(z.object({ peer: z.string(), name: z.string(), state: z.enum(UpdateStates).nullable() })),
   /** Names of offline PCs that were seen in the last 30 days. */
   off: z.array(z.string()),
 });
@@ -21,15 +24,15 @@ export type RolloutJson = z.infer<typeof rolloutSchema>;
  * the software.
  */
 export const updateRoutes =
-  (service: PeerService, rollout: Rollout): ControlAppDeps['extend'] =>
+  (service: PeerService, rollout: Rollout): ControlAppDeps['addExtraRoutes'] =>
   (app) => {
     const rolloutStatus = async (): Promise<RolloutJson> => {
       const names = new Map(service.view().names());
-      const states = await rollout.progress();
+      const states = await rollout.pollProgress();
       const pcs = [...states].map(([peer, state]) => ({ peer, state, name: names.get(peer) ?? peer }));
       const members = service.view().versions();
-      const off = members.flatMap(([peer]) => (states.has(peer) ? [] : (names.get(peer) ?? peer)));
-      return { pcs: pcs.toSorted((a, b) => compareStrings(a.name, b.name)), off };
+      const offlineNames = members.flatMap(([peer]) => (states.has(peer) ? [] : (names.get(peer) ?? peer)));
+      return { pcs: pcs.toSorted((a, b) => compareStrings(a.name, b.name)), off: offlineNames };
     };
     app.get(updatePath, async (c) => c.json(await rolloutStatus()));
     app.post(updatePath, async (c) => {

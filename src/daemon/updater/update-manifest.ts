@@ -18,16 +18,17 @@ export const updateManifestSchema = z.object({
   /** The SHA-256 of the package that the user confirmed. */
   hash: z.string().regex(/^[0-9a-f]{64}$/),
   version: z.string().max(50),
-  /** Epoch milliseconds, by the clock of the issuing PC. */
+  /** When the manifest was issued, in epoch ms by the issuer's clock. */
   at: z.int().positive(),
+  /** The peer that issued the manifest. */
   by: peerIdSchema,
-  /** Base64 signature of the issuing peer (`by`). */
+  /** The issuer's signature, in base64. */
   signature: z.string().max(100),
 });
 export type UpdateManifest = z.infer<typeof updateManifestSchema>;
 type UnsignedManifest = Omit<UpdateManifest, 'signature'>;
 
-/** The `update` prefix separates these signatures from everything else that peers sign. */
+/** Returns the bytes to sign. The `update` prefix provides domain separation from other data that peers sign. */
 const signedBytes = ({ hash, version, at, by }: UnsignedManifest): Uint8Array =>
   encodeCbor(['update', hash, version, at, by]);
 
@@ -40,9 +41,12 @@ export const hasValidSignature = (manifest: UpdateManifest, verify: Verify): boo
   verify(manifest.by, signedBytes(manifest), Buffer.from(manifest.signature, 'base64'));
 
 const storedManifestSchema = updateManifestSchema.extend({
-  /** True once this PC has applied or ignored the manifest. Later local version changes are not overridden. */
+  /**
+   * True once this PC has applied or ignored the manifest. A settled manifest has no further effect, so the user can
+   * change the version locally.
+   */
   isSettled: z.boolean(),
-  /** Build id of the installed version when the manifest arrived. */
+  /** Build id of the npm-installed version at the time the manifest arrived. */
   installed: z.string(),
   /** PCs that began the update and have not reported success. They block the rollout, even while they are offline. */
   unfinished: z.array(peerIdSchema).default([]),
@@ -59,18 +63,22 @@ export const readManifest = (home: Home): StoredManifest | null =>
 export const saveManifest = (home: Home, manifest: StoredManifest): void => writeJson(manifestFile(home), manifest);
 
 /**
- * Whether the manifest is stale for this PC: its version is not higher, and it predates this PC's joining the mesh or
- * getting its current version. Uses `ctime` as the install time, because npm gives all files the same mtime.
+ * Whether this PC should ignore the manifest as stale. Both of these must hold:
+ * - The manifest's version is not higher than the local version.
+ * - The manifest was issued before this PC joined the mesh or installed its current version.
+ *
+ * Uses `ctime` as the install time, because npm gives all files the same mtime.
  */
-export function isOutdated({ at, version }: UpdateManifest, home: Home, current: string | null): boolean {
-  const program = ifUnpacked(home, current);
-  const packageJson = findPackageJSON(pathToFileURL(program === null ? cliPath : cliPathOf(home, program))) ?? '';
+export function isOutdated({ at, version }: UpdateManifest, home: Home, currentHash: string | null): boolean {
+  const unpackedHash = ifUnpacked(home, currentHash);
+  const packageJsonPath =
+    findPackageJSON(pathToFileURL(unpackedHash === null ? cliPath : cliPathOf(home, unpackedHash))) ?? '';
   const joinedAt = statSync(home.identity, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const [targetVersion = '', localVersion = ''] = [version, Object(readJson(packageJson)).version].map(
+  const [targetVersion = '', localVersion = ''] = [version, Object(readJson(packageJsonPath)).version].map(
     (rawVersion) => `${rawVersion}`.split(/[-+]/)[0],
   );
   return (
-    at < Math.max(statSync(packageJson).ctimeMs, joinedAt) &&
+    at < Math.max(statSync(packageJsonPath).ctimeMs, joinedAt) &&
     targetVersion.localeCompare(localVersion, 'en', { numeric: true }) <= 0
   );
 }

@@ -13,21 +13,21 @@ import type { Home } from '../../peer/home/home.ts';
 import { socketPath } from '../../peer/home/socket.ts';
 import {
   buildIdOf,
-  type ProgramChoice,
-  programToStart,
   promoteTrial,
   readChoice,
   rollBack,
+  selectVersionToStart,
   stageOf,
+  type VersionChoice,
   writeChoice,
 } from './choice.ts';
-import { ChildExits } from './re-exec.ts';
+import { ChildExitCodes } from './re-exec.ts';
 
 /** A peer that does not answer for this long is considered hung. */
 const hangTimeoutMs = 60_000;
-const probeMs = { starting: 200, running: 10_000, timeout: 5_000 };
-const backoffMs = { first: 1_000, longest: 5 * 60_000 };
-/** After a run of this length, the backoff resets. */
+const probeTimingMs = { startupInterval: 200, runningInterval: 10_000, timeout: 5_000 };
+const backoffMs = { initial: 1_000, max: 5 * 60_000 };
+/** The restart backoff resets once the peer has run for this duration. */
 const stableRunMs = 10 * 60_000;
 
 /** Describes how a peer process exited. */
@@ -36,34 +36,41 @@ interface ChildExit {
   readonly code: number;
   readonly wasReady: boolean;
   /** The cause as a phrase for messages, such as "ended by SIGKILL". */
-  readonly how: string;
+  readonly description: string;
 }
 
 /**
- * Runs the peer as a child process until it stops deliberately, and returns its exit code. Rolls back a version that
- * fails on its first day. Restarts any other failed peer with exponential backoff. The watchdog always runs from the
- * installed version, so updates cannot change it. `failures` counts the failures before this call.
+ * Runs the peer as a child process until it stops deliberately, and returns its exit code. If an update fails within
+ * its first day, rolls it back. After any other failure, restarts the peer with exponential backoff.
+ *
+ * The watchdog always runs from the npm-installed version, so a broken update cannot affect it. `failureCount` is the
+ * number of crashes before this call.
  */
-export async function runWatchdog(home: Home, cli: string, args: readonly string[], failures: number): Promise<number> {
+export async function runWatchdog(
+  home: Home,
+  cliPath: string,
+  args: readonly string[],
+  failureCount: number,
+): Promise<number> {
   const socket = socketPath(home);
   const stopController = new AbortController();
   const signals = ['SIGTERM', 'SIGINT', ...(process.stderr.isTTY ? (['SIGHUP'] as const) : [])] as const;
   // Without a terminal, SIGHUP is ignored, as after `nohup`.
   process.on('SIGHUP', () => {});
   for (const signal of signals) process.on(signal, () => stopController.abort());
-  const loadChoice = (): ProgramChoice => readChoice(home, buildIdOf(cli));
-  const saveChoice = (choice: ProgramChoice): void => writeChoice(home, choice);
-  /** The choice before the last rollback. Kept until the older version has proved that it still starts. */
-  let choiceBeforeRollback: ProgramChoice | null = null;
-  if (failures > 0) await backOff(socket, failures, stopController);
+  const loadChoice = (): VersionChoice => readChoice(home, buildIdOf(cliPath));
+  const saveChoice = (choice: VersionChoice): void => writeChoice(home, choice);
+  /** The version choice before the last rollback. Restored if the older version also fails to start. */
+  let choiceBeforeRollback: VersionChoice | null = null;
+  if (failureCount > 0) await backOff(socket, failureCount, stopController);
   while (!stopController.signal.aborted) {
-    const program = programToStart(home, loadChoice());
+    const packageHash = selectVersionToStart(home, loadChoice());
     const startedAt = performance.now();
-    const currentStage = (): ReturnType<typeof stageOf> => stageOf(loadChoice(), program, Date.now());
-    const child = spawn(findNodeExecutable(), [...process.execArgv, cli, ...args], {
-      env: { ...process.env, PEER_WATCHDOG: `${process.pid}:${program ?? ''}` },
-      // The stdin pipe closes when the watchdog dies. The child has its own session, so it gets Ctrl-C only once,
-      // forwarded from here.
+    const currentStage = (): ReturnType<typeof stageOf> => stageOf(loadChoice(), packageHash, Date.now());
+    const child = spawn(findNodeExecutable(), [...process.execArgv, cliPath, ...args], {
+      env: { ...process.env, PEER_WATCHDOG: `${process.pid}:${packageHash ?? ''}` },
+      // The stdin pipe lets the child detect that the watchdog has died. `detached` keeps the terminal's Ctrl-C from
+      // the child, which would otherwise get the signal twice.
       stdio: ['pipe', 'inherit', 'inherit'],
       detached: true,
     });
@@ -74,66 +81,71 @@ export async function runWatchdog(home: Home, cli: string, args: readonly string
       choiceBeforeRollback = null;
     });
     for (const signal of signals) process.off(signal, forwardSignal);
-    if (stopController.signal.aborted) return exit.code === ChildExits.otherProgram ? ExitCodes.done : exit.code;
-    if (exit.code === ChildExits.otherProgram) continue;
+    if (stopController.signal.aborted) return exit.code === ChildExitCodes.switchVersion ? ExitCodes.done : exit.code;
+    if (exit.code === ChildExitCodes.switchVersion) continue;
     if (choiceBeforeRollback !== null) {
-      printMessage(`the version from before ${exit.how}: returning to the new one`);
+      printMessage(`the version from before ${exit.description}: returning to the new one`);
       saveChoice({ ...loadChoice(), current: choiceBeforeRollback.current });
       choiceBeforeRollback = null;
     } else if (currentStage() !== 'trial' && isDeliberateExit(exit, socket)) return exit.code;
     else if (currentStage() !== 'proven') {
-      printMessage(`the new version ${exit.how}: going back to the one before`);
+      printMessage(`the new version ${exit.description}: going back to the one before`);
       choiceBeforeRollback = currentStage() === 'probation' ? loadChoice() : null;
-      saveChoice(rollBack(loadChoice(), program));
+      saveChoice(rollBack(loadChoice(), packageHash));
     } else {
-      // Do not retry a failed first start: the waiting command reports the error.
-      if (failures === 0 && !exit.wasReady && exit.code !== ChildExits.crashed) return exit.code;
-      failures = performance.now() - startedAt > stableRunMs ? 1 : failures + 1;
-      printMessage(`the peer ${exit.how}`);
-      await backOff(socket, failures, stopController);
+      // Do not retry if the very first start fails: the user should see that error immediately.
+      if (failureCount === 0 && !exit.wasReady && exit.code !== ChildExitCodes.crashed) return exit.code;
+      failureCount = performance.now() - startedAt > stableRunMs ? 1 : failureCount + 1;
+      printMessage(`the peer ${exit.description}`);
+      await backOff(socket, failureCount, stopController);
     }
   }
   return ExitCodes.done;
 }
 
 /**
- * Whether the exit needs no restart. A peer that stops deliberately removes its socket. A usage error at startup needs
- * the user to fix the setup.
+ * Whether the peer exited on purpose and must not be restarted. That is the case after a clean shutdown, which removes
+ * the socket, and after a usage error at startup.
  */
 const isDeliberateExit = ({ code, wasReady }: ChildExit, socket: string): boolean =>
   wasReady ? code <= ExitCodes.usage && !existsSync(socket) : code === ExitCodes.done || code === ExitCodes.usage;
 
-/** Probes the child until it exits, and kills it if it hangs. Only a new version has a startup timeout. */
+/**
+ * Probes the child until it exits, and kills it if it hangs. The startup timeout applies only if `isNewVersion` is set.
+ */
 async function superviseChild(
   child: ReturnType<typeof spawn>,
   socket: string,
   isNewVersion: boolean,
   onReady: () => void,
 ) {
-  const exited = new AbortController();
-  child.on('exit', () => exited.abort()).on('error', () => exited.abort());
+  const exitController = new AbortController();
+  child.on('exit', () => exitController.abort()).on('error', () => exitController.abort());
   let wasReady = false;
-  let silentMs = 0;
-  while (!exited.signal.aborted) {
+  let unresponsiveMs = 0;
+  while (!exitController.signal.aborted) {
     const [probeStartedAt, waitMs]: [number, number] = [
       performance.now(),
-      wasReady ? probeMs.running : probeMs.starting,
+      wasReady ? probeTimingMs.runningInterval : probeTimingMs.startupInterval,
     ];
-    await delay(waitMs, null, { signal: exited.signal }).catch(() => {});
+    await delay(waitMs, null, { signal: exitController.signal }).catch(() => {});
     const pid = await probePeerPid(socket);
     const isResponding = pid === process.pid || pid === child.pid;
     if (isResponding && !wasReady) onReady();
     wasReady ||= isResponding;
-    // Cap each interval, so time in which the watchdog was also suspended does not count as silence.
+    // Measure how long the peer has been unresponsive. Each interval is capped, so a system suspend does not count as a
+    // hang.
     const isHealthy = isResponding || (await isDiskFull(dirname(socket)));
-    silentMs = isHealthy ? 0 : silentMs + Math.min(performance.now() - probeStartedAt, waitMs + probeMs.timeout);
-    if (silentMs >= hangTimeoutMs && (wasReady || isNewVersion)) child.kill('SIGKILL');
+    unresponsiveMs = isHealthy
+      ? 0
+      : unresponsiveMs + Math.min(performance.now() - probeStartedAt, waitMs + probeTimingMs.timeout);
+    if (unresponsiveMs >= hangTimeoutMs && (wasReady || isNewVersion)) child.kill('SIGKILL');
   }
   const { exitCode, signalCode } = child;
   const code = signalCode === null ? (exitCode ?? ExitCodes.failed) : 128 + constants.signals[signalCode];
   const hungText = `${wasReady ? 'has not answered for' : 'is not ready after'} ${hangTimeoutMs / 1_000} s`;
   const exitText = signalCode === null ? `ended with exit code ${code}` : `ended by ${signalCode}`;
-  return { code, wasReady, how: silentMs >= hangTimeoutMs ? hungText : exitText } satisfies ChildExit;
+  return { code, wasReady, description: unresponsiveMs >= hangTimeoutMs ? hungText : exitText } satisfies ChildExit;
 }
 
 /** Whether the disk is nearly full. The peer closes its socket while it waits for disk space, which is not a hang. */
@@ -146,7 +158,7 @@ const isDiskFull = (folder: string): Promise<boolean> =>
 /** Returns the pid of the peer that answers on this socket, or null. */
 export async function probePeerPid(socketPath: string): Promise<unknown> {
   try {
-    const signal = AbortSignal.timeout(probeMs.timeout);
+    const signal = AbortSignal.timeout(probeTimingMs.timeout);
     const request = get({ socketPath, path: '/api/node/info', agent: false, signal }).on('error', () => {});
     const [response] = await once(request, 'response');
     return Object(await json(response)).pid ?? null;
@@ -155,9 +167,12 @@ export async function probePeerPid(socketPath: string): Promise<unknown> {
   }
 }
 
-/** Waits out the backoff before the next start. Meanwhile serves only `peer stop`: all other commands find no peer. */
-async function backOff(socket: string, failures: number, stopController: AbortController): Promise<void> {
-  const delayMs = Math.min(backoffMs.first * 2 ** (failures - 1), backoffMs.longest);
+/**
+ * Waits for the backoff delay before the next start. Meanwhile listens on the peer's socket, so that `peer stop` still
+ * works. Drops all other requests.
+ */
+async function backOff(socket: string, failureCount: number, stopController: AbortController): Promise<void> {
+  const delayMs = Math.min(backoffMs.initial * 2 ** (failureCount - 1), backoffMs.max);
   printMessage(`starting again in ${delayMs / 1_000} s`);
   const server = createServer((request, response) => {
     if (request.url !== '/api/stop') return request.socket.destroy();

@@ -5,11 +5,14 @@ import type { PeerService } from '../../peer/service.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { pullStatusSchema } from '../../protocol/watch.ts';
 
-const fileSchema = z.array(pullStatusSchema);
+const legacyFileSchema = z.array(pullStatusSchema);
 
-/** Migrates the merges and dismissals that older versions saved in this file. Peers now store them with the tasks. */
-export async function importLegacyEndedPulls(service: Pick<PeerService, 'command'>, path: string): Promise<void> {
-  const pulls = parseJsonAs(fileSchema, (await tryReadFile(path)) ?? '') ?? [];
+/**
+ * Imports merged and dismissed pull requests from the legacy JSON file at `path`. Peers now store that state with the
+ * tasks.
+ */
+export async function importLegacyEndedPulls(service: Pick<PeerService, 'sendCommand'>, path: string): Promise<void> {
+  const pulls = parseJsonAs(legacyFileSchema, (await tryReadFile(path)) ?? '') ?? [];
   for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
-    await service.command({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
+    await service.sendCommand({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
 }

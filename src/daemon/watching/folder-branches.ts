@@ -6,11 +6,11 @@ import type { PullRequestStatus } from '../../protocol/watch.ts';
 import { attentionPeriodMs } from '../../view/groups.ts';
 
 /**
- * Reports to the mesh which result branches the user has merged or deleted. Covers the branches that this PC published
- * to local folder repositories.
+ * Tells the mesh which result branches the user has merged or deleted. Checks only the branches that this PC published
+ * to a repository in a local folder.
  */
 export async function reportBranchStates(
-  service: Pick<PeerService, 'self' | 'view' | 'command'>,
+  service: Pick<PeerService, 'self' | 'view' | 'sendCommand'>,
   now: WallMs,
 ): Promise<void> {
   for (const { task, state, resolution } of service.view().tasks()) {
@@ -19,26 +19,31 @@ export async function reportBranchStates(
     const lastAttempt = attempts.at(-1);
     if (phase.name !== 'done' || repository.type !== 'path' || lastAttempt?.worker !== service.self) continue;
     if (now - (lastAttempt.endedAt ?? 0) > attentionPeriodMs || resolution !== null) continue;
-    const branchState = await branchStateOf(phase.result, repository.path, base ?? 'HEAD');
+    const branchState = await readBranchState(phase.result, repository.path, base ?? 'HEAD');
     if (branchState === 'open') continue;
-    await service.command({ type: 'resolve', task: task.id, resolution: { state: branchState, at: now, by: null } });
+    await service.sendCommand({
+      type: 'resolve',
+      task: task.id,
+      resolution: { state: branchState, at: now, by: null },
+    });
   }
 }
 
 /**
- * Returns whether the branch is open, merged or closed. An unreadable folder counts as open, because it may come back.
+ * Returns `open`, `merged` or `closed` (deleted without a merge). An unreadable folder gives `open`, because the
+ * failure may be temporary.
  */
-async function branchStateOf(
+async function readBranchState(
   { branch, commit }: TaskResult,
   cwd: string,
   base: string,
 ): Promise<PullRequestStatus['state']> {
-  const gitOptions = { cwd, asPerson: true };
+  const gitOptions = { cwd, loadsUserConfig: true };
   try {
     const refInfo = await git(['for-each-ref', '--format=%(objectname) %(HEAD)', `refs/heads/${branch}`], gitOptions);
     const [tip = '', isCheckedOut] = refInfo.stdout.trim().split(' ');
     if (isCheckedOut) return 'open';
-    // Fall back to the result commit: users often delete a branch right after merging it.
+    // If the branch is gone, check the task's result commit: users often delete a branch right after merging it.
     const workCommit = tip || commit;
     if (workCommit === null) return 'closed';
     // `git cherry` compares patches rather than commit ids, so it also detects a squashed or rebased merge.

@@ -21,7 +21,10 @@ export class IdlePullCache {
     return this.#pulls.get(pullIdOf(pull)) ?? null;
   }
 
-  /** Replaces the cache from all pull requests that the mesh follows. Writes the file only if a digest has changed. */
+  /**
+   * Replaces the cache with the idle pull requests among `followedPulls`. Only an idle pull request has a `digest` (a
+   * hash of its state). Skips the file write if no digest has changed.
+   */
   async save(followedPulls: readonly PullRequestStatus[]): Promise<void> {
     const pulls = indexById(followedPulls.filter(({ digest }) => digest !== undefined));
     const isUnchanged = [...pulls].every(([id, { digest }]) => this.#pulls.get(id)?.digest === digest);

@@ -5,7 +5,7 @@ import { checkToken } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { createOctokit } from '../../github/api/github-http.ts';
 import { gitHubSettings } from '../../github/api/settings.ts';
-import { BlockedClient, formatBlockers } from '../../github/blocked/client.ts';
+import { BlockedIssueClient, formatBlockers } from '../../github/blocked/client.ts';
 import { findLoginProblem } from '../../github/logins/login.ts';
 import { fetchBacklog } from '../../github/watch/backlog.ts';
 import { WatchClient } from '../../github/watch/client.ts';
@@ -36,24 +36,25 @@ export const supervisedClock = (name: string): Clock => ({
 });
 
 /**
- * How often to poll pull requests in unwatched repositories. Unchanged responses do not count against the rate limit.
+ * How often to poll pull requests in unwatched repositories. Polling is cheap: GitHub does not count "not modified"
+ * responses against the rate limit.
  */
 const unwatchedPollIntervalMs = 2 * 60_000;
 /**
- * How often to check result branches in local folders. Each check takes two git commands, and users look at the status
- * soon after a merge.
+ * How often to check result branches in local folders. The interval is short because a check costs only two git
+ * commands, and users expect to see a merge soon.
  */
 const branchPollIntervalMs = 30_000;
-const saveIntervalMs = 10_000;
+const cacheSaveIntervalMs = 10_000;
 /** How often to retry a token that GitHub has rejected. */
 const loginRetryIntervalMs = 60_000;
 
 export interface RunningWatcher extends WatchService {
   /** Handles a webhook delivery. Must not throw, because no caller awaits it. */
-  readonly deliver: (delivery: WebhookDelivery) => void;
+  readonly handleWebhook: (delivery: WebhookDelivery) => void;
   readonly close: () => void;
-  /** Returns when the mesh may next use this PC's GitHub rate limit: now, or after GitHub resets it. */
-  readonly freeAt: () => WallMs;
+  /** Returns the earliest time for the next GitHub request: now, or when GitHub resets this PC's rate limit. */
+  readonly nextRequestAt: () => WallMs;
 }
 
 /** Starts watching repositories, and starts the related periodic jobs. They run until `close` is called. */
@@ -67,7 +68,7 @@ export function startWatching(
   const settings = gitHubSettings(context.env);
   const clock = supervisedClock('watching repositories');
   const issues = new WatchedIssues(context, service, catalogue, log, idlePulls);
-  const clientIfLoggedIn = (): WatchClient | null =>
+  const createClientIfLoggedIn = (): WatchClient | null =>
     settings.login.isAvailable ? new WatchClient(settings, clock.now) : null;
   const createWatcher = (watchClient: WatchClient | null): Watcher =>
     new Watcher({
@@ -80,22 +81,22 @@ export function startWatching(
           reason: refusal === null ? description : `${description}: ${refusal}`,
         });
       },
-      updateWatch: (key, current) => renewWatch(service, key, current),
+      updateWatch: (key, current) => updateWatchName(service, key, current),
       warn: (repository, problem) =>
         log(problem === null ? 'info' : 'warn', 'watch', {
           reason: problem === null ? `this PC can poll ${repository}` : `this PC cannot poll ${repository}: ${problem}`,
         }),
     });
-  let client = clientIfLoggedIn();
+  let client = createClientIfLoggedIn();
   let watcher = createWatcher(client);
   const unsubscribe = service.subscribe(({ type }) => {
     if (type === 'watches') watcher.refresh();
   });
   const pollUnwatchedPulls = async (): Promise<void> => {
     if (client === null) {
-      // The login may appear late: on macOS, `gh` stores it in the keychain, which unlocks only at user login, after
-      // services have started.
-      client = clientIfLoggedIn();
+      // Check again for a GitHub login. On macOS, `gh` stores its token in the keychain, which may still be locked when
+      // the service starts.
+      client = createClientIfLoggedIn();
       if (client === null) return;
       watcher.close();
       watcher = createWatcher(client);
@@ -107,21 +108,21 @@ export function startWatching(
       reportBranchStates(service, clock.now()),
     ),
     startPolling('looking at pull requests', unwatchedPollIntervalMs, pollUnwatchedPulls),
-    every('saving the state of pull requests', saveIntervalMs, () => issues.saveIdlePulls()),
+    every('saving the state of pull requests', cacheSaveIntervalMs, () => issues.saveIdlePulls()),
     every('checking the GitHub login', loginRetryIntervalMs, async () => {
-      // Tasks wait for this PC until a GitHub request succeeds again, so make one.
+      // A rejected token blocks this PC's tasks until a GitHub request succeeds, so send a test request.
       if (findLoginProblem(settings.login)?.code === 'token-rejected') await checkToken(context.env);
     }),
   ];
   return {
-    deliver: (delivery) => spawn('handling a webhook', () => watcher.handleWebhook(delivery)),
+    handleWebhook: (delivery) => spawn('handling a webhook', () => watcher.handleWebhook(delivery)),
     close: () => {
       unsubscribe();
       for (const stop of stopFunctions) stop();
       watcher.close();
     },
-    freeAt: () => client?.nextRequestAt() ?? clock.now(),
-    localStatus: (key) => localStatusJson(watcher.status(key)),
+    nextRequestAt: () => client?.nextRequestAt() ?? clock.now(),
+    localStatus: (key) => toLocalStatusJson(watcher.status(key)),
     rateLimit: () => {
       const { rateLimit } = watcher;
       return rateLimit && { ...rateLimit, resetAt: toIsoString(rateLimit.resetAt) };
@@ -138,12 +139,12 @@ export function startWatching(
         const backlog = [];
         const notes = [];
         const octokit = createOctokit(settings);
-        const blocked = new BlockedClient(octokit);
+        const blockedClient = new BlockedIssueClient(octokit);
         for (const { issue, trigger } of await fetchBacklog(octokit, watch)) {
           const blockers =
-            'refused' in trigger ? [] : await blocked.blockers(watch, issue, (key) => issues.rounds(key));
+            'refused' in trigger ? [] : await blockedClient.fetchBlockers(watch, issue, (key) => issues.rounds(key));
           if (blockers.length > 0) {
-            await blocked.updateProgressComment(watch, issue, blockers);
+            await blockedClient.updateProgressComment(watch, issue, blockers);
             notes.push(`#${issue} ${formatBlockers(blockers)}`);
             continue;
           }
@@ -174,33 +175,36 @@ function startPolling(name: string, intervalMs: number, poll: () => Promise<void
 const noLoginMessage =
   'this PC has no GitHub login: set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
 
-/** Updates a watch with the repository's current name and id. Returns false if the mesh cannot watch that name. */
-async function renewWatch(service: PeerService, key: WatchKey, { owner, name, id }: Watch): Promise<boolean> {
+/**
+ * Updates the watch `key` with the repository's current name and id, for example after a rename. Returns false if the
+ * mesh rejects the update.
+ */
+async function updateWatchName(service: PeerService, key: WatchKey, { owner, name, id }: Watch): Promise<boolean> {
   const watches = new Map(
     service
       .view()
       .watches()
       .map((entry) => [entry.key, entry.watch]),
   );
-  // A user may have changed or removed the watch during the GitHub request.
+  // Reread the watch: a user may have changed or removed it while the caller was waiting for GitHub.
   const existing = watches.get(key);
   if (existing === undefined) return true;
-  const current = { ...existing, owner, name, id };
-  const newKey = watchKeyOf(current);
-  if (newKey === key) return isWatched(await service.command({ type: 'watch', watch: current }));
-  // The first version of issue-mesh stores unknown fields only if they are small. If the former name does not fit, set
-  // `since` instead, so older events start no work.
-  const fitsFormerName = (existing.base ?? '').length + key.length <= Limits.watchBase;
+  const updatedWatch = { ...existing, owner, name, id };
+  const newKey = watchKeyOf(updatedWatch);
+  if (newKey === key) return isWatchedReply(await service.sendCommand({ type: 'watch', watch: updatedWatch }));
+  // The repository was renamed. Record the old name in `formerly` if it fits: older peers store unknown fields only up
+  // to a size limit. Otherwise set `since` to now, so that past events start no work.
+  const fitsFormerName = (existing.base ?? '').length + key.length <= Limits.baseBranchName;
   const historyFields = fitsFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
-  const watch = { ...current, ...watches.get(newKey), ...historyFields };
-  if (!isWatched(await service.command({ type: 'watch', watch }))) return false;
-  await service.command({ type: 'unwatch', key });
+  const watch = { ...updatedWatch, ...watches.get(newKey), ...historyFields };
+  if (!isWatchedReply(await service.sendCommand({ type: 'watch', watch }))) return false;
+  await service.sendCommand({ type: 'unwatch', key });
   return true;
 }
 
-const isWatched = ({ type }: Reply): boolean => type === 'watched';
+const isWatchedReply = ({ type }: Reply): boolean => type === 'watched';
 
-/** @throws ControlError if no PC can run an agent, because every labelled issue would then wait for one. */
+/** @throws ControlError if no PC can run an agent. Without an agent, every labelled issue would wait indefinitely. */
 function requireAgent(service: PeerService): void {
   const peers = service.view().peers();
   if (peers.some(({ advert }) => advert.executor !== null)) return;
@@ -222,11 +226,12 @@ async function withControlErrors<T>(operation: () => Promise<T>): Promise<T> {
   }
 }
 
-function localStatusJson(status: ReturnType<Watcher['status']>): WatchJson['here'] {
+/** Converts this PC's polling status for one repository to the control API's format. */
+function toLocalStatusJson(status: ReturnType<Watcher['status']>): WatchJson['here'] {
   if (status === null) return null;
-  const { lastLookAt, problem, refusals, mergeProblem } = status;
+  const { lastPollAt, problem, refusals, mergeProblem } = status;
   return {
-    lastLookAt: lastLookAt && toIsoString(lastLookAt),
+    lastLookAt: lastPollAt && toIsoString(lastPollAt),
     problem,
     ...(mergeProblem !== null && { mergeProblem }),
     refused: refusals.map((refusal) => ({ ...refusal, at: toIsoString(refusal.at) })),

@@ -1,6 +1,6 @@
 import { ForgeError } from '../../github/api/errors.ts';
 import type { RepositoryName } from '../../github/api/github.ts';
-import { type PullClient, toPullView } from '../../github/follow-up/client.ts';
+import { type PullClient, toPullStatus } from '../../github/follow-up/client.ts';
 import { digestOf } from '../../github/follow-up/overview.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
@@ -8,36 +8,44 @@ import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import type { WatchedIssues } from './watched-issues.ts';
 
 /**
- * Reports to the mesh the state of the pull requests that this PC opened in unwatched repositories. Users then see
- * merges there too.
+ * Polls the pull requests that this PC opened in unwatched repositories, and broadcasts their state to the mesh.
+ * Without this poll, users would not see merges in those repositories.
  * @throws ForgeError if GitHub does not answer.
  */
 export async function reportUnwatchedPulls(
   service: PeerService,
-  issues: Pick<WatchedIssues, 'ownPulls' | 'broadcastPulls'>,
+  issues: Pick<WatchedIssues, 'listMeshPulls' | 'broadcastPulls'>,
   client: PullClient,
   now: () => WallMs,
 ): Promise<void> {
-  for (const repository of unwatchedRepositories(service)) {
+  for (const repository of listUnwatchedRepositories(service)) {
     const updates: PullRequestStatus[] = [];
-    const openedHere = issues.ownPulls(repository).filter(({ task, told }) => {
+    const pullsOpenedByThisPc = issues.listMeshPulls(repository).filter(({ task, lastStatus }) => {
       const worker = task && service.view().task(task)?.state.attempts.at(-1)?.worker;
-      return worker === service.self && told?.state !== 'merged';
+      return worker === service.self && lastStatus?.state !== 'merged';
     });
-    const rows = await client.overview(
+    const overviewByNumber = await client.fetchFingerprints(
       repository,
-      openedHere.map(({ number }) => number),
+      pullsOpenedByThisPc.map(({ number }) => number),
     );
-    for (const { number, told } of rows === null ? [] : openedHere) {
-      const row = rows?.get(number);
-      const digest = row && digestOf(number, row, 'unwatched', now());
-      if (digest !== undefined && told?.digest === digest) {
-        updates.push({ ...told, at: now() });
+    for (const { number, lastStatus } of overviewByNumber === null ? [] : pullsOpenedByThisPc) {
+      const overview = overviewByNumber?.get(number);
+      const digest = overview && digestOf(number, overview, 'unwatched', now());
+      if (digest !== undefined && lastStatus?.digest === digest) {
+        updates.push({ ...lastStatus, at: now() });
         continue;
       }
       try {
-        const current = toPullView(repository, number, await client.read(repository, number, () => false), [], now());
-        updates.push(digest === undefined || current.checks === 'running' ? current : { ...current, digest });
+        const currentStatus = toPullStatus(
+          repository,
+          number,
+          await client.read(repository, number, () => false),
+          [],
+          now(),
+        );
+        updates.push(
+          digest === undefined || currentStatus.checks === 'running' ? currentStatus : { ...currentStatus, digest },
+        );
       } catch (error) {
         if (!(error instanceof ForgeError) || error.status === null) throw error;
         // The repository is gone or no longer readable. Skip its other pull requests, because each failure counts
@@ -49,7 +57,7 @@ export async function reportUnwatchedPulls(
   }
 }
 
-function unwatchedRepositories(service: PeerService): Iterable<RepositoryName> {
+function listUnwatchedRepositories(service: PeerService): Iterable<RepositoryName> {
   const view = service.view();
   const repositories = new Map<string, RepositoryName>();
   for (const { task } of view.tasks()) {
@@ -58,7 +66,7 @@ function unwatchedRepositories(service: PeerService): Iterable<RepositoryName> {
   }
   for (const { key, watch } of view.watches()) {
     repositories.delete(key);
-    // The watch under the repository's new name also covers pull requests under the former name.
+    // Skip a watched repository's former name too: the watch covers the pull requests under both names.
     if (watch.formerly !== undefined) repositories.delete(watch.formerly);
   }
   return repositories.values();

@@ -31,17 +31,17 @@ import { buildDraft, contentFromIssue, contentFromPrompt, type RequestOrigin } f
 import type { IdlePullCache } from './idle-pull-cache.ts';
 
 /**
- * The submitted task, or the reason for the refusal. `isFull` means that the submission can succeed once other tasks
- * have ended.
+ * The submitted task, or the reason for the refusal. `isFull` is true if the task limit was reached, so a retry can
+ * succeed once other tasks have ended.
  */
 export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
 
 /** Turns issues of watched repositories into tasks. */
 export class WatchedIssues implements WatcherMesh {
-  readonly #origin: RequestOrigin;
+  readonly #requestOrigin: RequestOrigin;
   readonly #service: PeerService;
   readonly #log: Log;
-  readonly #idlePulls: IdlePullCache | null;
+  readonly #idlePullCache: IdlePullCache | null;
   readonly #specialists: ReadonlyMap<string, unknown>;
 
   constructor(
@@ -49,12 +49,12 @@ export class WatchedIssues implements WatcherMesh {
     service: PeerService,
     { specialists }: SpecialistCatalogue,
     log: Log,
-    idlePulls: IdlePullCache | null = null,
+    idlePullCache: IdlePullCache | null = null,
   ) {
     this.#log = log;
-    this.#idlePulls = idlePulls;
-    // Drop warnings about individual issues: no user is present to read them.
-    this.#origin = { env, cwd: '/', note: () => {} };
+    this.#idlePullCache = idlePullCache;
+    // Discard per-issue warnings (`note`): a background submission has no terminal to print them to.
+    this.#requestOrigin = { env, cwd: '/', warn: () => {} };
     this.#service = service;
     this.#specialists = resolveSpecialists(specialists);
   }
@@ -64,27 +64,28 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   async advertisePollable(keys: Parameters<WatcherMesh['advertisePollable']>[0]): Promise<void> {
-    await this.#service.command({ type: 'polls', keys });
+    await this.#service.sendCommand({ type: 'polls', keys });
   }
 
+  /** Returns one entry for each task (round) that has this task key. */
   rounds(key: TaskKey): readonly (IssueRound & { readonly task: TaskId })[] {
     const view = this.#service.view();
     const rounds = view.rounds(key);
     return rounds.map(({ task, round, end, endedAt }) => {
-      // A retry inherits the first round's trigger, whose time is too early. Use the retry's creation time instead: the
-      // user may have requested it after the issue's work was stopped.
+      // Work out when the round was requested. A retry inherits the first round's trigger, so use the retry's creation
+      // time. With the trigger's time, a stop that came before the retry would also cancel the retry.
       const earlierRounds = rounds.filter((other) => other.round < round);
-      const lastEnd = wallMs(Math.max(0, ...earlierRounds.map((other) => other.endedAt ?? 0)));
+      const previousRoundEndedAt = wallMs(Math.max(0, ...earlierRounds.map((other) => other.endedAt ?? 0)));
       const taskView = view.task(task);
-      const { source, createdAt = lastEnd } = taskView?.task.body ?? {};
+      const { source, createdAt = previousRoundEndedAt } = taskView?.task.body ?? {};
       const trigger = source?.type === 'issue' ? source.trigger : undefined;
       const pull = end?.name === 'done' ? (end.result.pullRequest?.number ?? null) : null;
       const hasAsked = end?.name === 'failed' && end.question !== undefined;
-      const isRetry = trigger === undefined || trigger.at <= lastEnd;
-      const askedAt = wallMs(Math.max(lastEnd, isRetry ? createdAt : trigger.at));
+      const isRetry = trigger === undefined || trigger.at <= previousRoundEndedAt;
+      const askedAt = wallMs(Math.max(previousRoundEndedAt, isRetry ? createdAt : trigger.at));
       const merged = taskView?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
-      // Clamp the end time: with a slow clock, the round could seem to end before its trigger event, which would start
-      // the same work again.
+      // Never let the end time precede the request time, as it could if this PC's clock is behind. The trigger event
+      // would look unhandled and start the same work again.
       const endFields = {
         endedAt: endedAt && wallMs(Math.max(askedAt, endedAt)),
         pull,
@@ -93,17 +94,23 @@ export class WatchedIssues implements WatcherMesh {
       };
       // A failure needs no user attention if the task was pruned or retried.
       if (end?.name !== 'failed' || taskView === null || rounds.some((other) => other.round > round))
-        return { task, askedAt, ...endFields };
+        return { task, requestedAt: askedAt, ...endFields };
       const dismissedAt = taskView.resolution?.at ?? null;
-      return { task, askedAt, ...endFields, ...(dismissedAt === null ? { needsPerson: true } : { dismissedAt }) };
+      return {
+        task,
+        requestedAt: askedAt,
+        ...endFields,
+        ...(dismissedAt === null ? { needsPerson: true } : { dismissedAt }),
+      };
     });
   }
 
+  /** Whether this peer has reached the task limit. */
   isFull(): boolean {
     return this.#service.view().peersAtTaskLimit().includes(this.#service.self);
   }
 
-  /** Whether a specialist or a PC of the mesh has this specialty. */
+  /** Whether `name` is a specialist configured on this PC, or a specialty that any PC of the mesh advertises. */
   isSpecialty(name: string): boolean {
     const peers = this.#service.view().peers();
     return this.#specialists.has(name) || peers.some(({ advert }) => advert.specialties.includes(name));
@@ -114,7 +121,8 @@ export class WatchedIssues implements WatcherMesh {
       const result = (await this.#submitAnswer(repository, trigger)) ?? (await this.submit(repository, trigger));
       return 'refused' in result ? result.refused : null;
     } catch (error) {
-      // Treat a permanent error as a refusal, for example if an untrusted user has edited the issue since the trigger.
+      // Report a permanent error as a refusal. For example, an untrusted user may have edited the issue since the
+      // trigger event.
       if (error instanceof ForgeError && !isTransient(error)) return error.message;
       throw error;
     }
@@ -128,20 +136,24 @@ export class WatchedIssues implements WatcherMesh {
     { owner, name, budgetUsd, base }: WatchedRepository,
     triggerEvent: TriggerEvent,
   ): Promise<SubmitOutcome> {
-    const { issue: number, specialties: names } = triggerEvent;
+    const { issue: number, specialties } = triggerEvent;
     const trigger = toTriggerRecord(triggerEvent);
     const repository = { owner, name };
-    const issue = await fetchIssue(this.#origin.env, repository, number, { trigger });
+    const issue = await fetchIssue(this.#requestOrigin.env, repository, number, { trigger });
     if (issue.state === 'closed') return { refused: 'the issue is closed: reopen it first' };
     const flags = {
       priority: 'normal',
-      ...(names.length > 0 && { requires: names }),
+      ...(specialties.length > 0 && { requires: specialties }),
       ...(budgetUsd !== null && { budgetUsd }),
       ...(base !== undefined && { base }),
     } as const;
-    const { source, ...draft } = await buildDraft(this.#origin, flags, contentFromIssue(this.#origin, issue));
+    const { source, ...draft } = await buildDraft(
+      this.#requestOrigin,
+      flags,
+      contentFromIssue(this.#requestOrigin, issue),
+    );
     const triggeredSource = source.type === 'issue' ? { ...source, trigger } : source;
-    const reply = await this.#service.command({
+    const reply = await this.#service.sendCommand({
       type: 'submit',
       draft: draftSchema.parse({ ...draft, source: triggeredSource }),
       again: false,
@@ -151,23 +163,23 @@ export class WatchedIssues implements WatcherMesh {
     return { task: reply.task };
   }
 
-  /** If the issue's agent has asked a question, submits the comment as the answer. Otherwise returns null. */
+  /** Submits a comment as the answer to the agent's question. Returns null if the issue has no open question. */
   async #submitAnswer(repository: RepositoryName, { issue, text }: TriggerEvent): Promise<SubmitOutcome | null> {
     const view = this.#service.view();
-    const latest = view
+    const latestRound = view
       .rounds(issueKey(repository, issue))
       .toSorted((a, b) => a.round - b.round)
       .at(-1);
     const answer = stripPeerCommand(text);
-    if (latest?.end?.name !== 'failed' || latest.end.question === undefined || answer === '') return null;
-    const reply = await this.#service.command({ type: 'retry', task: latest.task, answer });
-    // If the question was already answered, return null, so this comment starts another round.
+    if (latestRound?.end?.name !== 'failed' || latestRound.end.question === undefined || answer === '') return null;
+    const reply = await this.#service.sendCommand({ type: 'retry', task: latestRound.task, answer });
+    // If the question was already answered, return null. The caller then submits the comment as a new round.
     return 'task' in reply ? { task: reply.task } : null;
   }
 
   /**
-   * Forwards a comment as a note to the matching running tasks. `keyOrPrefix` is an issue's task key, or the key prefix
-   * of a pull request's follow-ups.
+   * Forwards a GitHub comment to running tasks as a note (a user's message to the agent). `keyOrPrefix` selects the
+   * tasks: an issue's task key, or the key prefix that a pull request's follow-up tasks share.
    */
   async sendNote(keyOrPrefix: string, { by, at, comment, text }: TriggerEvent): Promise<void> {
     const message = stripPeerCommand(text);
@@ -178,9 +190,9 @@ export class WatchedIssues implements WatcherMesh {
         ? source.type !== 'pull' || answeredCommentIds(source).includes(comment)
         : key !== keyOrPrefix;
       const round = this.rounds(key).find((candidate) => candidate.task === task.id);
-      if (isUnrelated || isTerminal(state) || round === undefined || round.askedAt >= at) continue;
+      if (isUnrelated || isTerminal(state) || round === undefined || round.requestedAt >= at) continue;
       const note = { key: commentKey(comment), by: by?.login ?? 'ghost', at, text: message };
-      await this.#service.command({ type: 'note', task: task.id, note });
+      await this.#service.sendCommand({ type: 'note', task: task.id, note });
     }
   }
 
@@ -199,17 +211,17 @@ export class WatchedIssues implements WatcherMesh {
   async stop(key: TaskKey, { event, by, at }: TriggerEvent): Promise<void> {
     const closedReason = `the issue was closed${by === null ? ', moved or deleted' : ` by ${by.login}`}`;
     const reason = event === 'closed' ? closedReason : `stopped by ${by?.login} on GitHub`;
-    // This PC's clock may be behind GitHub's.
+    // This PC's clock may be behind GitHub's, so never date the dismissal before the event.
     const now = wallMs(Math.max(at, Date.now()));
     const resolution = { state: 'dismissed', at: now, by: by?.login ?? null } as const;
-    for (const { task, askedAt, endedAt, needsPerson } of this.rounds(key)) {
-      if (askedAt > at) continue;
-      if (endedAt === null) await this.#service.command({ type: 'cancel', task, reason });
-      else if (needsPerson === true) await this.#service.command({ type: 'resolve', task, resolution });
+    for (const { task, requestedAt, endedAt, needsPerson } of this.rounds(key)) {
+      if (requestedAt > at) continue;
+      if (endedAt === null) await this.#service.sendCommand({ type: 'cancel', task, reason });
+      else if (needsPerson === true) await this.#service.sendCommand({ type: 'resolve', task, resolution });
     }
   }
 
-  ownPulls(repository: RepositoryName): readonly TrackedPull[] {
+  listMeshPulls(repository: RepositoryName): readonly TrackedPull[] {
     const key = watchKeyOf(repository);
     const pulls = new Map<number, TrackedPull>();
     for (const { task, state, pull } of this.#service.view().tasks()) {
@@ -220,28 +232,28 @@ export class WatchedIssues implements WatcherMesh {
       const round = this.rounds(body.key).find((candidate) => candidate.task === task.id);
       const issue =
         body.source.type === 'issue' && round !== undefined
-          ? { number: body.source.number, askedAt: round.askedAt }
+          ? { number: body.source.number, askedAt: round.requestedAt }
           : null;
-      const lastReported = pull ?? this.#idlePulls?.get({ repository: key, number: pullRequest.number }) ?? null;
+      const lastReported = pull ?? this.#idlePullCache?.get({ repository: key, number: pullRequest.number }) ?? null;
       pulls.set(pullRequest.number, {
         number: pullRequest.number,
         task: task.id,
         issue,
-        heard: noteCommentIds(state),
-        told: lastReported,
+        acknowledgedCommentIds: noteCommentIds(state),
+        lastStatus: lastReported,
       });
     }
     return [...pulls.values()];
   }
 
-  followUps(prefix: string): readonly FollowUpTask[] {
+  listFollowUps(prefix: string): readonly FollowUpTask[] {
     return this.#tasksWithPrefix(prefix).map(({ task: { body }, state }) => ({
       key: body.key,
       hasEnded: isTerminal(state),
-      threads: body.source.type === 'pull' ? body.source.threads : [],
+      threadIds: body.source.type === 'pull' ? body.source.threads : [],
       cancelledAt: state.phase.name === 'cancelled' ? endTimeOf(body, state) : null,
       commit: state.phase.name === 'done' ? state.phase.result.commit : null,
-      answered:
+      answeredCommentIds:
         state.phase.name === 'done' && body.source.type === 'pull'
           ? [...answeredCommentIds(body.source), ...noteCommentIds(state)]
           : [],
@@ -249,29 +261,29 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   async submitFollowUp(
-    firstTaskId: TaskId | null,
+    originalTaskId: TaskId | null,
     draft: FollowUpDraft,
     repository: FollowedRepository,
   ): Promise<boolean> {
-    const firstTask = firstTaskId === null ? null : this.#service.view().task(firstTaskId);
-    if (firstTaskId !== null && firstTask === null) return true;
+    const originalTask = originalTaskId === null ? null : this.#service.view().task(originalTaskId);
+    if (originalTaskId !== null && originalTask === null) return true;
     const baseDraft =
-      firstTask === null ? await this.#draftForForeignPull(draft, repository) : draftOfTask(firstTask.task);
+      originalTask === null ? await this.#draftForExternalPull(draft, repository) : draftOfTask(originalTask.task);
     const { budgetUsd } = baseDraft.limits;
-    // The first task and all follow-ups share one budget.
+    // The task that opened the pull request and all its follow-up tasks share one budget.
     const tasks = [
-      ...(firstTask === null ? [] : [firstTask]),
+      ...(originalTask === null ? [] : [originalTask]),
       ...this.#tasksWithPrefix(extractPullKeyPrefix(draft.key)),
     ];
     const spentUsd = tasks.reduce((sum, { state }) => addUsd(sum, state.spentUsd), 0);
     const unspentUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
     if (unspentUsd === 0) {
-      this.warnOfPull(repository, draft.source.number, 'its budget is spent');
+      this.warnFollowUpProblem(repository, draft.source.number, 'its budget is spent');
       return true;
     }
     const limits = { ...baseDraft.limits, budgetUsd: unspentUsd };
-    const source = firstTask === null ? draft.source : { ...draft.source, origin: formatOriginTask(baseDraft) };
-    const reply = await this.#service.command({
+    const source = originalTask === null ? draft.source : { ...draft.source, origin: formatOriginTask(baseDraft) };
+    const reply = await this.#service.sendCommand({
       type: 'submit',
       draft: draftSchema.parse({ ...baseDraft, ...draft, source, limits }),
       again: false,
@@ -279,23 +291,27 @@ export class WatchedIssues implements WatcherMesh {
     return reply.type !== 'refused';
   }
 
-  /** Builds the base draft for a follow-up on a pull request that the mesh did not create. */
-  #draftForForeignPull({ prompt }: FollowUpDraft, { owner, name, budgetUsd }: FollowedRepository): Promise<Draft> {
+  /** Builds the default task draft for a follow-up on a pull request that the mesh did not open. */
+  #draftForExternalPull({ prompt }: FollowUpDraft, { owner, name, budgetUsd }: FollowedRepository): Promise<Draft> {
     const flags = { priority: 'normal', ...(budgetUsd !== null && { budgetUsd }) } as const;
-    return buildDraft(this.#origin, flags, contentFromPrompt({ prompt, repository: { type: 'github', owner, name } }));
+    return buildDraft(
+      this.#requestOrigin,
+      flags,
+      contentFromPrompt({ prompt, repository: { type: 'github', owner, name } }),
+    );
   }
 
   async cancelFollowUps(prefix: string, reason: string): Promise<void> {
     for (const { task, state } of this.#tasksWithPrefix(prefix)) {
-      if (!isTerminal(state)) await this.#service.command({ type: 'cancel', task: task.id, reason });
+      if (!isTerminal(state)) await this.#service.sendCommand({ type: 'cancel', task: task.id, reason });
     }
   }
 
-  warnOfPull({ owner, name }: RepositoryName, number: number, problem: string): void {
+  warnFollowUpProblem({ owner, name }: RepositoryName, number: number, problem: string): void {
     this.#log('warn', 'watch', { reason: `${owner}/${name}#${number} gets no follow-up: ${problem}` });
   }
 
-  warnOfMerging({ owner, name }: RepositoryName, problem: string): void {
+  warnAutoMergeProblem({ owner, name }: RepositoryName, problem: string): void {
     this.#log('warn', 'watch', { reason: `${owner}/${name} gets no auto-merge: ${problem}` });
   }
 
@@ -306,10 +322,13 @@ export class WatchedIssues implements WatcherMesh {
 
   async broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void> {
     for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
-      await this.#service.command({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
+      await this.#service.sendCommand({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
   }
 
-  /** Saves the idle pull request cache. Every PC does this, because any PC may become the poller after a restart. */
+  /**
+   * Saves the cache of pull requests that need no action. Every PC saves it, because any PC may become the poller after
+   * a restart.
+   */
   async saveIdlePulls(): Promise<void> {
     const pulls = this.#service
       .view()
@@ -318,9 +337,9 @@ export class WatchedIssues implements WatcherMesh {
         const { repository } = task.body;
         const number = state.phase.name === 'done' ? state.phase.result.pullRequest?.number : undefined;
         if (repository.type !== 'github' || number === undefined || isPastFollowPeriod(state)) return [];
-        return pull ?? this.#idlePulls?.get({ repository: watchKeyOf(repository), number }) ?? [];
+        return pull ?? this.#idlePullCache?.get({ repository: watchKeyOf(repository), number }) ?? [];
       });
-    await this.#idlePulls?.save(pulls);
+    await this.#idlePullCache?.save(pulls);
   }
 }
 

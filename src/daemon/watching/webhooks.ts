@@ -9,16 +9,19 @@ import type { HttpAddress } from '../../peer/home/address.ts';
 
 export const webhookPath = '/webhook/github';
 
-/** An issue and a comment can each have 64 KiB of text, and escaping can multiply that. */
+/**
+ * Maximum size of a webhook body. A payload can hold an issue and a comment of 64 KiB each, and escaping can multiply
+ * their size.
+ */
 const maxBodyBytes = 4 * 1024 * 1024;
-/** Bounds memory use: a body must be read in full before its signature can be verified. */
+/** Limits memory use: each connection buffers its whole body before the signature can be verified. */
 const maxConnections = 20;
 
 /**
  * Returns GITHUB_WEBHOOK_SECRET.
- * @throws CliError if it is unset, because anyone could then start work.
+ * @throws CliError if the variable is unset. Without a secret, anyone could forge a webhook and start work.
  */
-export function webhookSecret({ env }: Pick<ProcessContext, 'env'>): string {
+export function requireWebhookSecret({ env }: Pick<ProcessContext, 'env'>): string {
   const secret = env.GITHUB_WEBHOOK_SECRET ?? '';
   if (secret !== '') return secret;
   throw usageError(
@@ -33,15 +36,17 @@ export function webhookSecret({ env }: Pick<ProcessContext, 'env'>): string {
 export async function startWebhookListener(
   context: ProcessContext,
   { webhook: address }: { readonly webhook: HttpAddress | null },
-  deliver: (delivery: WebhookDelivery) => void,
+  onDelivery: (delivery: WebhookDelivery) => void,
 ): Promise<HttpListener | null> {
   if (address === null) return null;
-  const app = createWebhookApp(webhookSecret(context), deliver);
-  return listenOn(address, app.fetch, maxConnections, { what: 'the webhook', flag: '--webhook' });
+  const app = createWebhookApp(requireWebhookSecret(context), onDelivery);
+  return listenOn(address, app.fetch, maxConnections, { label: 'the webhook', flag: '--webhook' });
 }
 
-/** Creates the webhook handler, which responds without waiting for `deliver`. `deliver` must not throw. */
-export function createWebhookApp(secret: string, deliver: (delivery: WebhookDelivery) => void): Hono {
+/**
+ * Creates the HTTP app that receives webhooks. The app responds without waiting for `onDelivery`, which must not throw.
+ */
+export function createWebhookApp(secret: string, onDelivery: (delivery: WebhookDelivery) => void): Hono {
   const app = new Hono();
   app.notFound((c) => c.text('Not Found', 404));
   app.use(bodyLimit({ maxSize: maxBodyBytes, onError: (c) => c.text('Payload Too Large', 413) }));
@@ -52,7 +57,7 @@ export function createWebhookApp(secret: string, deliver: (delivery: WebhookDeli
     const payload = parsePayload(body, c.req.header('content-type') ?? '');
     if (payload === undefined) return c.text('The body is not JSON', 400);
     const delivery = fromWebhook(payload);
-    if (delivery !== null) deliver(delivery);
+    if (delivery !== null) onDelivery(delivery);
     return c.text('Accepted', 202);
   });
   return app;

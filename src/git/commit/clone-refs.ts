@@ -4,8 +4,8 @@ import { readRegularFile } from '../../base/files/regular-file.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 
 /**
- * A clone's HEAD. This module reads `.git` as plain files, because git must never run in a clone that an agent could
- * write to.
+ * A clone's HEAD. This module reads `.git` as plain files instead of running git, because an agent could have added
+ * hooks or config that run code.
  */
 
 export interface Head {
@@ -15,9 +15,10 @@ export interface Head {
   readonly commit: CommitId | null;
 }
 
+/** A commit at the end of a line of work: a branch, a tag, a stash or an abandoned detached HEAD. */
 export interface Tip {
   /** A description for users, such as "the branch `fix`". */
-  readonly name: string;
+  readonly description: string;
   readonly commit: CommitId;
   readonly isStash: boolean;
 }
@@ -25,12 +26,12 @@ export interface Tip {
 const noHead: Head = { branch: null, commit: null };
 
 /** Whether `.git` is a real directory, and not a symlink, a file or missing. */
-export async function hasRepository(clone: string): Promise<boolean> {
+export async function hasGitFolder(clone: string): Promise<boolean> {
   return (await lstat(join(clone, '.git')).catch(() => null))?.isDirectory() ?? false;
 }
 
 export async function readHead(clone: string): Promise<Head> {
-  if (!(await hasRepository(clone))) return noHead;
+  if (!(await hasGitFolder(clone))) return noHead;
   const gitDir = join(clone, '.git');
   return resolveHead(await readOrEmpty(join(gitDir, 'HEAD')), gitDir);
 }
@@ -40,8 +41,8 @@ async function resolveHead(text: string, gitDir: string): Promise<Head> {
   const branch = /^ref: refs\/heads\/([^\0-\x20~^:?*[\\\x7f]+)$/.exec(head)?.[1];
   if (branch === undefined) return { branch: null, commit: commitOrNull(head) };
   if (branch.split('/').includes('..')) return noHead;
-  const loose = commitOrNull((await readOrEmpty(join(gitDir, 'refs', 'heads', branch))).trim());
-  return { branch, commit: loose ?? (await readPackedRefs(gitDir)).get(`refs/heads/${branch}`) ?? null };
+  const looseRefCommit = commitOrNull((await readOrEmpty(join(gitDir, 'refs', 'heads', branch))).trim());
+  return { branch, commit: looseRefCommit ?? (await readPackedRefs(gitDir)).get(`refs/heads/${branch}`) ?? null };
 }
 
 /**
@@ -49,7 +50,7 @@ async function resolveHead(text: string, gitDir: string): Promise<Head> {
  * commits abandoned on a detached HEAD.
  */
 export async function readTips(clone: string): Promise<readonly Tip[]> {
-  if (!(await hasRepository(clone))) return [];
+  if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
   const refs = new Map(await readPackedRefs(gitDir));
   for (const name of await readdir(join(gitDir, 'refs'), { recursive: true }).catch(() => [])) {
@@ -58,7 +59,9 @@ export async function readTips(clone: string): Promise<readonly Tip[]> {
   }
   const tips = [...refs].flatMap(([ref, commit]) => {
     const [, kind, name] = /^refs\/(heads|tags|stash)\/?(.*)$/s.exec(ref) ?? [];
-    return kind === undefined ? [] : [{ name: describeRef(kind, name ?? ''), commit, isStash: kind === 'stash' }];
+    return kind === undefined
+      ? []
+      : [{ description: describeRef(kind, name ?? ''), commit, isStash: kind === 'stash' }];
   });
   return [...tips, ...(await readAbandonedCommits(gitDir))];
 }
@@ -67,25 +70,25 @@ const describeRef = (kind: string, name: string): string =>
   kind === 'stash' ? 'the stash' : `the ${kind === 'heads' ? 'branch' : 'tag'} \`${name}\``;
 
 /**
- * Finds commits abandoned on a detached HEAD. Parses the reflog, whose lines are `<from> <to> <who> <when>\tcheckout:
- * moving from X to Y`. X is a commit id if HEAD was detached.
+ * Finds commits abandoned on a detached HEAD, by parsing the reflog. In a `checkout: moving from X to Y` entry, X is a
+ * commit id if HEAD was detached.
  */
 async function readAbandonedCommits(gitDir: string): Promise<readonly Tip[]> {
   const reflog = await readOrEmpty(join(gitDir, 'logs', 'HEAD'));
   const checkouts = [...reflog.matchAll(/\tcheckout: moving from ([0-9a-f]{40,64}) to /g)].slice(-maxAbandonedCommits);
   return checkouts.flatMap(([, id = '']) => {
     const commit = commitOrNull(id);
-    return commit === null ? [] : [{ name: `the commit ${id.slice(0, 10)}`, commit, isStash: false }];
+    return commit === null ? [] : [{ description: `the commit ${id.slice(0, 10)}`, commit, isStash: false }];
   });
 }
 
 const maxAbandonedCommits = 20;
 
 /**
- * Whether HEAD moved from `from` to `to` only through `git commit`, with or without `--amend`. If so, the index is
- * still based on `from`.
+ * Whether HEAD moved from `from` to `to` only through `git commit`, with or without `--amend`. If so, no checkout or
+ * reset has replaced the index since `from`.
  */
-export async function hasOnlyCommitted(clone: string, from: CommitId, to: CommitId): Promise<boolean> {
+export async function hasMovedOnlyByCommits(clone: string, from: CommitId, to: CommitId): Promise<boolean> {
   const reflog = await readOrEmpty(join(clone, '.git', 'logs', 'HEAD'));
   let current: string = to;
   for (const [, before, after, action] of [...reflog.matchAll(/^(\w+) (\w+) .*\t(\w+)/gm)].reverse()) {
@@ -105,15 +108,15 @@ export interface Worktree {
 
 /** Lists the worktrees from `git worktree add` that still exist. */
 export async function readWorktrees(clone: string): Promise<readonly Worktree[]> {
-  if (!(await hasRepository(clone))) return [];
+  if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
   const names = await readdir(join(gitDir, 'worktrees')).catch(() => []);
   const worktrees = await Promise.all(
     names.map(async (name) => {
-      const link = (await readOrEmpty(join(gitDir, 'worktrees', name, 'gitdir'))).trim();
-      if (link === '' || !(await exists(link))) return [];
+      const gitFilePath = (await readOrEmpty(join(gitDir, 'worktrees', name, 'gitdir'))).trim();
+      if (gitFilePath === '' || !(await exists(gitFilePath))) return [];
       const { commit } = await resolveHead(await readOrEmpty(join(gitDir, 'worktrees', name, 'HEAD')), gitDir);
-      return [{ folder: dirname(link), commit }];
+      return [{ folder: dirname(gitFilePath), commit }];
     }),
   );
   return worktrees.flat();
@@ -124,10 +127,10 @@ export async function isPristineClone(folder: string): Promise<boolean> {
   const { commit } = await readHead(folder);
   if (commit === null) return false;
   const gitDir = join(folder, '.git');
-  const packed = [...(await readPackedRefs(gitDir))].flatMap(([ref, id]) =>
+  const packedRemoteCommits = [...(await readPackedRefs(gitDir))].flatMap(([ref, id]) =>
     ref.startsWith('refs/remotes/') ? [id] : [],
   );
-  if (packed.includes(commit)) return true;
+  if (packedRemoteCommits.includes(commit)) return true;
   const remotes = join(gitDir, 'refs', 'remotes');
   const names = await readdir(remotes, { recursive: true }).catch(() => []);
   return (await Promise.all(names.map((name) => readOrEmpty(join(remotes, name))))).some(
@@ -137,22 +140,25 @@ export async function isPristineClone(folder: string): Promise<boolean> {
 
 const exists = async (path: string): Promise<boolean> => (await lstat(path).catch(() => null)) !== null;
 
-/** Whether the agent has run `git fetch` or `git pull`. The peer's own fetches do not write FETCH_HEAD. */
+/**
+ * Whether the agent has run `git fetch` or `git pull`. Only those write FETCH_HEAD, because the peer fetches with
+ * `--no-write-fetch-head`.
+ */
 export const hasFetched = (clone: string): Promise<boolean> => exists(join(clone, '.git', 'FETCH_HEAD'));
 
 /** Operations that the agent may have left unfinished, each with the path in `.git` that indicates it. */
-const operations = [
+const operationMarkers = [
   ['rebase', 'rebase-merge'],
   ['am', 'rebase-apply/applying'],
   ['rebase', 'rebase-apply'],
   ['cherry-pick', 'sequencer'],
   ['bisect', 'BISECT_LOG'],
 ] as const;
-export type GitOperation = (typeof operations)[number][0];
+export type GitOperation = (typeof operationMarkers)[number][0];
 
-export async function readOperation(clone: string): Promise<GitOperation | null> {
-  if (!(await hasRepository(clone))) return null;
-  for (const [operation, path] of operations) {
+export async function readUnfinishedOperation(clone: string): Promise<GitOperation | null> {
+  if (!(await hasGitFolder(clone))) return null;
+  for (const [operation, path] of operationMarkers) {
     if (await exists(join(clone, '.git', path))) return operation;
   }
   return null;
@@ -169,7 +175,7 @@ async function readPackedRefs(gitDir: string): Promise<ReadonlyMap<string, Commi
   );
 }
 
-/** Far larger than any legitimate HEAD or list of refs. */
+/** Maximum size of a file to read from `.git`. Far larger than any legitimate ref file. */
 const maxRefBytes = 4 * 1024 * 1024;
 
 const readOrEmpty = async (path: string): Promise<string> => (await readRegularFile(path, maxRefBytes)) ?? '';

@@ -5,15 +5,18 @@ import { GitError, type GitOptions, git } from '../git.ts';
 import { gitOutput } from '../git-queries.ts';
 import { formatSignOff, stripSignOff } from './sign-off.ts';
 
-/** If signing takes longer, the signing tool is probably waiting for a passphrase. */
+/** Timeout for signing a commit. A slower signing tool is probably waiting for a passphrase. */
 const signTimeoutMs = 10_000;
 
 export interface GitIdentity {
   readonly name: string;
   readonly email: string;
-  /** Options for git, if the user signs commits. */
+  /** The `-c key=value` arguments that configure commit signing. Absent if commits are not signed. */
   readonly signing?: readonly string[];
-  /** Set if the user signs commits, but git cannot sign without their interaction. */
+  /**
+   * Set if the user has enabled signing, but commits stay unsigned because signing needs interaction, such as a
+   * passphrase.
+   */
   readonly isUnsigned?: true;
   /** Set if the user allows the peer to add `Signed-off-by` in their name. */
   readonly signsOff?: true;
@@ -32,7 +35,7 @@ const agentCoAuthorPattern = new RegExp(`^[ \\t]*(?:${agentCoAuthors})[ \\t]*$\\
 
 /** The `Mesh-Review` trailer: `codex 2`, or `codex failed`. */
 export interface ReviewTrailer {
-  /** The name of the reviewer's executor. */
+  /** The name of the executor that reviewed the change, such as `codex`. */
   readonly by: string;
   /** The number of problems that the reviewer found. Null if the review failed. */
   readonly remarks: number | null;
@@ -43,7 +46,7 @@ export interface CommitMetadata {
   readonly title: string;
   readonly task: TaskId;
   readonly attempt: number;
-  /** See `eventOf`. */
+  /** The id of the event that the task responds to, from `eventIdOf`. Duplicate tasks share this id. */
   readonly event: string;
   /** Whether the repository's tests passed. Null if they did not run. */
   readonly verified: boolean | null;
@@ -73,11 +76,11 @@ export async function commitTree(
   const committer = { GIT_COMMITTER_NAME: name, GIT_COMMITTER_EMAIL: email };
   const env = { ...options.env, ...author, ...committer };
   // Change the comment character, or git would remove lines that begin with `#`, such as headings.
-  const noComments = ['-c', 'core.commentChar=\u0001'];
+  const commentCharArgs = ['-c', 'core.commentChar=\u0001'];
   const trailerArgs = [...trailers, ...(signsOff ? [formatSignOff(identity)] : [])].map(
     (trailer) => `--trailer=${trailer}`,
   );
-  const interpretArgs = [...noComments, 'interpret-trailers', '--no-divider', ...trailerArgs];
+  const interpretArgs = [...commentCharArgs, 'interpret-trailers', '--no-divider', ...trailerArgs];
   const input = (await git(interpretArgs, { ...options, input: `${stripSignOff(message, identity)}\n` })).stdout;
   const createCommit = async (
     globalArgs: readonly string[],
@@ -110,10 +113,7 @@ export function buildCommitMessage(title: string, agentMessages: readonly string
   return clip([...(bodies.length === 1 ? [] : [subject]), ...bodies].join('\n\n'), 64 * 1024);
 }
 
-/**
- * Returns the co-author trailer. Earlier commits get only this trailer, and the last commit also gets the mesh's
- * trailers.
- */
+/** Returns the `Co-authored-by` trailer, or an empty list if there is no co-author. */
 export const coAuthorTrailers = (coAuthor: GitIdentity | null): readonly string[] =>
   coAuthor === null ? [] : [formatCoAuthor(coAuthor)];
 
@@ -126,14 +126,17 @@ export const trailersOf = ({ task, attempt, event, verified, review, coAuthor }:
   ...coAuthorTrailers(coAuthor),
 ];
 
-/** Whether a commit message's trailers mark it as the work of this task or of a duplicate task. */
+/** Whether a commit message's trailers name this task, or another task for the same event. */
 export const isWorkOf = ({ task, event }: Pick<CommitMetadata, 'task' | 'event'>, message: string): boolean =>
   message.split(/\r?\n/).some((line) => line === `Mesh-Task: ${task}` || line === `Mesh-Event: ${event}`);
 
-export const readMessage = (commit: CommitId, options: GitOptions): Promise<string> =>
+export const readCommitMessage = (commit: CommitId, options: GitOptions): Promise<string> =>
   gitOutput(['log', '-1', '--format=%B', commit], options);
 
-/** Removes the mesh's trailers, which do not apply to the next commit. The agent may also have forged some. */
+/**
+ * Removes the `Mesh-*` and agent co-author trailers, so that the message can be reused for a new commit. The old values
+ * may be stale, or forged by the agent.
+ */
 export const stripMeshTrailers = (message: string): string =>
   sanitizeForForge(
     message
@@ -149,16 +152,16 @@ export type CommitChecks = Pick<CommitMetadata, 'verified' | 'review'>;
  * Reads the test and review trailers. Use only on commits that the mesh made, because an agent's commit could claim
  * anything.
  */
-export async function readChecks(commit: CommitId, options: GitOptions): Promise<CommitChecks> {
+export async function readCheckTrailers(commit: CommitId, options: GitOptions): Promise<CommitChecks> {
   const readTrailer = (key: string): Promise<string> =>
     gitOutput(['log', '-1', `--format=%(trailers:key=${key},valueonly)`, commit], options);
   return {
-    verified: parseVerified(await readTrailer('Mesh-Verify')),
-    review: parseReview(await readTrailer('Mesh-Review')),
+    verified: parseVerifyTrailer(await readTrailer('Mesh-Verify')),
+    review: parseReviewTrailer(await readTrailer('Mesh-Review')),
   };
 }
 
-export function parseVerified(trailer: string | undefined): boolean | null {
+export function parseVerifyTrailer(trailer: string | undefined): boolean | null {
   switch (trailer?.trim()) {
     case 'passed':
       return true;
@@ -169,7 +172,7 @@ export function parseVerified(trailer: string | undefined): boolean | null {
   }
 }
 
-export function parseReview(trailer: string | undefined): ReviewTrailer | null {
+export function parseReviewTrailer(trailer: string | undefined): ReviewTrailer | null {
   const [, by, remarks] = /^([a-z-]{1,50}) (\d{1,2}|failed)$/.exec(trailer?.trim() ?? '') ?? [];
   if (by === undefined || remarks === undefined) return null;
   return { by, remarks: remarks === 'failed' ? null : Number(remarks) };

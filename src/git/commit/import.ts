@@ -10,7 +10,7 @@ import type { Artifacts } from './staging/artifacts.ts';
 import type { IndexFile } from './staging/index-files.ts';
 
 /** The folders and commits needed to read an agent's work. */
-export interface WorkRequest {
+export interface ReadWorkRequest {
   readonly clone: string;
   /** The bare repository to create, from which the work is published. */
   readonly publishDir: string;
@@ -18,33 +18,40 @@ export interface WorkRequest {
   /** A temporary folder that only the peer uses. */
   readonly scratch: string;
   readonly base: CommitId;
-  /** The files of the base, if already known. */
-  readonly files?: readonly IndexFile[] | undefined;
+  /** The files of the base commit, if the caller has already listed them. */
+  readonly baseFiles?: readonly IndexFile[] | undefined;
   /** The commit that the agent started from: the base, or the saved work of an earlier attempt. */
   readonly start: CommitId;
-  /** The commit that was merged into the clone's files before the agent started. */
+  /**
+   * The commit that the peer merged into the clone's working tree before the agent started. Null if there was no merge.
+   */
   readonly merged: CommitId | null;
   /** The submodules in the clone, as a map from path to mirror folder. */
   readonly submodules: ReadonlyMap<string, string>;
+  /** Changes that tests or tools made to the clone. They are not part of the work. */
   readonly artifacts: Artifacts;
-  readonly lent?: readonly LentFile[] | undefined;
+  /** The user's private files that were copied into the clone. They must never be published. */
+  readonly lentFiles?: readonly LentFile[] | undefined;
   readonly signal: AbortSignal;
 }
 
-export const publishGitOptions = ({ publishDir, signal }: WorkRequest): GitOptions => ({ gitDir: publishDir, signal });
+export const publishGitOptions = ({ publishDir, signal }: ReadWorkRequest): GitOptions => ({
+  gitDir: publishDir,
+  signal,
+});
 
 /**
- * Creates the repository from which the work is published. It borrows the mirror's objects, and copies the settings
- * that `git init` detected for the mirror's file system.
+ * Creates the bare repository from which the work is published. The repository reads the mirror's objects through
+ * `alternates`. It reuses the mirror's config, which has the file system settings that `git init` detected.
  */
 export async function initPublishRepository({
   base,
   mirrorDir,
   publishDir,
-}: Pick<WorkRequest, 'base' | 'mirrorDir' | 'publishDir'>): Promise<void> {
+}: Pick<ReadWorkRequest, 'base' | 'mirrorDir' | 'publishDir'>): Promise<void> {
   const config = await readFile(join(mirrorDir, 'config'), 'utf8');
-  // An older peer may have let git 3 create the mirror with reftable storage. A copy of its config would lack the
-  // tables.
+  // A mirror may use reftable storage, the default in git 3. Its config would not work without the table files, so run
+  // `git init` instead.
   if (/^\s*refstorage\b/im.test(config)) await initBare(publishDir, base);
   else {
     for (const folder of ['refs', join('objects', 'info')]) await mkdir(join(publishDir, folder), { recursive: true });
@@ -54,18 +61,25 @@ export async function initPublishRepository({
   await writeFile(join(publishDir, 'objects', 'info', 'alternates'), `${join(mirrorDir, 'objects')}\n`);
 }
 
-/** Copies objects from a repository that an agent could write to. git verifies each object as it unpacks it. */
-export async function importObjects(request: WorkRequest, revisions: readonly string[], env: Record<string, string>) {
+/**
+ * Copies objects into the publish repository from a repository that an agent could write to. `env` gives git access to
+ * the source. git verifies each imported object.
+ */
+export async function importObjects(
+  request: ReadWorkRequest,
+  revisions: readonly string[],
+  env: Record<string, string>,
+) {
   const { scratch, signal } = request;
   const prefix = join(scratch, 'import');
   // Prefer speed to size: the push computes deltas anyway.
   const fastPackArgs = ['-c', 'pack.compression=1', 'pack-objects', '--window=0'];
-  const pack = await gitOutput([...fastPackArgs, '--revs', '--quiet', '--end-of-options', prefix], {
+  const packHash = await gitOutput([...fastPackArgs, '--revs', '--quiet', '--end-of-options', prefix], {
     ...publishGitOptions(request),
     input: revisions.map((revision) => `${revision}\n`).join(''),
     env,
   }).catch(rethrowAsBadResult);
-  const inputFile = `${prefix}-${pack}.pack`;
+  const inputFile = `${prefix}-${packHash}.pack`;
   await git(['index-pack', '--strict', '--stdin'], { ...publishGitOptions(request), inputFile, signal });
 }
 

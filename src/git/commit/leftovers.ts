@@ -15,7 +15,7 @@ import type { SnapshotRequest, Work } from './work.ts';
 export interface CleanedWork {
   readonly work: Work;
   /** The files and new folders that were excluded. */
-  readonly leftOut: readonly string[];
+  readonly excludedPaths: readonly string[];
 }
 
 /** Matches runtime output: logs, core dumps, and the side files of an open database. */
@@ -26,15 +26,15 @@ const likelyGeneratedPattern =
   /(?:^|\/)(?:dist|build|out|tmp|coverage|test-results|[\w-]+-reports?)\/|\.(?:db|sqlite3?)$|(?:^|\/)\.env$/;
 
 /**
- * Excludes files that are probably not part of the work:
+ * Removes files from the work that the agent probably left by accident:
  *
  * - lock files that a package manager wrote as a side effect,
  * - runtime output such as logs,
  * - symlinks to this PC's home or temp folder,
- * - new files that existed when the agent committed, and that it did not commit.
+ * - new files that already existed at the agent's last commit, but that the agent did not commit.
  *
- * When in doubt, a file is kept: if the task or the change mentions it, if the repository has similar files, or if
- * there is no other work. The pull request lists the excluded files. `agentPaths` are the files that the agent changed.
+ * A file is kept if the task or the change mentions it, if the repository has similar files, or if there is no other
+ * work. `agentPaths` are the files that the agent changed.
  */
 export async function excludeLeftovers(
   request: SnapshotRequest,
@@ -42,29 +42,29 @@ export async function excludeLeftovers(
   agentPaths: readonly string[],
 ): Promise<CleanedWork> {
   const { baseTree, tree } = work;
-  const unchanged = { work, leftOut: [] };
-  if (tree === baseTree) return unchanged;
+  const unchangedResult = { work, excludedPaths: [] };
+  if (tree === baseTree) return unchangedResult;
   const { baseFiles } = work.staged;
-  const suspects = await findCandidates({ request, work, agentPaths, inBase: baseFiles });
-  if (suspects.length === 0) return unchanged;
+  const candidates = await findLeftoverCandidates({ request, work, agentPaths, baseFiles: baseFiles });
+  if (candidates.length === 0) return unchangedResult;
   const files = await listTreeFiles(tree, publishGitOptions(request));
-  const reducedTree = await revertFiles(suspects, request, work, baseFiles);
+  const reducedTree = await revertFiles(candidates, request, work, baseFiles);
   const { clone, publishDir: gitDir, scratch, base, signal } = request;
   const commit = commitIdSchema.parse(reducedTree);
-  const needed = new Set(await findUnpublishedFiles({ clone, gitDir, scratch, base, commit, signal }));
-  const leftOut = suspects.filter((path) => !needed.has(path));
-  const { index } = work.staged;
+  const referencedPaths = new Set(await findUnpublishedFiles({ clone, gitDir, scratch, base, commit, signal }));
+  const leftOut = candidates.filter((path) => !referencedPaths.has(path));
+  const { indexOptions } = work.staged;
   await addToIndex(
-    files.filter(({ path }) => needed.has(path)),
-    index,
+    files.filter(({ path }) => referencedPaths.has(path)),
+    indexOptions,
   );
   const finalTree =
-    leftOut.length === suspects.length ? reducedTree : await revertFiles(leftOut, request, work, baseFiles);
+    leftOut.length === candidates.length ? reducedTree : await revertFiles(leftOut, request, work, baseFiles);
   if (finalTree !== baseTree || work.head.tree === baseTree)
-    return { work: { ...work, tree: finalTree }, leftOut: collapseNewFolders(leftOut, baseFiles) };
-  // These files are the agent's only work, so keep them.
-  await addToIndex(files, index);
-  return unchanged;
+    return { work: { ...work, tree: finalTree }, excludedPaths: collapseNewFolders(leftOut, baseFiles) };
+  // Excluding these files would leave no change at all, so keep them.
+  await addToIndex(files, indexOptions);
+  return unchangedResult;
 }
 
 /** Reverts the files to their state in the base. Returns the new tree. */
@@ -72,84 +72,97 @@ async function revertFiles(
   paths: readonly string[],
   request: SnapshotRequest,
   work: Work,
-  inBase: readonly IndexFile[],
+  baseFiles: readonly IndexFile[],
 ) {
-  const { index } = work.staged;
+  const { indexOptions } = work.staged;
   const revertedPaths = new Set(paths);
-  await removeFromIndex(paths, index);
+  await removeFromIndex(paths, indexOptions);
   await addToIndex(
-    inBase.filter(({ path }) => revertedPaths.has(path)),
-    index,
+    baseFiles.filter(({ path }) => revertedPaths.has(path)),
+    indexOptions,
   );
-  const tree = await gitOutput(['write-tree'], index);
+  const tree = await gitOutput(['write-tree'], indexOptions);
   const excludedTrees = work.history.parents.map((parent) => `^${parent}^{tree}`);
   if (tree !== work.baseTree) await importObjects(request, [tree, ...excludedTrees], work.cloneObjectsEnv);
   return tree;
 }
 
-interface Changes {
+interface LeftoverContext {
   readonly request: SnapshotRequest;
   readonly work: Work;
   /** The files that the agent changed. */
   readonly agentPaths: readonly string[];
-  readonly inBase: readonly IndexFile[];
+  readonly baseFiles: readonly IndexFile[];
 }
 
-async function findCandidates(changes: Changes): Promise<readonly string[]> {
-  const { request, work, agentPaths, inBase } = changes;
-  const { about, clone } = request;
+/** Returns the changed files that look like accidental leftovers. */
+async function findLeftoverCandidates(context: LeftoverContext): Promise<readonly string[]> {
+  const { request, work, agentPaths, baseFiles } = context;
+  const { taskText, clone } = request;
   const { baseTree, tree } = work;
-  const isAboutLocks = /\block ?-?files?\b/i.test(about);
-  const locks = isAboutLocks ? [] : agentPaths.filter((path) => lockFileNames.has(basename(path)));
+  const taskMentionsLockFiles = /\block ?-?files?\b/i.test(taskText);
+  const lockFiles = taskMentionsLockFiles ? [] : agentPaths.filter((path) => lockFileNames.has(basename(path)));
   const isSideEffect = await Promise.all(
-    locks.map((path) =>
-      isIncidentalLockChange({ path, agentPaths, inBase, baseTree, tree }, publishGitOptions(request)),
+    lockFiles.map((path) =>
+      isIncidentalLockChange({ path, agentPaths, baseFiles, baseTree, tree }, publishGitOptions(request)),
     ),
   );
-  const basePaths = new Set(inBase.map(({ path }) => path));
-  const added = agentPaths.filter((path) => !basePaths.has(path));
-  const hasLogs = inBase.some(({ path }) => runtimeOutputPattern.test(path));
-  const logs = hasLogs ? [] : added.filter((path) => runtimeOutputPattern.test(path) && !isTestFile(path));
-  const targets = await Promise.all(added.map((path) => readlink(join(clone, path)).catch(() => '')));
-  const links = added.filter((_, i) => localFolders.some((folder) => targets[i]?.startsWith(`${folder}/`)));
-  const suspects = new Set([
-    ...locks.filter((_, i) => isSideEffect[i]),
+  const basePaths = new Set(baseFiles.map(({ path }) => path));
+  const addedPaths = agentPaths.filter((path) => !basePaths.has(path));
+  const baseHasLogs = baseFiles.some(({ path }) => runtimeOutputPattern.test(path));
+  const logs = baseHasLogs ? [] : addedPaths.filter((path) => runtimeOutputPattern.test(path) && !isTestFile(path));
+  const symlinkTargets = await Promise.all(addedPaths.map((path) => readlink(join(clone, path)).catch(() => '')));
+  const localSymlinks = addedPaths.filter((_, i) =>
+    localFolders.some((folder) => symlinkTargets[i]?.startsWith(`${folder}/`)),
+  );
+  const candidates = new Set([
+    ...lockFiles.filter((_, i) => isSideEffect[i]),
     ...logs,
-    ...links,
-    ...(await findUncommittedFiles(changes)),
+    ...localSymlinks,
+    ...(await findUncommittedFiles(context)),
   ]);
-  return [...suspects].filter((path) => !about.includes(basename(path)));
+  return [...candidates].filter((path) => !taskText.includes(basename(path)));
 }
 
 const localFolders = [homedir(), tmpdir()];
 
-async function findUncommittedFiles({ request, work, agentPaths, inBase }: Changes): Promise<readonly string[]> {
+/** Returns the unusual new files that already existed at the agent's last commit, but were not committed. */
+async function findUncommittedFiles({
+  request,
+  work,
+  agentPaths,
+  baseFiles,
+}: LeftoverContext): Promise<readonly string[]> {
   const { baseTree, head, history, cloneObjectsEnv } = work;
-  // The agent made no commits: checkpoints of earlier attempts were committed by the peer.
+  // Stop if the agent made no commits. Commits with a `Mesh-Task` trailer are the peer's checkpoints.
   if (history.agentCommits.every(({ message }) => /^Mesh-Task:/m.test(message))) return [];
-  const basePaths = new Set(inBase.map(({ path }) => path));
+  const basePaths = new Set(baseFiles.map(({ path }) => path));
   const changed = await changedPaths(baseTree, head.tree, { ...publishGitOptions(request), env: cloneObjectsEnv });
-  const committed = new Set(changed.filter((path) => !basePaths.has(path)));
-  const kindOf = (path: string): string => `${dirname(path)} ${extname(path) || basename(path)}`;
-  const kinds = new Set([...basePaths, ...committed].map(kindOf));
-  const uncommittedPaths = agentPaths.filter((path) => !basePaths.has(path) && !committed.has(path));
-  const unusualPaths = uncommittedPaths.filter((path) => !kinds.has(kindOf(path)) && !isTestFile(path));
-  // `git commit -a` skips new files. If no new file was committed, judge by the file name alone.
-  const suspects = committed.size > 0 ? unusualPaths : unusualPaths.filter((path) => likelyGeneratedPattern.test(path));
+  const committedNewPaths = new Set(changed.filter((path) => !basePaths.has(path)));
+  const folderAndExtensionOf = (path: string): string => `${dirname(path)} ${extname(path) || basename(path)}`;
+  const knownFileKinds = new Set([...basePaths, ...committedNewPaths].map(folderAndExtensionOf));
+  const uncommittedPaths = agentPaths.filter((path) => !basePaths.has(path) && !committedNewPaths.has(path));
+  const unusualPaths = uncommittedPaths.filter(
+    (path) => !knownFileKinds.has(folderAndExtensionOf(path)) && !isTestFile(path),
+  );
+  // If the agent committed no new files, it may have used `git commit -a`, which skips them. In that case, suspect only
+  // names that look generated.
+  const candidates =
+    committedNewPaths.size > 0 ? unusualPaths : unusualPaths.filter((path) => likelyGeneratedPattern.test(path));
   // The reflog's mtime is the time of the agent's last commit.
   const reflogStats = await lstat(join(request.clone, '.git', 'logs', 'HEAD')).catch(() => null);
   const createdTimes = await Promise.all(
-    suspects.map((path) => lstat(join(request.clone, path)).then(createdAtMs, () => Infinity)),
+    candidates.map((path) => lstat(join(request.clone, path)).then(createdAtMs, () => Infinity)),
   );
-  return suspects.filter((_, i) => (createdTimes[i] ?? Infinity) < (reflogStats?.mtimeMs ?? 0));
+  return candidates.filter((_, i) => (createdTimes[i] ?? Infinity) < (reflogStats?.mtimeMs ?? 0));
 }
 
-/** Falls back to the mtime, because not every file system records a creation time. */
+/** Returns a file's creation time, or its mtime if the file system does not record one. */
 const createdAtMs = ({ birthtimeMs, mtimeMs }: Stats): number => (birthtimeMs > 0 ? birthtimeMs : mtimeMs);
 
-/** Replaces the files in a new folder with the folder itself, such as `dist/`. */
-function collapseNewFolders(paths: readonly string[], inBase: readonly IndexFile[]): readonly string[] {
-  const baseFolders = new Set(inBase.flatMap(({ path }) => parentFoldersOf(path)));
+/** Shortens a list of paths: all files in a folder that the base lacks become one entry, such as `dist/`. */
+function collapseNewFolders(paths: readonly string[], baseFiles: readonly IndexFile[]): readonly string[] {
+  const baseFolders = new Set(baseFiles.flatMap(({ path }) => parentFoldersOf(path)));
   const nameOf = (path: string): string => {
     const folder = parentFoldersOf(path).find((ancestor) => !baseFolders.has(ancestor));
     return folder === undefined ? path : `${folder}/`;

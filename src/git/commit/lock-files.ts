@@ -23,28 +23,28 @@ interface LockFileChange {
   readonly path: string;
   /** All files that the agent changed. */
   readonly agentPaths: readonly string[];
-  readonly inBase: readonly IndexFile[];
+  readonly baseFiles: readonly IndexFile[];
   readonly baseTree: string;
   readonly tree: string;
 }
 
 /**
  * Whether the lock file changed only as a side effect of running a package manager. For example, `npm install` adds a
- * lock file to a yarn repository, or rewrites an existing one in its own version's format.
+ * lock file to a yarn repository, or converts an existing one to a newer format.
  */
-export async function isIncidentalLockChange(lock: LockFileChange, options: GitOptions): Promise<boolean> {
-  const { path, agentPaths, inBase, baseTree, tree } = lock;
+export async function isIncidentalLockChange(change: LockFileChange, options: GitOptions): Promise<boolean> {
+  const { path, agentPaths, baseFiles, baseTree, tree } = change;
   const manifest = manifestByLockFile[basename(path)];
   const folder = dirname(path);
-  const isNew = !inBase.some((file) => file.path === path);
+  const isNew = !baseFiles.some((file) => file.path === path);
   const isCompetingLockFile = (file: IndexFile): boolean =>
     dirname(file.path) === folder && manifestByLockFile[basename(file.path)] === manifest;
-  if (isNew && inBase.some(isCompetingLockFile)) return true;
-  // A workspace's lock file covers the manifests in its subfolders.
+  if (isNew && baseFiles.some(isCompetingLockFile)) return true;
+  // In a monorepo, one lock file covers the manifests in all its subfolders.
   const isInFolder = (changedPath: string): boolean => folder === '.' || changedPath.startsWith(`${folder}/`);
   if (agentPaths.some((changedPath) => basename(changedPath) === manifest && isInFolder(changedPath))) return false;
   if (isNew) return true;
-  // A deleted lock file counts as a deliberate change.
+  // The change is incidental if the locked versions are the same. Deleting the lock file counts as deliberate.
   const [before, after] = await Promise.all([
     readLockedVersions(baseTree, path, options),
     readLockedVersions(tree, path, options),
@@ -56,8 +56,8 @@ export async function isIncidentalLockChange(lock: LockFileChange, options: GitO
 async function readLockedVersions(tree: string, path: string, options: GitOptions): Promise<string | null> {
   const blob = await git(['cat-file', 'blob', `${tree}:${path}`], options).catch(() => null);
   if (blob === null) return null;
-  // In JSON, match only resolved versions. The file also lists requested ranges, and newer versions of npm write more
-  // of those.
+  // In a JSON lock file, match only the resolved `version` fields. Ignore the requested version ranges, because npm
+  // releases differ in which ones they write.
   const pattern = path.endsWith('.json') ? /"version": *"[^"]+"/g : /\d+(?:\.\d+)+[\w.+-]*/g;
   const text = blob.stdout.replaceAll(/^.*lockfile-?version.*$/gim, '');
   return [...new Set(text.match(pattern) ?? [])].toSorted().join(' ');

@@ -1,4 +1,7 @@
-/** Longer than most secrets, so a secret that is split across two chunks is found in the second. */
+/**
+ * How many characters of the previous chunk to repeat. Most secrets are shorter, so a search still finds a secret that
+ * spans two chunks.
+ */
 const overlapChars = 64;
 
 interface ObjectHeader {
@@ -8,13 +11,13 @@ interface ObjectHeader {
 }
 
 /**
- * Streams the output of `git cat-file --batch`, so a large file is never fully in memory. Decodes bytes as latin1.
- * Consecutive chunks of an object overlap slightly.
+ * A streaming parser for the output of `git cat-file --batch`. Passes each object to a callback in slightly overlapping
+ * Latin-1 chunks, so a large file is never fully in memory.
  */
 export class ObjectReader {
   readonly #onChunk: (object: ObjectHeader, text: string) => void;
-  #header = '';
-  #object: ObjectHeader = { id: '', type: '' };
+  #headerLine = '';
+  #currentObject: ObjectHeader = { id: '', type: '' };
   #remainingBytes = 0;
   #previousTail = '';
 
@@ -30,11 +33,11 @@ export class ObjectReader {
   /** Reads the header line `<id> <type> <size>`. Returns the number of bytes consumed. */
   #readHeader(bytes: Buffer, offset: number): number {
     const end = bytes.indexOf('\n', offset);
-    this.#header += bytes.toString('latin1', offset, end < 0 ? bytes.length : end);
+    this.#headerLine += bytes.toString('latin1', offset, end < 0 ? bytes.length : end);
     if (end < 0) return bytes.length - offset;
-    const [id = '', type = '', size = ''] = this.#header.split(' ');
-    this.#object = { id, type };
-    this.#header = '';
+    const [id = '', type = '', size = ''] = this.#headerLine.split(' ');
+    this.#currentObject = { id, type };
+    this.#headerLine = '';
     this.#previousTail = '';
     // The content is followed by a newline.
     this.#remainingBytes = Number(size) + 1;
@@ -44,7 +47,7 @@ export class ObjectReader {
   #readChunk(bytes: Buffer, offset: number): number {
     const length = Math.min(this.#remainingBytes, bytes.length - offset);
     const text = this.#previousTail + bytes.toString('latin1', offset, offset + length);
-    this.#onChunk(this.#object, text);
+    this.#onChunk(this.#currentObject, text);
     this.#remainingBytes -= length;
     this.#previousTail = text.slice(-overlapChars);
     return length;

@@ -7,30 +7,30 @@ const objectFolderPattern = /^(?:[0-9a-f]{2}|pack)$/;
 const objectFilePattern = /^(?:[0-9a-f]{38}|[0-9a-f]{62}|pack-[0-9a-f]+\.(?:pack|idx))$/;
 
 /**
- * Returns environment variables that let git read the objects of a repository that an agent could write to. Call this
- * only when no process is running there.
+ * Returns environment variables that let git read the objects of an untrusted repository, such as an agent's clone.
+ * Call this only when no process is running in that repository.
  *
- * Through `alternates` or a symlink, the agent could point the repository at objects that the peer can read but the
- * agent cannot. So this creates a folder in `scratch` that holds only the regular object files. Their content is not
- * verified yet.
+ * Through `alternates` or a symlink, the agent could point the repository at objects that only the peer may read. To
+ * prevent that, git sees only a new folder in `scratch` with hard links to the regular object files. The content of the
+ * objects is not verified here.
  *
  * @throws WorkspaceError `bad-result` if a file or folder has been replaced with a symlink.
  */
 export async function borrowObjects(gitDir: string, scratch: string): Promise<Record<string, string>> {
-  const objects = join(gitDir, 'objects');
-  if ((await lstat(objects).catch(() => null)) === null) return {};
+  const objectsDir = join(gitDir, 'objects');
+  if ((await lstat(objectsDir).catch(() => null)) === null) return {};
   const safeObjectsDir = await mkdtemp(join(scratch, 'objects-'));
-  for (const folder of [gitDir, objects]) await requireFolder(folder);
-  for (const name of await readdir(objects)) {
-    if (objectFolderPattern.test(name)) await linkFiles(join(objects, name), join(safeObjectsDir, name));
+  for (const folder of [gitDir, objectsDir]) await requireFolder(folder);
+  for (const name of await readdir(objectsDir)) {
+    if (objectFolderPattern.test(name)) await linkFiles(join(objectsDir, name), join(safeObjectsDir, name));
   }
-  // Quoted, because the variable is a list of paths separated by `:`.
+  // Quote the path: git would otherwise split it at each `:`.
   return { GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(safeObjectsDir) };
 }
 
-/** Merges several results of `borrowObjects`. */
-export function mergeBorrowed(...borrowed: readonly Readonly<Record<string, string>>[]): Record<string, string> {
-  return { GIT_ALTERNATE_OBJECT_DIRECTORIES: borrowed.flatMap((env) => Object.values(env)).join(':') };
+/** Combines several results of `borrowObjects` into one environment. */
+export function mergeObjectEnvs(...objectEnvs: readonly Readonly<Record<string, string>>[]): Record<string, string> {
+  return { GIT_ALTERNATE_OBJECT_DIRECTORIES: objectEnvs.flatMap((env) => Object.values(env)).join(':') };
 }
 
 /** Hard-links the object files. Both folders are inside the attempt's folder, so they are on the same file system. */

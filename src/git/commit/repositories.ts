@@ -2,25 +2,25 @@ import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { type GitOptions, git } from '../git.ts';
 import { gitSucceeds, splitNul } from '../git-queries.ts';
-import { addedWords } from './checks/unpublished.ts';
+import { readAddedWords } from './checks/unpublished.ts';
 import { isPristineClone, readWorktrees, type Worktree } from './clone-refs.ts';
-import { publishGitOptions, type WorkRequest } from './import.ts';
+import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import { changedPaths } from './staging/index-files.ts';
 import type { Work } from './work.ts';
 
-/** Other repositories that hold work which is missing from the clone's files. */
+/** Nested repositories and extra worktrees with changes that are missing from the clone's working tree. */
 export interface UnmergedRepositories {
-  /** Folders inside the clone. */
+  /** Repositories and worktrees inside the clone, as relative paths. */
   readonly nested: readonly string[];
-  /** Worktrees outside the clone. */
-  readonly outside: readonly string[];
+  /** Worktrees outside the clone, as absolute paths. */
+  readonly externalWorktrees: readonly string[];
 }
 
 /**
  * Finds the worktrees and nested repositories whose work would be lost. Ignores harmless ones, such as a worktree that
  * was already merged, or a library's source that the agent only read.
  */
-export async function findUnmergedRepositories(request: WorkRequest, work: Work): Promise<UnmergedRepositories> {
+export async function findUnmergedRepositories(request: ReadWorkRequest, work: Work): Promise<UnmergedRepositories> {
   const clone = await realpath(request.clone);
   const worktrees = await Promise.all(
     (await readWorktrees(request.clone)).map(async (worktree) => {
@@ -30,41 +30,41 @@ export async function findUnmergedRepositories(request: WorkRequest, work: Work)
   );
   const unmerged: typeof worktrees = [];
   for (const worktree of worktrees) if (await hasUnmergedWork(worktree, clone, request, work)) unmerged.push(worktree);
-  // Worktrees may also be in a folder that git ignores.
+  // Start with the worktrees inside the clone. `work.nested` misses those in folders that git ignores.
   const nested = unmerged.flatMap(({ path }) => path ?? []);
-  for (const path of work.nested) {
+  for (const path of work.nestedRepoPaths) {
     const isWorktree = worktrees.some((worktree) => worktree.path === path);
     if (!isWorktree && (await isPartOfWork(path, request, work))) nested.push(path);
   }
-  return { nested, outside: unmerged.flatMap(({ folder, path }) => (path === null ? [folder] : [])) };
+  return { nested, externalWorktrees: unmerged.flatMap(({ folder, path }) => (path === null ? [folder] : [])) };
 }
 
 /**
- * Whether a worktree has changes and none of them is in the clone's files. As with branches, one shared path is taken
- * to mean that the agent merged the work.
+ * Whether a worktree has changes, and none of its changed paths is also changed in the clone. If even one path is
+ * changed in both, the agent is assumed to have merged the work.
  */
-async function hasUnmergedWork({ folder, commit }: Worktree, clone: string, request: WorkRequest, work: Work) {
-  // The agent controls the worktree's path and could point it at any folder of this PC, so do not read outside the
-  // attempt's folder.
+async function hasUnmergedWork({ folder, commit }: Worktree, clone: string, request: ReadWorkRequest, work: Work) {
+  // Treat a worktree outside the attempt's folder as unmerged, without reading it. The agent controls the path and
+  // could point it at any folder of this PC.
   if (commit === null || !folder.startsWith(dirname(clone) + sep)) return true;
   const { baseTree, tree, cloneObjectsEnv, head } = work;
   const env = { ...cloneObjectsEnv, GIT_WORK_TREE: folder, GIT_INDEX_FILE: join(request.scratch, 'worktree-index') };
-  const index: GitOptions = { ...publishGitOptions(request), cwd: folder, env };
+  const indexOptions: GitOptions = { ...publishGitOptions(request), cwd: folder, env };
   try {
-    await git(['read-tree', '--reset', commit], index);
+    await git(['read-tree', '--reset', commit], indexOptions);
     // Ignore the exit code, which is 1 if a file has changed.
-    await git(['update-index', '-q', '--ignore-submodules', '--refresh'], index).catch(() => {});
-    const modified = await git(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], index);
-    const added = await git(['ls-files', '--others', '--exclude-standard', '-z'], index);
+    await git(['update-index', '-q', '--ignore-submodules', '--refresh'], indexOptions).catch(() => {});
+    const modified = await git(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], indexOptions);
+    const added = await git(['ls-files', '--others', '--exclude-standard', '-z'], indexOptions);
     const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
     const isInHistory = await gitSucceeds(
       ['merge-base', '--is-ancestor', commit, head.commit ?? request.base],
       options,
     );
-    const committed = isInHistory ? [] : await changedPaths(baseTree, commit, options);
-    const changed = [...splitNul(modified.stdout), ...splitNul(added.stdout), ...committed];
+    const committedPaths = isInHistory ? [] : await changedPaths(baseTree, commit, options);
+    const changedInWorktree = [...splitNul(modified.stdout), ...splitNul(added.stdout), ...committedPaths];
     const changedInClone = new Set(await changedPaths(baseTree, tree, options));
-    return changed.length > 0 && !changed.some((path) => changedInClone.has(path));
+    return changedInWorktree.length > 0 && !changedInWorktree.some((path) => changedInClone.has(path));
   } catch {
     // If the worktree cannot be inspected, assume that it holds work.
     request.signal.throwIfAborted();
@@ -76,8 +76,8 @@ async function hasUnmergedWork({ folder, commit }: Worktree, clone: string, requ
  * Whether a nested repository may be part of the work: the agent created or committed to it, or the agent's change
  * mentions its folder.
  */
-async function isPartOfWork(path: string, request: WorkRequest, { baseTree, tree }: Work): Promise<boolean> {
+async function isPartOfWork(path: string, request: ReadWorkRequest, { baseTree, tree }: Work): Promise<boolean> {
   if (!(await isPristineClone(join(request.clone, path)))) return true;
-  const words = await addedWords(baseTree, tree, publishGitOptions(request));
+  const words = await readAddedWords(baseTree, tree, publishGitOptions(request));
   return path.split('/').some((name) => words.has(name));
 }

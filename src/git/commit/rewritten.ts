@@ -5,7 +5,7 @@ import { withoutConversion } from '../bundle.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { gitOutput, gitOutputOrNull, gitSucceeds, hasCommit, splitNul } from '../git-queries.ts';
-import { buildCommitMessage, commitTree, readChecks, trailersOf } from './commit.ts';
+import { buildCommitMessage, commitTree, readCheckTrailers, trailersOf } from './commit.ts';
 import { publishGitOptions } from './import.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
@@ -20,7 +20,7 @@ export async function findForcePushedTip(
   signal: AbortSignal,
 ): Promise<CommitId | null> {
   const options: GitOptions = { gitDir, signal };
-  // Use `rev-parse`: `for-each-ref` would also match `release/1` after `release` was deleted.
+  // Use `rev-parse` for an exact match. `for-each-ref` matches prefixes, so `release` would also find `release/1`.
   const tip = await gitOutputOrNull(['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`], options);
   if (tip === null || tip === commit) return null;
   const isInHistory =
@@ -28,7 +28,7 @@ export async function findForcePushedTip(
   return isInHistory ? null : commitIdSchema.parse(tip);
 }
 
-/** A force push: `from` is the commit that the branch lost, and `to` is the new tip. */
+/** A force push. `from` is the commit that was removed from the branch, and `to` is the new tip. */
 export interface ForcePush {
   readonly branch: string;
   readonly from: CommitId;
@@ -36,11 +36,11 @@ export interface ForcePush {
 }
 
 /**
- * Reapplies the work on a force-pushed branch, as a single commit. Publishing on the old history would bring back the
- * removed commits.
+ * Reapplies the work on top of a force-pushed branch, as a single commit. Publishing the work as it is would bring back
+ * the removed commits.
  * @throws WorkspaceError `base-rewritten` if the work conflicts with the new history.
  */
-export async function moveToNewHistory(
+export async function rebaseAfterForcePush(
   request: SnapshotRequest,
   work: CommittedWork,
   { branch, from, to }: ForcePush,
@@ -55,12 +55,15 @@ export async function moveToNewHistory(
   const range = [work.commit, ...work.parents.map((parent) => `^${parent}`)];
   const log = await git(['log', '-z', '--reverse', '--no-merges', '--format=%B', ...range], options);
   const message = buildCommitMessage(title, splitNul(log.stdout));
-  const trailers = trailersOf({ ...request, ...(await readChecks(work.commit, options)) });
+  const trailers = trailersOf({ ...request, ...(await readCheckTrailers(work.commit, options)) });
   const parents = work.parents.map((parent) => (parent === from ? to : parent));
   return { commit: await commitTree(identity, { message, trailers, tree, parents }, options), parents };
 }
 
-/** Merges the changes between `from` and `commit` into `to`. Returns the new tree, or null on conflicts. */
+/**
+ * Applies the changes between `from` and `commit` on top of `to`, with a three-way merge. Returns the new tree, or null
+ * on conflicts.
+ */
 export async function applyChanges(
   request: Pick<SnapshotRequest, 'publishDir' | 'scratch' | 'signal'>,
   commit: CommitId,
@@ -71,10 +74,10 @@ export async function applyChanges(
   const workTree = join(scratch, 'files');
   await mkdir(workTree);
   const env = { GIT_WORK_TREE: workTree, GIT_INDEX_FILE: join(scratch, 'new-history-index') };
-  const index: GitOptions = { gitDir: publishDir, signal, cwd: workTree, env };
+  const indexOptions: GitOptions = { gitDir: publishDir, signal, cwd: workTree, env };
   return withoutConversion(publishDir, async () => {
-    await git(['read-tree', '--reset', '-u', to], index);
-    const isMerged = await gitSucceeds(['merge-recursive', from, '--', to, commit], index);
-    return isMerged ? await gitOutput(['write-tree'], index) : null;
+    await git(['read-tree', '--reset', '-u', to], indexOptions);
+    const isMerged = await gitSucceeds(['merge-recursive', from, '--', to, commit], indexOptions);
+    return isMerged ? await gitOutput(['write-tree'], indexOptions) : null;
   });
 }

@@ -14,7 +14,8 @@ interface Signer {
 export const formatSignOff = ({ name, email }: Signer): string => `Signed-off-by: ${name} <${email}>`;
 
 /**
- * Removes any sign-off that an agent wrote in the user's name, even after sanitizing has inserted zero-width spaces.
+ * Removes any sign-off that an agent wrote in the user's name. Ignores zero-width spaces, which the sanitizer for
+ * published text may have inserted.
  */
 export function stripSignOff(message: string, signer: Signer): string {
   const userSignOff = formatSignOff(signer).toLowerCase();
@@ -34,9 +35,9 @@ export const isSignedOff = async (commit: CommitId, options: GitOptions): Promis
 /** The commit conventions that a branch's recent commits follow. */
 export interface CommitConventions {
   /** The subject lines of the recent commits. */
-  readonly subjects: readonly string[];
+  readonly recentSubjects: readonly string[];
   /** Whether most recent commits are signed off. */
-  readonly signsOff: boolean;
+  readonly usesSignOff: boolean;
 }
 
 export async function readCommitConventions(tip: CommitId, options: GitOptions): Promise<CommitConventions> {
@@ -44,7 +45,7 @@ export async function readCommitConventions(tip: CommitId, options: GitOptions):
   const fields = stdout.split('\0').slice(0, -1);
   const trailers = fields.filter((_, i) => i % 2 === 1);
   return {
-    subjects: fields.filter((subject, i) => i % 2 === 0 && subject !== ''),
-    signsOff: trailers.filter((trailer) => trailer.trim() !== '').length * 2 > trailers.length,
+    recentSubjects: fields.filter((subject, i) => i % 2 === 0 && subject !== ''),
+    usesSignOff: trailers.filter((trailer) => trailer.trim() !== '').length * 2 > trailers.length,
   };
 }

@@ -10,16 +10,18 @@ import { type IndexFile, isGitlink, listTreeFiles } from './staging/index-files.
 /** A repository inside another one, at a fixed commit. */
 export interface Submodule {
   readonly path: string;
-  /** From `.gitmodules`; null if it is not listed there. */
+  /** The URL in `.gitmodules`. Null if that file does not list the submodule. */
   readonly url: string | null;
   readonly commit: CommitId;
 }
 
-/** The submodules of a clone, and the mirrors to release later. */
-export interface Submodules {
+/** The result of cloning a repository's submodules. */
+export interface ClonedSubmodules {
   /** Maps each cloned submodule's path to its mirror folder. */
-  readonly present: ReadonlyMap<string, string>;
+  readonly mirrorDirsByPath: ReadonlyMap<string, string>;
+  /** The submodules that could not be cloned. */
   readonly missing: readonly { readonly path: string; readonly reason: string }[];
+  /** The mirrors (local bare copies) that the cloned submodules use. The caller must release them. */
   readonly mirrors: readonly MirrorHandle[];
 }
 
@@ -29,10 +31,12 @@ const maxDepth = 3;
 const maxSubmodules = 50;
 
 export interface CloneSubmodulesRequest {
+  /** Path of the clone that receives the submodules. */
   readonly clone: string;
-  /** A bare repository that has the commit. */
+  /** Path of a bare repository that contains `commit`. */
   readonly gitDir: string;
   readonly commit: CommitId;
+  /** The entries of the commit's tree. */
   readonly files: readonly IndexFile[];
   readonly remote: GitRemote;
   readonly mirrors: Mirrors;
@@ -40,15 +44,17 @@ export interface CloneSubmodulesRequest {
 }
 
 /**
- * Clones the submodules into a new clone before the agent starts. Each submodule comes from a mirror, so none of its
- * hooks or settings apply. Only submodules on the repository's own server are fetched: the fetch uses the peer's
- * credentials, and a repository must not make this PC contact other hosts.
+ * Clones the submodules into a new clone before the agent starts. A submodule that cannot be fetched is listed as
+ * missing.
  *
- * A submodule that cannot be fetched is listed as missing.
+ * Each submodule is cloned from a local mirror, so its hooks and settings do not apply.
+ *
+ * Only submodules on the repository's own server are fetched. The fetch uses the peer's credentials, and a repository
+ * must not make this PC contact other hosts.
  *
  * @throws GitError only if the network failed or `signal` aborted, and WorkspaceError only if the disk is full.
  */
-export async function cloneSubmodules(request: CloneSubmodulesRequest): Promise<Submodules> {
+export async function cloneSubmodules(request: CloneSubmodulesRequest): Promise<ClonedSubmodules> {
   const results = new SubmoduleResults();
   try {
     await cloneRecursively(request, '', maxDepth, results);
@@ -59,8 +65,8 @@ export async function cloneSubmodules(request: CloneSubmodulesRequest): Promise<
   }
 }
 
-class SubmoduleResults implements Submodules {
-  readonly present = new Map<string, string>();
+class SubmoduleResults implements ClonedSubmodules {
+  readonly mirrorDirsByPath = new Map<string, string>();
   readonly missing: { path: string; reason: string }[] = [];
   readonly mirrors: MirrorHandle[] = [];
 }
@@ -73,14 +79,12 @@ async function cloneRecursively(
 ): Promise<void> {
   for (const submodule of await listSubmodules(request)) {
     const path = posix.join(parentPath, submodule.path);
-    const reason = await cloneSubmodule(request, submodule, path, remainingDepth, results).catch(
-      permanentReasonOrThrow,
-    );
+    const reason = await cloneSubmodule(request, submodule, path, remainingDepth, results).catch(toSkipReasonOrThrow);
     if (reason !== null) results.missing.push({ path, reason });
   }
 }
 
-const localParentReason = 'the repository is a folder of this PC, whose submodules are not fetched';
+const localRepositorySkipReason = 'the repository is a folder of this PC, whose submodules are not fetched';
 
 /** Clones one submodule. Returns null on success, or the reason why it was skipped. */
 async function cloneSubmodule(
@@ -91,25 +95,26 @@ async function cloneSubmodule(
   results: SubmoduleResults,
 ) {
   const { clone, mirrors, signal } = request;
-  if (remainingDepth === 0 || results.present.size >= maxSubmodules) return 'there are too many';
+  if (remainingDepth === 0 || results.mirrorDirsByPath.size >= maxSubmodules) return 'there are too many';
   if (submodule.url === null) return '`.gitmodules` does not say where it is';
   const remote = resolveSubmoduleRemote(submodule.url, request.remote);
   if (remote === null)
-    return parseServerUrl(request.remote.url) === null ? localParentReason : 'it is on another server';
+    return parseServerUrl(request.remote.url) === null ? localRepositorySkipReason : 'it is on another server';
   const folder = join(clone, submodule.path);
   if ((await realpath(folder)) !== join(await realpath(clone), submodule.path)) return 'a link is in its place';
   const mirror = await mirrors.acquire(remote, signal);
   results.mirrors.push(mirror);
   await cloneInto(folder, mirror.dir, submodule.commit, remote, signal);
-  results.present.set(path, mirror.dir);
+  results.mirrorDirsByPath.set(path, mirror.dir);
   const files = await listTreeFiles(submodule.commit, { gitDir: mirror.dir, signal });
   const nestedRequest = { ...request, clone: folder, gitDir: mirror.dir, commit: submodule.commit, files, remote };
   await cloneRecursively(nestedRequest, path, remainingDepth - 1, results);
   return null;
 }
 
-function permanentReasonOrThrow(error: unknown): string {
-  // Rethrow errors that a retry (network) or another PC (full disk) can fix. All other errors are permanent.
+function toSkipReasonOrThrow(error: unknown): string {
+  // Skip a submodule only on a permanent error. Rethrow network and full-disk errors: a retry or another PC may
+  // succeed.
   if (error instanceof GitError && !['network', 'timeout', 'aborted'].includes(error.code)) return error.message;
   if (error instanceof WorkspaceError && error.code !== 'no-space') return error.message;
   throw error;
@@ -130,13 +135,13 @@ async function listSubmodules({
   files,
   signal,
 }: CloneSubmodulesRequest): Promise<readonly Submodule[]> {
-  const gitlinks = files.filter(({ content }) => isGitlink(content));
+  const gitlinks = files.filter(({ modeAndId }) => isGitlink(modeAndId));
   if (gitlinks.length === 0) return [];
   const urls = await readSubmoduleUrls(commit, { gitDir, signal });
-  return gitlinks.map(({ path, content }) => ({
+  return gitlinks.map(({ path, modeAndId }) => ({
     path,
     url: urls.get(path) ?? null,
-    commit: commitIdSchema.parse(content.split(' ')[1]),
+    commit: commitIdSchema.parse(modeAndId.split(' ')[1]),
   }));
 }
 
@@ -162,27 +167,30 @@ export function resolveSubmoduleRemote(url: string, parent: GitRemote): GitRemot
   const submoduleServer = parseServerUrl(resolved);
   if (parentServer === null || submoduleServer === null || parentServer.host !== submoduleServer.host) return null;
   // Rewrite to HTTPS: a peer that fetches the parent over HTTPS has a token, but may have no SSH key.
-  if (parentServer.http !== null && submoduleServer.http === null)
-    return { ...parent, url: `${parentServer.http}/${submoduleServer.path}` };
-  return parentServer.http === null || parentServer.http === submoduleServer.http ? { ...parent, url: resolved } : null;
+  if (parentServer.httpOrigin !== null && submoduleServer.httpOrigin === null)
+    return { ...parent, url: `${parentServer.httpOrigin}/${submoduleServer.path}` };
+  return parentServer.httpOrigin === null || parentServer.httpOrigin === submoduleServer.httpOrigin
+    ? { ...parent, url: resolved }
+    : null;
 }
 
 interface ServerUrl {
   readonly host: string;
   readonly path: string;
   /** The origin (`https://host:port`) of an HTTP(S) URL. Null for other protocols. */
-  readonly http: string | null;
+  readonly httpOrigin: string | null;
 }
 
 /** Parses a git URL, including the scp syntax. Returns null if the URL has no server. */
 function parseServerUrl(url: string): ServerUrl | null {
   const scp = /^(?:[\w.-]+@)?(\w[\w.-]*):(?!\/\/|:)\/?(.+)$/.exec(url);
-  if (scp?.[1] !== undefined && scp[2] !== undefined) return { host: scp[1].toLowerCase(), path: scp[2], http: null };
+  if (scp?.[1] !== undefined && scp[2] !== undefined)
+    return { host: scp[1].toLowerCase(), path: scp[2], httpOrigin: null };
   if (!URL.canParse(url)) return null;
   const { protocol, hostname, pathname, origin } = new URL(url);
   if (!['https:', 'http:', 'ssh:', 'git:'].includes(protocol)) return null;
   const path = pathname.replace(/^\/+/, '');
-  return { host: hostname, path, http: protocol.startsWith('http') ? origin : null };
+  return { host: hostname, path, httpOrigin: protocol.startsWith('http') ? origin : null };
 }
 
 /** Resolves a relative submodule URL against the parent's URL, as git does. */

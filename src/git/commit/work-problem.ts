@@ -4,8 +4,8 @@ import { GitError, git } from '../git.ts';
 import { gitOutput, gitSucceeds, hasCommit } from '../git-queries.ts';
 import { findConflicts } from './checks/conflicts.ts';
 import { describeLeak, type Leak } from './checks/leaks.ts';
-import { type GitOperation, type Head, readOperation, readTips, type Tip } from './clone-refs.ts';
-import { publishGitOptions, type WorkRequest } from './import.ts';
+import { type GitOperation, type Head, readTips, readUnfinishedOperation, type Tip } from './clone-refs.ts';
+import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import { findUnmergedRepositories } from './repositories.ts';
 import { changedPaths, listTreeFiles } from './staging/index-files.ts';
 import type { SnapshotRequest, Work } from './work.ts';
@@ -16,7 +16,7 @@ export type WorkProblem =
   | { readonly code: 'conflicts'; readonly files: readonly string[] }
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
   /** The work tree lacks changes that the agent committed, stashed or left in another worktree. */
-  | { readonly code: 'work-elsewhere'; readonly places: readonly string[]; readonly branch: string }
+  | { readonly code: 'work-elsewhere'; readonly locations: readonly string[]; readonly branch: string }
   /** The agent wrote only files that git ignores, and the repository refers to them. */
   | { readonly code: 'only-ignored'; readonly files: readonly string[] }
   /** The work tree matches a commit that the agent did not make. */
@@ -29,8 +29,8 @@ export type WorkProblem =
   | { readonly code: 'secrets'; readonly leaks: readonly Leak[] };
 
 /**
- * Returns the first problem that blocks publishing, or null. `mayHaveConflicts` is the result of a quick pre-check, and
- * enables the search for conflict markers.
+ * Returns the first problem that blocks publishing, or null. Searches the files for conflict markers only if
+ * `mayHaveConflicts` is true.
  */
 export async function findWorkProblem(
   request: SnapshotRequest,
@@ -38,17 +38,18 @@ export async function findWorkProblem(
   mayHaveConflicts: boolean,
 ): Promise<WorkProblem | null> {
   const { clone, branch } = request;
-  const operation = await readOperation(clone);
+  const operation = await readUnfinishedOperation(clone);
   if (operation !== null) return { code: 'unfinished-operation', operation };
-  const { nested, outside: externalWorktrees } = await findUnmergedRepositories(request, work);
+  const { nested, externalWorktrees } = await findUnmergedRepositories(request, work);
   if (nested.length > 0) return { code: 'nested-repositories', folders: nested };
-  const files = [...work.staged.unresolved, ...(mayHaveConflicts ? await findConflicts(request, work) : [])];
+  const files = [...work.staged.unresolvedPaths, ...(mayHaveConflicts ? await findConflicts(request, work) : [])];
   if (files.length > 0) return { code: 'conflicts', files: [...new Set(files)] };
   const { head, tree, baseTree } = work;
-  const places = await findMissingWork(request, work, externalWorktrees);
-  if (places.length > 0) return { code: 'work-elsewhere', places, branch };
+  const locations = await findMissingWork(request, work, externalWorktrees);
+  if (locations.length > 0) return { code: 'work-elsewhere', locations, branch };
   if (tree === baseTree) return null;
-  // On the task's branch, this state is intentional: the agent may have undone a commit with `git reset --hard HEAD~1`.
+  // The agent probably checked out someone else's commit if the files equal HEAD and HEAD is off the task's branch. On
+  // the task's branch, the agent may have undone a commit on purpose (`git reset --hard HEAD~1`).
   if (head.branch === branch || tree !== head.tree || head.commit === null) return null;
   const isExistingCommit = await hasCommit(head.commit, publishGitOptions(request));
   return isExistingCommit ? { code: 'other-commit', commit: head.commit, branch } : null;
@@ -57,34 +58,35 @@ export async function findWorkProblem(
 /**
  * Describes the branches, stashes and worktrees whose changes are missing from the work tree.
  *
- * Changes in the work tree prove little, because they may be just a log or a scratch file. So a branch or stash counts
- * as missing unless it shares a changed path with the work tree. A shared path means that the agent carried the work
- * over (`git merge --squash`) or redid it.
+ * A modified work tree does not prove that the work is there: the change may be just a log file. A branch or stash
+ * counts as missing unless the work tree changes at least one of the same paths, as it does after `git merge --squash`.
  */
 async function findMissingWork(
-  request: WorkRequest,
+  request: ReadWorkRequest,
   work: Work,
   externalWorktrees: readonly string[],
 ): Promise<readonly string[]> {
   const { head, tree, baseTree, cloneObjectsEnv } = work;
   if (tree === baseTree) {
     const worktrees = externalWorktrees.map((path) => `the worktree \`${path}\``);
-    return [...(await findUnmergedTips(request, work)).map(({ name }) => name), ...worktrees];
+    return [...(await findUnmergedTips(request, work)).map(({ description }) => description), ...worktrees];
   }
   if (head.commit !== request.base) return [];
   const tips = await findUnmergedTips(request, work);
   if (tips.length === 0) return [];
   const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
-  const changed = new Set(await changedPaths(baseTree, tree, options));
-  const missing: string[] = [];
-  for (const { name, commit, untracked } of tips) {
+  const workTreePaths = new Set(await changedPaths(baseTree, tree, options));
+  const missingTipNames: string[] = [];
+  for (const { description, commit, untrackedFilesCommit } of tips) {
     const paths = [
       ...(await changedPaths(baseTree, commit, options)),
-      ...(untracked === null ? [] : (await listTreeFiles(untracked, options)).map(({ path }) => path)),
+      ...(untrackedFilesCommit === null
+        ? []
+        : (await listTreeFiles(untrackedFilesCommit, options)).map(({ path }) => path)),
     ];
-    if (!paths.some((path) => changed.has(path))) missing.push(name);
+    if (!paths.some((path) => workTreePaths.has(path))) missingTipNames.push(description);
   }
-  return missing;
+  return missingTipNames;
 }
 
 /** Maximum number of branch and stash tips to inspect. */
@@ -92,12 +94,12 @@ const maxTips = 50;
 
 interface UnmergedTip extends Tip {
   /** The commit that holds the untracked files of `git stash --include-untracked`, if any. */
-  readonly untracked: string | null;
+  readonly untrackedFilesCommit: string | null;
 }
 
 /** Returns the agent's branch and stash tips that neither match the work tree nor are ancestors of HEAD. */
 export async function findUnmergedTips(
-  request: WorkRequest,
+  request: ReadWorkRequest,
   { head, tree, cloneObjectsEnv }: Work,
 ): Promise<readonly UnmergedTip[]> {
   const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
@@ -107,13 +109,14 @@ export async function findUnmergedTips(
     try {
       // git keeps the untracked files of a stash in its third parent.
       const thirdParent = `${commit}^3`;
-      const untracked =
+      const untrackedFilesCommit =
         tip.isStash && (await gitSucceeds(['rev-parse', '--verify', '--quiet', thirdParent], options))
           ? thirdParent
           : null;
-      if (untracked === null && (await gitOutput(['rev-parse', `${commit}^{tree}`], options)) === tree) continue;
+      if (untrackedFilesCommit === null && (await gitOutput(['rev-parse', `${commit}^{tree}`], options)) === tree)
+        continue;
       if (await gitSucceeds(['merge-base', '--is-ancestor', commit, head.commit ?? request.base], options)) continue;
-      unmergedTips.push({ ...tip, untracked });
+      unmergedTips.push({ ...tip, untrackedFilesCommit });
     } catch (error) {
       // Skip an unreadable commit: the agent could not restore it either.
       if (error instanceof GitError && error.code === 'failed') continue;
@@ -123,8 +126,11 @@ export async function findUnmergedTips(
   return unmergedTips;
 }
 
-/** Returns the tips that the agent created, except HEAD. */
-async function findAgentTips(request: WorkRequest, head: Head): Promise<readonly Tip[]> {
+/**
+ * Returns the branch and stash tips that the agent created, except HEAD. These are the commits that the peer's own
+ * repository lacks.
+ */
+async function findAgentTips(request: ReadWorkRequest, head: Head): Promise<readonly Tip[]> {
   const skippedCommits = new Set([request.base, head.commit]);
   const tips = (await readTips(request.clone)).filter(({ commit }) => !skippedCommits.has(commit));
   if (tips.length === 0) return [];
@@ -144,7 +150,7 @@ export function describeWorkProblem(problem: WorkProblem): string {
     case 'nested-repositories':
       return `the agent left a git repository of its own in ${formatPaths(problem.folders)}`;
     case 'work-elsewhere':
-      return `the agent left its work outside of the files, in ${problem.places.slice(0, maxListedItems).join(', ')}`;
+      return `the agent left its work outside of the files, in ${problem.locations.slice(0, maxListedItems).join(', ')}`;
     case 'only-ignored':
       return `the agent wrote only files that git ignores: ${formatPaths(problem.files)}`;
     case 'other-commit':

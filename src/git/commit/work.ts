@@ -2,7 +2,7 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import type { GitOptions } from '../git.ts';
 import type { Head } from './clone-refs.ts';
 import type { CommitMetadata } from './commit.ts';
-import type { WorkRequest } from './import.ts';
+import type { ReadWorkRequest } from './import.ts';
 import type { IndexBase } from './staging/agent-index.ts';
 import type { IndexFile } from './staging/index-files.ts';
 
@@ -12,19 +12,20 @@ interface Commit {
   readonly message: string;
 }
 
-/** A request to commit the agent's work. The commit is created in `publishDir` and pushed from there. */
-export interface SnapshotRequest extends WorkRequest, CommitMetadata {
+/** A request to commit the agent's work. The commit is created in a separate bare repository (`publishDir`). */
+export interface SnapshotRequest extends ReadWorkRequest, CommitMetadata {
   /** The task's branch, which was checked out when the agent started. */
   readonly branch: string;
+  /** Whether changes to CI workflow files may be published. */
   readonly allowWorkflows: boolean;
   readonly isOnGitHub: boolean;
   /** The task's title and prompt. */
-  readonly about: string;
+  readonly taskText: string;
 }
 
 export interface CommittedWork {
   readonly commit: CommitId;
-  /** The remote commits that the work builds on: the base, and any merged commits. */
+  /** The base commit, and any remote commits that were merged into the work. */
   readonly parents: readonly CommitId[];
 }
 
@@ -37,7 +38,7 @@ export interface Work {
   readonly history: BranchHistory;
   readonly staged: StagedWork;
   /** Paths of nested repositories that the agent created. `tree` excludes them. */
-  readonly nested: readonly string[];
+  readonly nestedRepoPaths: readonly string[];
   /** Environment variables that give git read access to the clone's objects. */
   readonly cloneObjectsEnv: Record<string, string>;
 }
@@ -46,22 +47,23 @@ export interface Work {
 export interface BranchHistory {
   /** The agent's own commits, oldest first. */
   readonly agentCommits: readonly Commit[];
-  /** The remote commits that the work builds on: the base, and any merged commits. */
+  /** The base commit, and any remote commits that were merged into the work. */
   readonly parents: readonly [CommitId, ...CommitId[]];
 }
 
+/** The agent's files, staged in a temporary git index that only the peer uses. */
 export interface StagedWork {
-  /** Options for running git on the peer's private index. */
-  readonly index: GitOptions;
+  /** Options for running git on the temporary index. */
+  readonly indexOptions: GitOptions;
   readonly baseFiles: readonly IndexFile[];
   readonly files: readonly IndexFile[];
   /** Nested repositories that the agent created in the clone. */
-  readonly nested: readonly IndexFile[];
-  /** Unresolved conflicts without markers: the file still equals one side. */
-  readonly unresolved: readonly string[];
+  readonly nestedRepos: readonly IndexFile[];
+  /** Conflicted files that have no conflict markers, because the file still equals one side of the merge. */
+  readonly unresolvedPaths: readonly string[];
   /**
-   * Files whose staged version differs from the work tree: a mode changed only in the index, a sparse checkout, or
-   * another encoding.
+   * Files whose staged version differs from the work tree. Possible causes: a mode changed only in the index, a sparse
+   * checkout, or an encoding conversion.
    */
-  readonly differFromWorkTree: readonly string[];
+  readonly divergentPaths: readonly string[];
 }

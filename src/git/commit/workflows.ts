@@ -3,7 +3,7 @@ import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
-import { commitTree, readMessage } from './commit.ts';
+import { commitTree, readCommitMessage } from './commit.ts';
 import { pathsChangedFromAllParents } from './staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
@@ -15,8 +15,8 @@ import type { CommittedWork, SnapshotRequest } from './work.ts';
  * with secrets on every branch already trusts everyone with push access.
  */
 const workflowPaths: readonly string[] = [
-  // GitHub Actions, also run by Gitea and Forgejo. Local actions are included because workflows pass them their token
-  // and secrets.
+  // GitHub Actions, also run by Gitea and Forgejo. `.github/actions` is listed because actions receive a workflow's
+  // token and secrets.
   '.github/workflows',
   '.github/actions',
   '.gitea/workflows',
@@ -51,13 +51,14 @@ export interface ExcludedChanges {
 }
 
 export type PublishableCommit =
-  | { readonly commit: CommitId; readonly leftOut: ExcludedChanges | null }
+  | { readonly commit: CommitId; readonly excludedChanges: ExcludedChanges | null }
   /** Only workflows changed, so there is nothing to publish. */
-  | { readonly commit: null; readonly leftOut: ExcludedChanges };
+  | { readonly commit: null; readonly excludedChanges: ExcludedChanges };
 
 /**
- * Removes workflow changes from the commit in `publishDir` and from the clone. Checkpoints keep these changes, so a
- * peer that publishes the work after a crash shows the same patch.
+ * Returns the commit without its workflow changes, and reverts those changes in the clone.
+ *
+ * Checkpoints (saved work) still contain the changes, so a peer that takes over after a crash reports the same patch.
  *
  * @throws GitError.
  */
@@ -67,26 +68,26 @@ export async function excludeWorkflowChanges(
 ): Promise<PublishableCommit> {
   const { clone, publishDir: gitDir, scratch, base, identity, signal } = request;
   const options: GitOptions = { gitDir, signal };
-  const files = await changedWorkflows(parents, commit, options);
-  if (files.length === 0) return { commit, leftOut: null };
-  const index: GitOptions = {
+  const files = await listChangedWorkflows(parents, commit, options);
+  if (files.length === 0) return { commit, excludedChanges: null };
+  const indexOptions: GitOptions = {
     ...options,
     cwd: clone,
     env: { GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'workflows-index') },
   };
-  await git(['read-tree', commit], index);
+  await git(['read-tree', commit], indexOptions);
   const paths = workflowPaths.filter((path) => files.some((file) => `${file}/`.startsWith(`${path}/`)));
-  await git(['restore', `--source=${parents.at(-1)}`, '--staged', '--worktree', '--', ...paths], index);
-  const tree = (await git(['write-tree'], index)).stdout;
-  const leftOut = { files, patch: await readPatch(tree, commit, options) };
-  if (tree === (await git(['rev-parse', `${base}^{tree}`], options)).stdout) return { commit: null, leftOut };
-  const message = await readMessage(commit, options);
+  await git(['restore', `--source=${parents.at(-1)}`, '--staged', '--worktree', '--', ...paths], indexOptions);
+  const tree = (await git(['write-tree'], indexOptions)).stdout;
+  const excludedChanges = { files, patch: await readPatch(tree, commit, options) };
+  if (tree === (await git(['rev-parse', `${base}^{tree}`], options)).stdout) return { commit: null, excludedChanges };
+  const message = await readCommitMessage(commit, options);
   const trailers = [`Mesh-Left-Out: ${sanitizeLineForForge(files.join(', '), 500)}`];
-  return { commit: await commitTree(identity, { message, trailers, tree, parents }, options), leftOut };
+  return { commit: await commitTree(identity, { message, trailers, tree, parents }, options), excludedChanges };
 }
 
 /** Returns the changed workflow files. Ignores changes from a merged branch, which were reviewed there. */
-export const changedWorkflows = (parents: readonly CommitId[], commit: CommitId, options: GitOptions) =>
+export const listChangedWorkflows = (parents: readonly CommitId[], commit: CommitId, options: GitOptions) =>
   pathsChangedFromAllParents(parents, commit, options, workflowPaths);
 
 async function readPatch(from: string, to: string, options: GitOptions): Promise<string> {

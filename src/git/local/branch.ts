@@ -10,28 +10,30 @@ export interface CheckoutResult {
 }
 
 /**
- * Creates a branch for the commit and switches to it. Never loses the user's work: a branch with their commits is not
- * reset, and git refuses to overwrite a modified, untracked or ignored file. If the name is taken, tries
- * `<name>-local-2` and so on.
+ * Creates a branch for the commit and switches to it. If the name is taken, tries `<name>-local-2` and so on.
+ *
+ * Never loses the user's work. A branch with the user's commits is not reset, and no modified, untracked or ignored
+ * file is overwritten.
  */
 export async function checkOut(clone: LocalClone, preferredName: string, commit: CommitId): Promise<CheckoutResult> {
   const { options } = clone;
   for (let suffix = 1; ; suffix += 1) {
     const branch = suffix === 1 ? preferredName : `${preferredName}-local-${suffix}`;
     const tip = await resolveCommit(`refs/heads/${branch}`, options);
-    const contains = (a: string, b: string) => gitSucceeds(['merge-base', '--is-ancestor', b, a], options);
-    const worktree = await gitOutput(['for-each-ref', '--format=%(worktreepath)', `refs/heads/${branch}`], options);
-    if (worktree !== '' && worktree !== clone.root) continue;
+    const contains = (descendant: string, ancestor: string) =>
+      gitSucceeds(['merge-base', '--is-ancestor', ancestor, descendant], options);
+    const worktreePath = await gitOutput(['for-each-ref', '--format=%(worktreepath)', `refs/heads/${branch}`], options);
+    if (worktreePath !== '' && worktreePath !== clone.root) continue;
     if (tip !== null && (await contains(tip, commit))) return { branch, switchError: await switchTo(clone, [branch]) };
-    // This config key records the commit that we last put on the branch. Ancestry is not enough: a later checkpoint
-    // does not descend from an earlier one.
+    // This config key records the commit that we last put on the branch. If the tip still equals that commit, the user
+    // has added nothing. An ancestry test is not enough, because a task's checkpoints do not descend from each other.
     const configKey = `branch.${branch}.peerCommit`;
     const canReset =
       tip === null || tip === (await gitOutputOrNull(['config', configKey], options)) || (await contains(commit, tip));
     if (!canReset) continue;
     const switchError = await switchTo(clone, ['--force-create', branch, commit]);
     // The current branch cannot be moved without updating the work tree, so try the next name.
-    if (switchError !== null && worktree !== '') continue;
+    if (switchError !== null && worktreePath !== '') continue;
     if (switchError !== null) await git(['branch', '--force', '--', branch, commit], options);
     await git(['config', configKey, commit], options);
     return { branch, switchError };

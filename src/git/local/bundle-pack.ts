@@ -6,12 +6,14 @@ import { sessionRef } from '../bundle.ts';
 import { type GitOptions, git } from '../git.ts';
 import { cloneStateError } from './clone.ts';
 
-/** A checkpoint, split into its header and its objects. */
+/** A git bundle with a task's saved work, split into its packfile and its header fields. */
 export interface BundlePack {
+  /** Path of the packfile. */
   readonly file: string;
   /** The commits that a repository must have before it can import the pack. */
   readonly prerequisites: readonly CommitId[];
-  readonly session: CommitId | null;
+  /** The commit that holds the agent's saved conversation. Null if the bundle has none. */
+  readonly sessionCommit: CommitId | null;
 }
 
 const maxHeaderBytes = 256 * 1024;
@@ -31,13 +33,13 @@ export async function splitBundle(bundle: string, file: string): Promise<BundleP
   return {
     file,
     prerequisites: matchCommitIds(/^-(\w+)/gm),
-    session: matchCommitIds(new RegExp(`^(\\w+) ${sessionRef}$`, 'gm'))[0] ?? null,
+    sessionCommit: matchCommitIds(new RegExp(`^(\\w+) ${sessionRef}$`, 'gm'))[0] ?? null,
   };
 }
 
 /**
- * Verifies the pack's objects and adds them to a repository. Unlike a fetch, this needs no history beyond the
- * prerequisites.
+ * Verifies the pack's objects and adds them to a repository. Unlike `git fetch`, this also works if the repository
+ * lacks the ancestors of the prerequisite commits.
  */
 export async function importPack({ file }: BundlePack, options: GitOptions): Promise<void> {
   await git(['index-pack', '--stdin', '--fix-thin', '--strict'], { ...options, inputFile: file });

@@ -9,12 +9,15 @@ import { type LocalClone, resolveCommit } from './clone.ts';
 
 /** The uncommitted changes in a user's clone. */
 export interface UncommittedChanges {
-  /** New and changed files, with their sizes in bytes. */
-  readonly written: ReadonlyMap<string, number>;
-  readonly deleted: readonly string[];
-  readonly conflicted: readonly string[];
-  /** Excluded paths: new files whose names suggest secrets, and nested repositories such as submodules. */
-  readonly leftOut: readonly string[];
+  /** Maps each new or modified file to its size in bytes. */
+  readonly writtenFileSizes: ReadonlyMap<string, number>;
+  readonly deletedPaths: readonly string[];
+  readonly conflictedPaths: readonly string[];
+  /**
+   * Paths that must not be sent to other PCs: new files whose names suggest secrets, and nested repositories such as
+   * submodules.
+   */
+  readonly excludedPaths: readonly string[];
 }
 
 const secretFilePattern =
@@ -28,42 +31,43 @@ export async function readUncommittedChanges({ root, options }: LocalClone): Pro
   const excludes = defaultExcludes.map((pattern) => `--exclude=${pattern}`);
   const untracked = await git(['ls-files', '-z', '--others', '--exclude-standard', ...excludes], options);
   const entries = [...splitNul(status.stdout), ...splitNul(untracked.stdout).map((path) => `?? ${path}`)];
-  const written = new Map<string, number>();
-  const deleted: string[] = [];
-  const conflicted: string[] = [];
-  const excluded: string[] = [];
+  const writtenFileSizes = new Map<string, number>();
+  const deletedPaths: string[] = [];
+  const conflictedPaths: string[] = [];
+  const excludedPaths: string[] = [];
   for (const entry of entries) {
     const code = entry.slice(0, 2);
     const path = entry.slice(3);
-    if (/U|AA|DD/.test(code)) conflicted.push(path);
-    else if (code.includes('D')) deleted.push(path);
+    if (/U|AA|DD/.test(code)) conflictedPaths.push(path);
+    else if (code.includes('D')) deletedPaths.push(path);
     else {
       const file = await lstat(join(root, path)).catch(() => null);
-      if (file === null || file.isDirectory() || (/[A?]/.test(code) && isSecretFileName(path))) excluded.push(path);
-      else written.set(path, file.size);
+      if (file === null || file.isDirectory() || (/[A?]/.test(code) && isSecretFileName(path)))
+        excludedPaths.push(path);
+      else writtenFileSizes.set(path, file.size);
     }
   }
-  return { written, deleted, conflicted, leftOut: excluded };
+  return { writtenFileSizes, deletedPaths, conflictedPaths, excludedPaths: excludedPaths };
 }
 
-export const countChangedFiles = ({ written, deleted, conflicted }: UncommittedChanges): number =>
-  new Set([...written.keys(), ...deleted, ...conflicted]).size;
+export const countChangedFiles = ({ writtenFileSizes, deletedPaths, conflictedPaths }: UncommittedChanges): number =>
+  new Set([...writtenFileSizes.keys(), ...deletedPaths, ...conflictedPaths]).size;
 
 /**
- * Returns the files with secret-like names that are untracked or have changed since `base`. An agent session or a new
- * file may quote their contents.
+ * Returns the files whose names suggest secrets, such as `.env`, and that are untracked or have changed since `base`.
+ * Their contents may have been copied into an agent's conversation or into another file.
  */
 export async function findSecretFiles(
   { options }: LocalClone,
-  { leftOut, written }: UncommittedChanges,
+  { excludedPaths, writtenFileSizes }: UncommittedChanges,
   base: CommitId,
 ): Promise<readonly string[]> {
   const { stdout } = await git(
     ['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'],
     options,
   );
-  const committed = await changedPaths(base, 'HEAD', options);
-  return [...splitNul(stdout), ...leftOut, ...written.keys(), ...committed].filter(
+  const committedPaths = await changedPaths(base, 'HEAD', options);
+  return [...splitNul(stdout), ...excludedPaths, ...writtenFileSizes.keys(), ...committedPaths].filter(
     (path) => !path.endsWith('/') && isSecretFileName(path),
   );
 }

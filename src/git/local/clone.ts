@@ -7,6 +7,7 @@ export interface LocalClone {
   readonly root: string;
   /** The git directory that all worktrees share. */
   readonly commonDir: string;
+  /** Options for running git in this clone. */
   readonly options: GitOptions;
 }
 
@@ -14,8 +15,8 @@ export interface LocalClone {
 export async function findLocalClone(cwd: string): Promise<LocalClone | null> {
   try {
     const args = ['rev-parse', '--path-format=absolute', '--show-toplevel', '--git-common-dir'];
-    const [root = '', commonDir = ''] = (await gitOutput(args, { cwd, asPerson: true })).split('\n');
-    return { root, commonDir, options: { cwd: root, asPerson: true } };
+    const [root = '', commonDir = ''] = (await gitOutput(args, { cwd, loadsUserConfig: true })).split('\n');
+    return { root, commonDir, options: { cwd: root, loadsUserConfig: true } };
   } catch (error) {
     if (error instanceof GitError && error.code === 'failed') return null;
     throw error;
@@ -35,5 +36,8 @@ export async function listRemotes({
 export const resolveCommit = (name: string, options: GitOptions): Promise<string | null> =>
   gitOutputOrNull(['rev-parse', '--quiet', '--verify', `${name}^{commit}`], options);
 
-/** Creates a usage error for a clone whose state prevents the command. End the message with the fix. */
+/**
+ * Creates a usage error for a command that cannot run in the clone's current state. `message` should end with what the
+ * user must do.
+ */
 export const cloneStateError = (message: string): CliError => new CliError(ExitCodes.usage, message);

@@ -12,6 +12,7 @@ import { initBare } from '../mirror.ts';
 import type { UncommittedChanges } from './changes.ts';
 import { cloneStateError, type LocalClone } from './clone.ts';
 
+/** A request to pack a user's local work, so that an agent in the mesh can continue it. */
 export interface HandoverRequest {
   readonly clone: LocalClone;
   readonly changes: UncommittedChanges;
@@ -20,14 +21,14 @@ export interface HandoverRequest {
   readonly base: CommitId;
   /** Commit message for the uncommitted changes. */
   readonly message: string;
-  /** The folder with the user's agent session. Null if the session is not sent. */
+  /** The folder with the user's saved conversation with an agent. Null if the conversation is not sent. */
   readonly sessionDir: string | null;
-  /** An empty folder. */
+  /** An empty temporary folder. */
   readonly scratch: string;
 }
 
 export interface Handover {
-  /** Path of the checkpoint bundle, inside `scratch`. */
+  /** Path of the git bundle, inside the request's `scratch` folder. */
   readonly file: string;
   readonly commit: CommitId;
 }
@@ -35,10 +36,10 @@ export interface Handover {
 const maxCheckpointMiB = Limits.checkpoint / 1024 ** 2;
 
 /**
- * Packs the user's commits and uncommitted changes into a checkpoint. Writes the index and all new objects to
+ * Packs the user's commits and uncommitted changes into a git bundle. Writes the index and all new objects to
  * `scratch`, so the clone is not modified. Returns null if there is nothing to pack.
  *
- * @throws CliError if the work must not or cannot leave this PC.
+ * @throws CliError if the work contains a secret, has conflicts, uses Git LFS or is too large.
  */
 export async function packHandover(request: HandoverRequest): Promise<Handover | null> {
   const { clone, base, sessionDir, scratch } = request;
@@ -50,18 +51,18 @@ export async function packHandover(request: HandoverRequest): Promise<Handover |
   // Only a shallow clone has this file.
   await copyFile(join(clone.commonDir, 'shallow'), join(gitDir, 'shallow')).catch(() => {});
   const commit = await commitChanges(request, gitDir);
-  const [leak] = await findLeaks({ gitDir, commit, remoteCommits: [base], byFormat: true, signal });
+  const [leak] = await findLeaks({ gitDir, commit, remoteCommits: [base], detectsTokenFormats: true, signal });
   if (leak !== undefined) {
     const fix = 'remove it, also from unpushed commits, or add the file to .gitignore';
     throw cloneStateError(`nothing was sent, because the work contains ${sanitizeLine(describeLeak(leak))}: ${fix}`);
   }
-  const session = sessionDir === null ? null : await commitSession({ gitDir, base, sessionDir, scratch, signal });
+  const sessionCommit = sessionDir === null ? null : await commitSession({ gitDir, base, sessionDir, scratch, signal });
   const file = join(scratch, 'bundle');
-  const packed = await packCheckpoint({
+  const bundle = await packCheckpoint({
     gitDir,
     base,
     commit,
-    session,
+    sessionCommit,
     file,
     maxBytes: Limits.checkpoint,
     signal,
@@ -72,19 +73,23 @@ export async function packHandover(request: HandoverRequest): Promise<Handover |
         )
       : error;
   });
-  if (packed?.sizeWithSessionBytes != null)
+  if (bundle?.sizeWithSessionBytes != null)
     throw cloneStateError(
       `nothing was sent, because the work and the conversation have more than ${maxCheckpointMiB} MiB: leave out --session`,
     );
-  return packed && { file, commit };
+  return bundle && { file, commit };
 }
 
-async function validateChanges({ clone, changes: { written, conflicted }, base }: HandoverRequest): Promise<void> {
-  if (conflicted.length > 0)
+async function validateChanges({
+  clone,
+  changes: { writtenFileSizes, conflictedPaths },
+  base,
+}: HandoverRequest): Promise<void> {
+  if (conflictedPaths.length > 0)
     throw cloneStateError(
-      `${pluralize(conflicted.length, 'file')} of this clone ${conflicted.length === 1 ? 'has' : 'have'} conflicts: resolve them, or abort the merge or rebase`,
+      `${pluralize(conflictedPaths.length, 'file')} of this clone ${conflictedPaths.length === 1 ? 'has' : 'have'} conflicts: resolve them, or abort the merge or rebase`,
     );
-  const sizes = [...written].toSorted(([, a], [, b]) => b - a);
+  const sizes = [...writtenFileSizes].toSorted(([, a], [, b]) => b - a);
   const bytes = sizes.reduce((sum, [, size]) => sum + size, 0);
   if (bytes > Limits.checkpoint) {
     const reason = `the changed files have ${Math.ceil(bytes / 1024 ** 2)} MiB, and the limit is ${maxCheckpointMiB} MiB`;
@@ -92,8 +97,11 @@ async function validateChanges({ clone, changes: { written, conflicted }, base }
       `nothing was sent, because ${reason}: add the largest, ${sanitizeLine(sizes[0]?.[0] ?? '')}, to .gitignore`,
     );
   }
-  const committed = await git(['diff-tree', '-r', '-z', '--name-only', '--diff-filter=d', base, 'HEAD'], clone.options);
-  const input = joinNul([...written.keys(), ...splitNul(committed.stdout)]);
+  const committedDiff = await git(
+    ['diff-tree', '-r', '-z', '--name-only', '--diff-filter=d', base, 'HEAD'],
+    clone.options,
+  );
+  const input = joinNul([...writtenFileSizes.keys(), ...splitNul(committedDiff.stdout)]);
   // The output is a sequence of triples: path, attribute name, value.
   const fields = (await git(['check-attr', '-z', '--stdin', 'filter'], { ...clone.options, input })).stdout.split('\0');
   const lfsPath = fields.find((_, index) => index % 3 === 0 && fields[index + 2] === 'lfs');
@@ -115,8 +123,8 @@ async function commitChanges(
   const updateIndex = (flags: readonly string[], paths: readonly string[]) =>
     git([...indexConfigArgs, 'update-index', ...flags, '-z', '--stdin'], { ...options, input: joinNul(paths) });
   await git([...indexConfigArgs, 'read-tree', head], options);
-  await updateIndex(['--force-remove'], changes.deleted);
-  await updateIndex(['--add', '--replace'], [...changes.written.keys()]);
+  await updateIndex(['--force-remove'], changes.deletedPaths);
+  await updateIndex(['--add', '--replace'], [...changes.writtenFileSizes.keys()]);
   const tree = await gitOutput([...indexConfigArgs, 'write-tree'], options);
   if (tree === (await gitOutput(['rev-parse', `${head}^{tree}`], options))) return head;
   const name = (await gitOutputOrNull(['config', 'user.name'], options)) || 'issue-mesh';

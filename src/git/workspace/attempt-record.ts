@@ -8,18 +8,22 @@ import { type Artifacts, noArtifacts } from '../commit/staging/artifacts.ts';
 
 const hexPattern = /^[0-9a-f]+$/;
 
-/** Metadata that lets a later peer process recover an attempt's folder. Written before the agent starts. */
+/**
+ * The content of `attempt.json`, which is written before the agent starts. After a restart, the peer uses it to recover
+ * the work in the attempt's folder.
+ */
 const recordSchema = z.object({
   task: taskIdSchema,
   base: commitIdSchema,
   /** The commit that the agent started from, if it is not the base. */
   start: commitIdSchema.optional(),
-  /** The commit that was merged into the clone; null if there was none. */
+  /** The commit that was merged into the clone before the agent started. Null if there was none. */
   merged: commitIdSchema.nullable(),
-  /** The format of the executor's session. Null if the executor has no sessions. */
+  /** The name of the format in which the agent's conversation is saved. Null if the agent cannot save conversations. */
   session: z.string().max(50).nullable(),
+  /** The folder name of the bare mirror whose git objects the clone shares. */
   mirror: z.string().regex(hexPattern).max(64),
-  /** The tree of the last checkpoint; null if there is none. */
+  /** The git tree id of the most recently saved work (the last checkpoint). Null if nothing was saved. */
   saved: z.string().regex(hexPattern).max(64).nullable(),
 });
 export type AttemptFolderRecord = z.infer<typeof recordSchema>;
@@ -37,13 +41,21 @@ export async function readAttemptRecord(root: string): Promise<AttemptFolderReco
   return parseJsonAs(recordSchema, (await readRegularFile(join(root, 'attempt.json'), maxRecordBytes)) ?? '');
 }
 
-const contentSchema = z
+/** A file's git mode and object id, such as `100644 3b18e5…`. Null if the file does not exist. */
+const fileVersionSchema = z
   .string()
   .regex(/^\d+ [0-9a-f]+$/)
   .nullable();
+/**
+ * The content of `artifacts.json`. Artifacts are files that setup or tests changed, so they are not the agent's work.
+ * For each file, `before` is its original version and `left` is the version that setup or tests left behind.
+ */
 const artifactsSchema = z.object({
-  files: z.array(z.object({ path: z.string(), left: contentSchema, before: contentSchema })),
-  /** A file name relative to the attempt's folder, because the folder may be renamed. */
+  files: z.array(z.object({ path: z.string(), left: fileVersionSchema, before: fileVersionSchema })),
+  /**
+   * The name of the packfile with the original versions. Stored without a path, because the attempt's folder may be
+   * renamed.
+   */
   pack: z
     .string()
     .regex(/^before-[0-9a-f]+\.pack$/)
@@ -53,7 +65,7 @@ const artifactsSchema = z.object({
 /** Maximum size of `artifacts.json`. Enough for a million files. */
 const maxArtifactsBytes = 256 * 1024 ** 2;
 
-/** Saves the list of artifacts (files that are not the agent's work) for an attempt that continues from this folder. */
+/** Saves the list of artifacts for a later attempt that continues from this folder. */
 export async function writeArtifacts(root: string, { files, pack }: Artifacts): Promise<void> {
   const record: z.infer<typeof artifactsSchema> = { files: [...files], pack: pack && basename(pack) };
   await writeFile(join(root, 'artifacts.json'), JSON.stringify(record));

@@ -10,7 +10,7 @@ import { gitOutputOrNull } from '../git-queries.ts';
 import type { Mirrors } from '../mirror.ts';
 import type { WorkspaceContext } from './workspace-context.ts';
 
-/** The commit before the change, used to compare test results. */
+/** The commit before the agent's change. Its test results show which failures existed already. */
 export interface Baseline {
   readonly commit: CommitId;
   readonly files: readonly IndexFile[];
@@ -21,13 +21,14 @@ export interface Baseline {
  * fixing its failing tests is part of the task.
  */
 export async function findBaseline(
-  { task, base, files, merged, mirror }: WorkspaceContext,
+  { task, base, files, mergedCommit, mirror }: WorkspaceContext,
   signal: AbortSignal,
 ): Promise<Baseline> {
   if (task.body.source.type !== 'pull') return { commit: base.commit, files };
   const options = { gitDir: mirror.dir, signal };
-  const target = task.body.base === null ? 'HEAD' : `refs/heads/${task.body.base}`;
-  const mergeBase = merged ?? (await gitOutputOrNull(['merge-base', base.commit, target], options).catch(() => null));
+  const targetRef = task.body.base === null ? 'HEAD' : `refs/heads/${task.body.base}`;
+  const mergeBase =
+    mergedCommit ?? (await gitOutputOrNull(['merge-base', base.commit, targetRef], options).catch(() => null));
   const commit = commitIdSchema.safeParse(mergeBase).data ?? base.commit;
   return { commit, files: commit === base.commit ? files : await listTreeFiles(commit, options) };
 }
@@ -35,8 +36,8 @@ export async function findBaseline(
 export interface PristineCloneRequest extends Baseline {
   /** An empty folder. */
   readonly root: string;
-  /** The repository's name. A sandbox mounts the clone at `/code/<name>`. */
-  readonly name: string;
+  /** A sandbox mounts the clone at `/code/<repositoryName>`. */
+  readonly repositoryName: string;
   readonly mirrorDir: string;
   readonly mirrors: Mirrors;
   readonly remote: GitRemote;
@@ -44,7 +45,7 @@ export interface PristineCloneRequest extends Baseline {
 }
 
 export interface PristineClone {
-  readonly places: AttemptPaths;
+  readonly sandboxPaths: AttemptPaths;
   readonly files: readonly IndexFile[];
 }
 
@@ -53,7 +54,7 @@ export async function withPristineClone<T>(
   request: PristineCloneRequest,
   action: (clone: PristineClone) => Promise<T>,
 ): Promise<T> {
-  const { root, name, mirrorDir, remote, commit, files, signal } = request;
+  const { root, repositoryName, mirrorDir, remote, commit, files, signal } = request;
   const clone = join(root, 'clone');
   await cloneMirror(clone, mirrorDir, signal);
   await git(['config', 'remote.origin.url', redact(remote.url)], cloneGitOptions(clone, signal));
@@ -67,8 +68,11 @@ export async function withPristineClone<T>(
   );
   const { mirrors } = await cloneSubmodules({ ...request, clone, gitDir: mirrorDir });
   try {
-    const readable = [mirrorDir, ...mirrors.map(({ dir }) => dir)];
-    return await action({ places: { clone, name, writable: [], readable, stateDir: join(root, 'sandbox') }, files });
+    const readableDirs = [mirrorDir, ...mirrors.map(({ dir }) => dir)];
+    return await action({
+      sandboxPaths: { clone, repositoryName, writableDirs: [], readableDirs, stateDir: join(root, 'sandbox') },
+      files,
+    });
   } finally {
     for (const { release } of mirrors) release();
   }

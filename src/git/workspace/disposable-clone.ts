@@ -8,19 +8,22 @@ import { git, quietFetchArgs } from '../git.ts';
 
 /** The folders of an agent that only reads the code, such as a reviewer. */
 export interface DisposableClone {
+  /** The root of the clone. */
   readonly cwd: string;
+  /** The private folder of the program that runs the agent. */
   readonly folder: string;
   readonly sessionDir: string;
-  readonly places: AttemptPaths;
+  /** The paths that the sandbox exposes to the agent. */
+  readonly attemptPaths: AttemptPaths;
 }
 
 export interface DisposableCloneRequest {
   readonly root: string;
-  /** The repository's name. A sandbox mounts the clone at `/code/<name>`. */
-  readonly name: string;
+  /** A sandbox mounts the clone at `/code/<repositoryName>`. */
+  readonly repositoryName: string;
   readonly mirrorDir: string;
-  /** The repository that contains the commit. */
-  readonly from: string;
+  /** The repository to fetch `commit` from. */
+  readonly sourceGitDir: string;
   readonly commit: CommitId;
   readonly signal: AbortSignal;
 }
@@ -28,25 +31,25 @@ export interface DisposableCloneRequest {
 /** Checks out a commit in a separate, disposable clone. */
 export async function createDisposableClone({
   root,
-  name,
+  repositoryName,
   mirrorDir,
-  from,
+  sourceGitDir,
   commit,
   signal,
 }: DisposableCloneRequest): Promise<DisposableClone> {
-  const { clone, folder, sessionDir } = attemptPaths(root);
-  for (const dir of [folder, sessionDir]) await mkdir(dir);
+  const { clone, executorDir, sessionDir } = attemptPaths(root);
+  for (const dir of [executorDir, sessionDir]) await mkdir(dir);
   await cloneMirror(clone, mirrorDir, signal);
   const options = cloneGitOptions(clone, signal);
   // Only protocol version 2 can fetch a commit that is on no branch.
-  await git(['-c', 'protocol.version=2', ...quietFetchArgs, '--', from, commit], options);
+  await git(['-c', 'protocol.version=2', ...quietFetchArgs, '--', sourceGitDir, commit], options);
   await git(['checkout', '--quiet', '--detach', commit], options);
-  const places = {
+  const sandboxPaths = {
     clone,
-    name,
-    writable: [folder, sessionDir],
-    readable: [mirrorDir],
+    repositoryName,
+    writableDirs: [executorDir, sessionDir],
+    readableDirs: [mirrorDir],
     stateDir: join(root, 'sandbox'),
   };
-  return { cwd: clone, folder, sessionDir, places };
+  return { cwd: clone, folder: executorDir, sessionDir, attemptPaths: sandboxPaths };
 }

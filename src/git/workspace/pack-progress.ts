@@ -3,28 +3,33 @@ import { join } from 'node:path';
 import { Limits } from '../../protocol/values/limits.ts';
 import { commitSession, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
-import { saveSnapshot } from '../commit/snapshot.ts';
+import { commitWorkInProgress } from '../commit/snapshot.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { WorkspaceError } from '../errors.ts';
 import { removeBlockingFifos, removeFolder } from '../folders.ts';
 import type { PackedWork, SaveOptions } from './workspace-context.ts';
 
-export interface PackProgressRequest {
-  /** An empty folder for the bundle. `request.scratch` is created inside it. */
-  readonly folder: string;
-  readonly request: SnapshotRequest;
-  /** The commit to save, and its repository. Null for the current state of the clone. */
-  readonly committed: (CommittedWork & { readonly gitDir: string }) | null;
+export interface BundleWorkRequest {
+  /** An empty folder for the bundle. The temporary folder `snapshotRequest.scratch` is created inside it. */
+  readonly outputDir: string;
+  /** Describes the agent's clone, and how to commit its files. */
+  readonly snapshotRequest: SnapshotRequest;
+  /** The commit to save, and its repository. If null, the clone's current files are committed and saved. */
+  readonly existingCommit: (CommittedWork & { readonly gitDir: string }) | null;
+  /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
 }
 
-/** Packs the work and the session into a bundle. If there is nothing to save, removes the folder and returns null. */
-export async function packProgress(pack: PackProgressRequest, options: SaveOptions): Promise<PackedWork | null> {
-  const discard = (): Promise<void> => removeFolder(pack.folder);
+/**
+ * Packs the agent's work and session into a git bundle. If there is nothing to save, removes `outputDir` and returns
+ * null.
+ */
+export async function bundleWork(request: BundleWorkRequest, options: SaveOptions): Promise<PackedWork | null> {
+  const discard = (): Promise<void> => removeFolder(request.outputDir);
   try {
-    const packed = await writeBundle(pack, options);
-    if (packed === null) await discard();
-    return packed && { ...packed, discard };
+    const bundle = await writeBundle(request, options);
+    if (bundle === null) await discard();
+    return bundle && { ...bundle, discard };
   } catch (error) {
     await discard();
     throw error;
@@ -32,39 +37,42 @@ export async function packProgress(pack: PackProgressRequest, options: SaveOptio
 }
 
 async function writeBundle(
-  { folder, request, committed, sessionDir }: PackProgressRequest,
-  { hasSession, finished, whileSuspended }: SaveOptions,
+  { outputDir, snapshotRequest, existingCommit, sessionDir }: BundleWorkRequest,
+  { hasSession, isFinished, whileSuspended }: SaveOptions,
 ) {
-  const { scratch, clone, base, lent, signal } = request;
-  const file = join(folder, 'bundle');
+  const { scratch, clone, base, lentFiles, signal } = snapshotRequest;
+  const file = join(outputDir, 'bundle');
   await mkdir(scratch);
-  const gitDir = committed?.gitDir ?? request.publishDir;
+  const gitDir = existingCommit?.gitDir ?? snapshotRequest.publishDir;
   const captureState = async () => {
-    if (committed === null) await removeBlockingFifos(clone, sessionDir);
+    if (existingCommit === null) await removeBlockingFifos(clone, sessionDir);
     return {
-      session: hasSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null,
-      saved: committed ?? (await saveSnapshot(request)),
+      sessionCommit: hasSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null,
+      committedWork: existingCommit ?? (await commitWorkInProgress(snapshotRequest)),
     };
   };
-  // A commit exists only after the agent has exited, so there are no processes to suspend.
-  const { session, saved } = await (committed === null ? whileSuspended(captureState) : captureState());
-  const { commit, parents } = saved;
-  const maxBytes = finished ? Limits.finishedWork : Limits.checkpoint;
-  // Scan for secrets, because the bundle goes to other PCs. `snapshot` has already scanned its own commits.
-  const [leak] = committed === null ? await findLeaks({ gitDir, commit, remoteCommits: parents, lent, signal }) : [];
+  // Suspend the agent while its files are read. With an existing commit, the agent has already exited.
+  const { sessionCommit, committedWork } = await (existingCommit === null
+    ? whileSuspended(captureState)
+    : captureState());
+  const { commit, parents } = committedWork;
+  const maxBytes = isFinished ? Limits.finishedCheckpoint : Limits.checkpoint;
+  // Scan for secrets, because the bundle goes to other PCs. An existing commit was already scanned when it was created.
+  const [leak] =
+    existingCommit === null ? await findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal }) : [];
   if (leak !== undefined) throw new WorkspaceError('has-secret', `the work contains ${describeLeak(leak)}`);
   const [sessionLeak = null] =
-    session === null ? [] : await findLeaks({ gitDir, commit: session, remoteCommits: parents, signal });
-  const safeSession = sessionLeak === null ? session : null;
-  const packed = await packCheckpoint({
+    sessionCommit === null ? [] : await findLeaks({ gitDir, commit: sessionCommit, remoteCommits: parents, signal });
+  const safeSessionCommit = sessionLeak === null ? sessionCommit : null;
+  const bundle = await packCheckpoint({
     gitDir,
     base,
     remoteCommits: parents,
     commit,
-    session: safeSession,
+    sessionCommit: safeSessionCommit,
     file,
     maxBytes,
     signal,
   });
-  return packed && { commit, file, secretInSession: sessionLeak?.secret ?? null, ...packed };
+  return bundle && { commit, file, sessionSecretName: sessionLeak?.secretName ?? null, ...bundle };
 }

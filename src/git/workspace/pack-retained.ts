@@ -2,14 +2,17 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { commitSession, packCheckpoint, type SavedCheckpoint } from '../bundle.ts';
-import { saveSnapshot } from '../commit/snapshot.ts';
+import { commitWorkInProgress } from '../commit/snapshot.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths } from '../folders.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { listRetainedWorkspaces } from './retained.ts';
 import { commitMetadataOf, type TitledAttempt } from './workspace-context.ts';
 
-/** Describes the new attempt that continues the retained work. */
+/**
+ * Describes a new attempt that continues from a retained workspace: a folder with unsaved work that an earlier task
+ * left on this PC.
+ */
 export interface PackRetainedRequest extends TitledAttempt {
   /** The folder that contains this PC's retained workspaces. */
   readonly workFolder: string;
@@ -23,8 +26,8 @@ const workNotFoundError = (task: TaskId): WorkspaceError =>
   new WorkspaceError('bad-checkpoint', `the work of task ${shortTaskId(task)} is not on this PC`);
 
 /**
- * Creates a checkpoint from the workspace that an earlier task left on this PC. The checkpoint stays local, so it has
- * no size limit. The workspace is not deleted, because it may hold more than the files, such as a stash.
+ * Packs the retained workspace of `sourceTask` into a checkpoint (a git bundle). The checkpoint stays on this PC, so it
+ * has no size limit. The workspace is not deleted, because it may hold work that the checkpoint lacks, such as a stash.
  *
  * @throws GitError and WorkspaceError.
  */
@@ -38,9 +41,9 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   const gitDir = join(scratch, 'repository.git');
   const file = join(scratch, 'bundle');
   await mkdir(scratch);
-  const withSession = record.session !== null && record.session === request.session;
-  const session = withSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null;
-  const { commit, parents } = await saveSnapshot({
+  const canResumeSession = record.session !== null && record.session === request.sessionFormat;
+  const sessionCommit = canResumeSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null;
+  const { commit, parents } = await commitWorkInProgress({
     ...commitMetadataOf(request),
     clone,
     publishDir: gitDir,
@@ -53,16 +56,16 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
     submodules: new Map(),
     artifacts: await readArtifacts(path),
   });
-  const packed = await packCheckpoint({
+  const bundle = await packCheckpoint({
     gitDir,
     base,
     remoteCommits: parents,
     commit,
-    session,
+    sessionCommit,
     file,
     maxBytes: Infinity,
     signal,
   });
-  if (packed === null) throw new WorkspaceError('bad-checkpoint', `no file has changed in ${path}`);
-  return { file, base, commit, withSession: session !== null };
+  if (bundle === null) throw new WorkspaceError('bad-checkpoint', `no file has changed in ${path}`);
+  return { file, base, commit, hasSession: sessionCommit !== null };
 }

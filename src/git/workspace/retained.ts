@@ -7,9 +7,9 @@ import { readAttemptRecord } from './attempt-record.ts';
 /** The folder of a finished attempt whose work exists nowhere else: `work/kept-<task>-<attempt>-<timestamp>`. */
 export interface RetainedWorkspace {
   readonly path: string;
-  /** Null if the attempt record is missing. */
+  /** The task that the work belongs to. Null if the folder's metadata file is missing. */
   readonly task: TaskId | null;
-  readonly atMs: number;
+  readonly retainedAtMs: number;
 }
 
 /** How long a workspace is retained. Two weeks outlast most vacations. */
@@ -28,24 +28,21 @@ export async function listRetainedWorkspaces(workFolder: string): Promise<readon
   const names = await readdir(workFolder).catch(() => []);
   const workspaces = names.flatMap((name) => {
     const timestamp = /^kept-.+-(\d{1,16})$/.exec(name)?.[1];
-    return timestamp === undefined ? [] : [{ path: join(workFolder, name), atMs: Number(timestamp) }];
+    return timestamp === undefined ? [] : [{ path: join(workFolder, name), retainedAtMs: Number(timestamp) }];
   });
-  const sorted = workspaces.toSorted((a, b) => b.atMs - a.atMs || compareStrings(a.path, b.path));
+  const sorted = workspaces.toSorted((a, b) => b.retainedAtMs - a.retainedAtMs || compareStrings(a.path, b.path));
   return Promise.all(
     sorted.map(async (workspace) => ({ ...workspace, task: (await readAttemptRecord(workspace.path))?.task ?? null })),
   );
 }
 
-/**
- * Removes retained workspaces whose work is published, cancelled or expired. `peer doctor` reports the size of the
- * remaining workspaces.
- */
+/** Removes the retained workspaces that have expired or whose task is obsolete (published or cancelled). */
 export async function pruneRetainedWorkspaces(
   workFolder: string,
   isObsolete: (task: TaskId) => boolean,
 ): Promise<void> {
-  for (const { path, task, atMs } of await listRetainedWorkspaces(workFolder)) {
-    const shouldRemove = (task !== null && isObsolete(task)) || Date.now() - atMs >= retentionMs;
+  for (const { path, task, retainedAtMs } of await listRetainedWorkspaces(workFolder)) {
+    const shouldRemove = (task !== null && isObsolete(task)) || Date.now() - retainedAtMs >= retentionMs;
     if (shouldRemove) await tryRemoveFolder(path);
   }
 }

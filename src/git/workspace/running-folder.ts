@@ -3,33 +3,36 @@ import { mkdir, realpath, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 
 /**
- * Name of the folder for active clones. It is a sibling of the first dot-folder in the state folder's path: usually
- * `~/issue-mesh-work`.
+ * Name of a non-hidden folder for the clones that agents work in, usually `~/issue-mesh-work`. Many tools ignore files
+ * below a hidden folder such as `~/.issue-mesh`, the peer's default state folder.
  */
 const visibleFolderName = 'issue-mesh-work';
 
 /**
- * Returns a location for clones whose path has no dot-folder, because many tools ignore paths such as `~/.issue-mesh`.
- * Used when no sandbox remaps the path. Returns null if the state folder's path has no dot-folder, or if the location
- * is on another disk.
+ * Returns a non-hidden location for clones, next to the first hidden folder in the path `stateDir`. Not needed if a
+ * sandbox mounts the clone at another path. Returns null if `stateDir` is not hidden, or if the location is on another
+ * disk.
  */
-export async function visibleFolder(home: string, purpose: string): Promise<string | null> {
-  const realHome = await realpath(home).catch(() => null);
-  const dotFolderIndex = realHome?.indexOf(`${sep}.`) ?? -1;
-  if (realHome === null || dotFolderIndex <= 0) return null;
-  const parent = realHome.slice(0, dotFolderIndex);
-  // Both must be on the same disk: unsaved work is retained by renaming its folder into the state folder.
-  if ((await stat(parent)).dev !== (await stat(realHome)).dev) return null;
+export async function findVisibleFolder(stateDir: string, purpose: string): Promise<string | null> {
+  const realStateDir = await realpath(stateDir).catch(() => null);
+  const dotFolderIndex = realStateDir?.indexOf(`${sep}.`) ?? -1;
+  if (realStateDir === null || dotFolderIndex <= 0) return null;
+  const parent = realStateDir.slice(0, dotFolderIndex);
+  // Require the same disk as `stateDir`: a clone with unsaved work is later moved there with `rename`.
+  if ((await stat(parent)).dev !== (await stat(realStateDir)).dev) return null;
   return join(
     parent,
     visibleFolderName,
-    createHash('sha256').update(`${purpose} ${realHome}`).digest('hex').slice(0, 6),
+    createHash('sha256').update(`${purpose} ${realStateDir}`).digest('hex').slice(0, 6),
   );
 }
 
-/** Creates and returns the visible folder. Returns `fallback`, inside the state folder, if that is not possible. */
-export async function createRunningFolder(home: string, purpose: string, fallback: string): Promise<string> {
-  const folder = await visibleFolder(home, purpose);
+/**
+ * Creates and returns the non-hidden folder for clones. Returns `fallback` if there is no such location or it cannot be
+ * created.
+ */
+export async function createVisibleFolder(stateDir: string, purpose: string, fallback: string): Promise<string> {
+  const folder = await findVisibleFolder(stateDir, purpose);
   if (folder === null) return fallback;
   return mkdir(folder, { recursive: true, mode: 0o700 }).then(
     () => folder,
@@ -38,7 +41,7 @@ export async function createRunningFolder(home: string, purpose: string, fallbac
 }
 
 /** Removes the visible folder and its parent if they are empty, so that they exist only while in use. */
-export async function removeIfEmpty(folder: string): Promise<void> {
+export async function removeVisibleFolderIfEmpty(folder: string): Promise<void> {
   if (!dirname(folder).endsWith(`${sep}${visibleFolderName}`)) return;
   for (const dir of [folder, dirname(folder)]) await rmdir(dir).catch(() => {});
 }

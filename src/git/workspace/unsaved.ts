@@ -1,22 +1,22 @@
 import { mkdtemp, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { WorkRequest } from '../commit/import.ts';
+import type { ReadWorkRequest } from '../commit/import.ts';
 import { findUnmergedRepositories } from '../commit/repositories.ts';
 import { readWork } from '../commit/snapshot.ts';
 import { findUnmergedTips } from '../commit/work-problem.ts';
 import { attemptPaths, makeReadable, removeFolder } from '../folders.ts';
 
-export interface UnsavedWorkRequest extends Pick<WorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {
-  /** The attempt's folder. All its processes must have exited. */
+export interface UnsavedWorkRequest extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {
+  /** The attempt's folder. All processes of the attempt must have exited. */
   readonly root: string;
-  /** The tree of the last checkpoint. */
+  /** The git tree id of the most recently saved work. Null if nothing was saved. */
   readonly saved: string | null;
 }
 
 const checkTimeoutMs = 60_000;
 
 /** Whether the clone has work that exists nowhere else. Returns true if the check fails. */
-export async function hasUnsavedWork({ root, saved, ...context }: UnsavedWorkRequest): Promise<boolean> {
+export async function hasUnsavedWork({ root, saved: savedTree, ...context }: UnsavedWorkRequest): Promise<boolean> {
   const { clone } = attemptPaths(root);
   await makeReadable(root);
   if (!(await stat(clone).catch(() => null))?.isDirectory()) return false;
@@ -26,9 +26,9 @@ export async function hasUnsavedWork({ root, saved, ...context }: UnsavedWorkReq
     const signal = AbortSignal.timeout(checkTimeoutMs);
     const request = { ...context, clone, publishDir, scratch, start: context.base, merged: null, signal };
     const work = await readWork(request);
-    if (work.tree !== work.baseTree && work.tree !== saved) return true;
-    const { nested, outside } = await findUnmergedRepositories(request, work);
-    if (nested.length > 0 || outside.length > 0) return true;
+    if (work.tree !== work.baseTree && work.tree !== savedTree) return true;
+    const { nested, externalWorktrees } = await findUnmergedRepositories(request, work);
+    if (nested.length > 0 || externalWorktrees.length > 0) return true;
     return (await findUnmergedTips(request, work)).length > 0;
   } catch {
     return true;

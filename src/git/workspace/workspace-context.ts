@@ -4,7 +4,7 @@ import type { PackedCheckpoint } from '../bundle.ts';
 import type { CommitChecks, GitIdentity } from '../commit/commit.ts';
 import type { CommitConventions } from '../commit/sign-off.ts';
 import type { IndexFile } from '../commit/staging/index-files.ts';
-import type { Submodules } from '../commit/submodules.ts';
+import type { ClonedSubmodules } from '../commit/submodules.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import type { GitRemote } from '../git.ts';
 import type { Base, MirrorHandle, Mirrors } from '../mirror.ts';
@@ -12,27 +12,27 @@ import type { Base, MirrorHandle, Mirrors } from '../mirror.ts';
 /** The attempt that a workspace is for. */
 export interface Attempt {
   readonly task: Task;
+  /** The attempt's number within its task. */
   readonly attempt: number;
-  /** Identifies the event that the task responds to. See `eventOf`. */
-  readonly event: string;
+  /**
+   * The id of the event that the task responds to, such as a labelled issue or a review. Commits carry it as a trailer.
+   */
+  readonly eventId: string;
   readonly identity: GitIdentity;
   readonly coAuthor: GitIdentity | null;
-  /** The format of the executor's session. Null if the executor has no sessions. */
-  readonly session: string | null;
+  /** The format in which the executor saves the agent's conversation (its session). Null if the executor saves none. */
+  readonly sessionFormat: string | null;
 }
 
-/**
- * An attempt plus the task's title in the repository's commit style. The title is used for work that the agent did not
- * commit.
- */
+/** An attempt with a default commit title. The title is used for changes that the agent did not commit itself. */
 export type TitledAttempt = Attempt & { readonly title: string };
 
 /** Returns the metadata for an attempt's commits. */
-export const commitMetadataOf = ({ task, title, attempt, event, identity, coAuthor }: TitledAttempt) => ({
+export const commitMetadataOf = ({ task, title, attempt, eventId, identity, coAuthor }: TitledAttempt) => ({
   title,
   task: task.id,
   attempt,
-  event,
+  event: eventId,
   identity,
   coAuthor,
   verified: null,
@@ -40,69 +40,80 @@ export const commitMetadataOf = ({ task, title, attempt, event, identity, coAuth
   branch: resultBranchOf(task),
   allowWorkflows: task.body.allowWorkflows ?? false,
   isOnGitHub: task.body.repository.type === 'github',
-  about: `${task.body.title}\n${task.body.prompt}`,
+  taskText: `${task.body.title}\n${task.body.prompt}`,
 });
 
+/** The data and callbacks from which a `Workspace` is created. */
 export interface WorkspaceContext extends TitledAttempt {
-  readonly custom: CommitConventions;
+  readonly commitConventions: CommitConventions;
+  /** The workspace's folder. */
   readonly root: string;
-  /** Retains the folder instead of deleting it. Returns its new path. */
-  readonly retain: () => Promise<string>;
+  /** Moves the workspace's folder to where unsaved work is kept, and returns the new path. */
+  readonly retainFolder: () => Promise<string>;
   readonly base: Base;
+  /** The files of the base commit. */
   readonly files: readonly IndexFile[];
   /** The commit that was merged into the clone so that the agent can resolve the conflicts. */
-  readonly merged: CommitId | null;
+  readonly mergedCommit: CommitId | null;
   readonly mirror: MirrorHandle;
   readonly mirrors: Mirrors;
   readonly remote: GitRemote;
-  /** Fetches into the mirror. Returns false if the fetch failed. */
-  readonly refresh: (signal: AbortSignal) => Promise<boolean>;
-  readonly submodules: Submodules;
+  /** Fetches the remote into the mirror. Returns false if the fetch failed. */
+  readonly refreshMirror: (signal: AbortSignal) => Promise<boolean>;
+  readonly submodules: ClonedSubmodules;
   readonly usesLfs: boolean;
   /** The commit that the agent starts from: the base, or the saved work of an earlier attempt. */
-  readonly start: CommitId;
+  readonly startCommit: CommitId;
   /** The agent's working folder. */
   readonly cwd: string;
   /** Whether the clone contains the work of an earlier attempt. */
-  readonly isContinued: boolean;
-  /** See `Workspace.changedSince`. */
-  readonly changedSince: readonly string[] | null;
-  /** Null if no checkpoint contains the attempt's starting state. */
-  readonly saved: RestoredWork | null;
+  readonly hasEarlierWork: boolean;
+  /**
+   * The files that changed on the pull request's branch since the agent's previous session. Null unless the agent
+   * resumes that session.
+   */
+  readonly filesChangedSinceSession: readonly string[] | null;
+  /**
+   * The saved work that the clone starts from. Null if there is none, or if no stored checkpoint equals the clone's
+   * initial files.
+   */
+  readonly restoredWork: RestoredWork | null;
 }
 
 /** The saved work that a workspace continues from. */
 export interface RestoredWork extends CommitChecks {
-  /** Identifies the saved content. See `PackedWork`. */
+  /** A fingerprint that changes whenever the saved files or the session change. */
   readonly content: string;
   readonly tree: string;
 }
 
+/** Describes how a commit was produced, for the text of its pull request. */
 export interface CommitOrigin extends CommittedWork {
   readonly base: CommitId;
-  readonly custom: CommitConventions;
+  readonly commitConventions: CommitConventions;
   /** The overall title, used if the work has several commits. */
   readonly title: string;
   /** The base branch, if its history was rewritten while the agent worked. */
-  readonly movedFrom: string | null;
-  /** Leftover files that snapshots excluded. See `leftovers.ts`. */
-  readonly leftBehind: readonly string[];
+  readonly rewrittenBranch: string | null;
+  /** Paths that were kept out of the commit because they look like the agent's scratch files. */
+  readonly excludedLeftovers: readonly string[];
 }
 
 export interface SaveOptions {
+  /** Whether to save the agent's session too. */
   readonly hasSession: boolean;
   /** The commit to save; null for the current state of the clone. */
   readonly commit: CommitId | null;
   /** True if the work is complete and only needs publishing. */
-  readonly finished: boolean;
+  readonly isFinished: boolean;
   /** Runs `read` while all the agent's processes are suspended. */
   readonly whileSuspended: <T>(read: () => Promise<T>) => Promise<T>;
 }
 
 export interface PackedWork extends PackedCheckpoint {
   readonly commit: CommitId;
-  /** The source of a secret that was found in the session, which was therefore excluded. Null if there is none. */
-  readonly secretInSession: string | null;
+  /** Names the secret that was found in the session. If set, the session was left out of the bundle. */
+  readonly sessionSecretName: string | null;
   /** Path of the bundle. Move the file elsewhere before calling `discard`. */
   readonly file: string;
   readonly discard: () => Promise<void>;

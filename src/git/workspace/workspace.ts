@@ -8,8 +8,8 @@ import type { LentFile } from '../commit/checks/leaks.ts';
 import { findUnpublishedFiles, listUntrackedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
 import type { ReviewTrailer } from '../commit/commit.ts';
-import { findForcePushedTip, moveToNewHistory } from '../commit/rewritten.ts';
-import { changesSince, readWork, recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
+import { findForcePushedTip, rebaseAfterForcePush } from '../commit/rewritten.ts';
+import { findArtifactsSince, readWork, recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { type IndexFile, listIndexFiles } from '../commit/staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
@@ -19,8 +19,8 @@ import { type Base, hasBranch, type MirrorHandle } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type PristineClone, withPristineClone } from './baseline.ts';
 import { createDisposableClone, type DisposableClone } from './disposable-clone.ts';
-import { packProgress } from './pack-progress.ts';
-import { removeIfEmpty } from './running-folder.ts';
+import { bundleWork } from './pack-progress.ts';
+import { removeVisibleFolderIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import {
   type CommitOrigin,
@@ -32,38 +32,46 @@ import {
 } from './workspace-context.ts';
 
 /**
- * The folder of one attempt. Contains the agent's clone, the executor's files and, after the agent has exited, the bare
- * repository from which the work is pushed.
+ * The folder of one attempt. Contains the agent's clone and the files of the executor (the program that runs the
+ * agent). After the agent has exited, also contains the bare repository from which the work is pushed.
  */
 export class Workspace {
-  /** The branch and commit that the work builds on. Changes if someone rewrites the branch: see `prepareToPublish`. */
+  /**
+   * The branch and commit that the work builds on. `prepareToPublish` updates the commit if someone force-pushed the
+   * branch.
+   */
   base: Base;
-  readonly start: CommitId;
+  /** The commit that the agent starts from: the base, or the saved work of an earlier attempt. */
+  readonly startCommit: CommitId;
   /** The root of the agent's clone. `cwd` may be a subfolder. */
   readonly clone: string;
   readonly cwd: string;
-  readonly folder: string;
+  readonly executorDir: string;
+  /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
+  /** The bare repository from which the work is pushed. */
   readonly publishDir: string;
-  readonly isContinued: boolean;
+  readonly hasEarlierWork: boolean;
   /**
-   * The files that changed on the branch since the agent last worked on this pull request. Null unless the agent
-   * resumes that earlier session.
+   * The files that changed on the pull request's branch since the agent's previous session. Null unless the agent
+   * resumes that session.
    */
-  readonly changedSince: readonly string[] | null;
-  readonly saved: RestoredWork | null;
-  /** The review trailer to add to later commits and checkpoints. */
+  readonly filesChangedSinceSession: readonly string[] | null;
+  readonly restoredWork: RestoredWork | null;
+  /** The result of the review. Later commits and checkpoints carry it as a git trailer. */
   reviewTrailer: ReviewTrailer | null;
   readonly #context: WorkspaceContext;
+  /** Files that setup or tests changed. They are not the agent's work, so commits exclude them. */
   #artifacts = noArtifacts;
+  /** The user's private files, such as `.env`, that were copied into the clone. They are never published. */
   #lentFiles: readonly LentFile[] = [];
   /** Untracked files that existed before the agent started. */
   #preexistingFiles: ReadonlySet<string> = new Set();
-  /** The remote commits that the commit in `publishDir` builds on. See `CommittedWork`. */
+  /** The base commit, and any remote commits that were merged into the work. */
   #parents: readonly CommitId[];
   /** The base branch, if its history was rewritten while the agent worked. */
   #rewrittenBranch: string | null = null;
-  /** Leftover files that snapshots excluded. See `leftovers.ts`. */
+  /** Paths that were kept out of the commits because they look like the agent's scratch files. */
   #excludedLeftovers: readonly string[] = [];
   #savedTree: string | null;
   #baseline: Baseline | null = null;
@@ -71,42 +79,42 @@ export class Workspace {
   #workflowFreeCommit: CommitId | null = null;
 
   constructor(context: WorkspaceContext) {
-    const { clone, folder, sessionDir, publishDir } = attemptPaths(context.root);
+    const { clone, executorDir, sessionDir, publishDir } = attemptPaths(context.root);
     this.#context = context;
     this.base = context.base;
-    this.start = context.start;
+    this.startCommit = context.startCommit;
     this.clone = clone;
     this.cwd = context.cwd;
-    this.folder = folder;
+    this.executorDir = executorDir;
     this.sessionDir = sessionDir;
     this.publishDir = publishDir;
-    this.isContinued = context.isContinued;
-    this.changedSince = context.changedSince;
-    this.saved = context.saved;
-    this.reviewTrailer = context.saved?.review ?? null;
-    this.#savedTree = context.saved?.tree ?? null;
+    this.hasEarlierWork = context.hasEarlierWork;
+    this.filesChangedSinceSession = context.filesChangedSinceSession;
+    this.restoredWork = context.restoredWork;
+    this.reviewTrailer = context.restoredWork?.review ?? null;
+    this.#savedTree = context.restoredWork?.tree ?? null;
     this.#parents = [context.base.commit];
   }
 
   /** Returns the clone's HEAD commit, or null if it cannot be read. */
-  async head(): Promise<CommitId | null> {
+  async readHeadCommit(): Promise<CommitId | null> {
     return (await readHead(this.clone)).commit;
   }
 
   /** The folders that the sandbox must expose to the agent. */
-  get places(): AttemptPaths {
+  get sandboxPaths(): AttemptPaths {
     const mirrors = [this.#context.mirror, ...this.#context.submodules.mirrors];
     return {
       clone: this.clone,
-      name: cloneFolderName(this.#context.task.body.repository),
-      writable: [this.folder, this.sessionDir],
-      readable: mirrors.map(({ dir }) => dir),
+      repositoryName: cloneFolderName(this.#context.task.body.repository),
+      writableDirs: [this.executorDir, this.sessionDir],
+      readableDirs: mirrors.map(({ dir }) => dir),
       stateDir: join(this.#context.root, 'sandbox'),
     };
   }
 
   /** Hints for the agent about submodules and Git LFS in this clone. */
-  get notes(): readonly string[] {
+  get agentHints(): readonly string[] {
     return cloneNotes(this.#context.submodules, this.#context.usesLfs);
   }
 
@@ -125,35 +133,36 @@ export class Workspace {
   }
 
   /** Returns the workspace's disk usage in bytes. */
-  size(): Promise<number> {
+  measureSizeBytes(): Promise<number> {
     return sizeOnDisk([this.#context.root]);
   }
 
   /**
-   * Commits the agent's work to `publishDir`, with `verified` as a trailer. Leaves `publishDir` unchanged if there is
-   * nothing to commit. Call this only when no agent process is running.
+   * Commits the agent's work to `publishDir`. Leaves `publishDir` unchanged if there is nothing to commit. Call this
+   * only when no agent process is running. `testsPassed` is recorded in a commit trailer, and is null if no tests ran.
    */
-  async snapshot(signal: AbortSignal, verified: boolean | null = null): Promise<WorkSnapshot> {
-    // The agent may have fetched and merged commits that are newer than the mirror. Refresh the mirror to tell these
-    // commits from the agent's own.
-    const isMirrorCurrent = !(await hasFetched(this.clone)) || (await this.#context.refresh(signal));
+  async takeSnapshot(signal: AbortSignal, testsPassed: boolean | null = null): Promise<WorkSnapshot> {
+    // The agent may have fetched and merged commits that the mirror (this PC's cached copy of the remote) lacks.
+    // Refresh the mirror, so that those commits are not mistaken for the agent's own.
+    const isMirrorCurrent = !(await hasFetched(this.clone)) || (await this.#context.refreshMirror(signal));
     return this.#withTempDir('snapshot-', async (scratch) => {
-      const request = { ...this.#snapshotRequest(scratch, signal), verified };
+      const request = { ...this.#snapshotRequest(scratch, signal), verified: testsPassed };
       const snapshot = await takeSnapshot(request, isMirrorCurrent);
       if (snapshot.type !== 'commit') return snapshot;
-      // Replace the folder: the agent knew this path, and could have planted a repository whose config runs a command.
+      // Replace `publishDir` instead of reusing it: the agent could have planted a repository there whose config runs a
+      // command.
       await removeFolder(this.publishDir);
       await rename(request.publishDir, this.publishDir);
       this.#parents = snapshot.parents;
       this.#workflowFreeCommit = snapshot.changesWorkflows ? null : snapshot.commit;
-      this.#excludedLeftovers = [...new Set([...this.#excludedLeftovers, ...snapshot.leftOut])];
+      this.#excludedLeftovers = [...new Set([...this.#excludedLeftovers, ...snapshot.excludedPaths])];
       return snapshot;
     });
   }
 
-  /** Refreshes the mirror. Returns false if the fetch failed. Never throws. */
-  fetch(signal: AbortSignal): Promise<boolean> {
-    return this.#context.refresh(signal);
+  /** Fetches the remote into the mirror. Returns false if the fetch failed. Never throws. */
+  refreshMirror(signal: AbortSignal): Promise<boolean> {
+    return this.#context.refreshMirror(signal);
   }
 
   /** Whether the branch was missing at the last fetch. */
@@ -162,8 +171,8 @@ export class Workspace {
   }
 
   /**
-   * Like `toPublishable`, but first moves the work onto the base branch's new history if that branch was rewritten.
-   * Call this after a successful `fetch`, just before publishing.
+   * Moves the work onto the base branch's new history if that branch was force-pushed. Then removes workflow changes,
+   * as `toPublishable` does. Call this after a successful `refreshMirror`, just before publishing.
    *
    * @throws WorkspaceError `base-rewritten`.
    */
@@ -172,36 +181,37 @@ export class Workspace {
   }
 
   async #moveToCurrentBase(commit: CommitId, signal: AbortSignal): Promise<CommitId> {
-    const { task, merged, mirror } = this.#context;
+    const { task, mergedCommit, mirror } = this.#context;
     // For a pull request, check only the branch that was merged in. The push itself detects a rewrite of the pull
     // request's own branch.
     const isPull = task.body.source.type === 'pull';
-    const [branch, from] = isPull ? [task.body.base, merged] : [this.base.branch, this.base.commit];
-    const to = branch === null || from === null ? null : await findForcePushedTip(from, branch, mirror, signal);
-    if (branch === null || from === null || to === null) return commit;
-    const moved = await this.#withTempDir('moved-', (scratch) => {
+    const [branch, oldTip] = isPull ? [task.body.base, mergedCommit] : [this.base.branch, this.base.commit];
+    const newTip = branch === null || oldTip === null ? null : await findForcePushedTip(oldTip, branch, mirror, signal);
+    if (branch === null || oldTip === null || newTip === null) return commit;
+    const movedWork = await this.#withTempDir('moved-', (scratch) => {
       const request = { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir };
-      return moveToNewHistory(request, this.#toCommittedWork(commit), { branch, from, to });
+      return rebaseAfterForcePush(request, this.#toCommittedWork(commit), { branch, from: oldTip, to: newTip });
     });
-    this.#parents = moved.parents;
-    if (!isPull) this.base = { branch, commit: to };
+    this.#parents = movedWork.parents;
+    if (!isPull) this.base = { branch, commit: newTip };
     this.#rewrittenBranch = branch;
-    return moved.commit;
+    return movedWork.commit;
   }
 
   /**
-   * Returns the part of a commit that may be published. Excluded workflow changes are also reverted in the clone, so
-   * that the tests run on what is published.
+   * Returns the commit without its CI workflow changes, unless the task allows them. Also reverts those changes in the
+   * clone, so that the tests run on what is published.
    */
   async toPublishable(commit: CommitId, signal: AbortSignal): Promise<PublishableCommit> {
-    if (this.#context.task.body.allowWorkflows || commit === this.#workflowFreeCommit) return { commit, leftOut: null };
+    if (this.#context.task.body.allowWorkflows || commit === this.#workflowFreeCommit)
+      return { commit, excludedChanges: null };
     const result = await this.#withTempDir('workflows-', (scratch) =>
       excludeWorkflowChanges(
         { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir },
         this.#toCommittedWork(commit),
       ),
     );
-    if (result.leftOut === null) this.#workflowFreeCommit = result.commit;
+    if (result.excludedChanges === null) this.#workflowFreeCommit = result.commit;
     return result;
   }
 
@@ -219,7 +229,7 @@ export class Workspace {
         scratch,
         base: base.commit,
         commit,
-        prepared: this.#preexistingFiles,
+        preexistingFiles: this.#preexistingFiles,
         signal,
       }),
     );
@@ -234,7 +244,7 @@ export class Workspace {
    * Runs a setup step, such as installing dependencies, before the agent starts. Files that the step changes are not
    * published, unless the agent changes them later. `action` must terminate all its processes.
    */
-  async prepare<T>(action: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  async runSetupStep<T>(action: () => Promise<T>, signal: AbortSignal): Promise<T> {
     return this.#withTempDir('before-', async (folder) => {
       const request = this.#snapshotRequest(folder, signal);
       const { tree } = await readWork(request);
@@ -246,74 +256,85 @@ export class Workspace {
   }
 
   /**
-   * Marks every change in the clone since the snapshot `commit` as a test artifact. Later snapshots exclude these
-   * changes.
+   * Marks every change in the clone since `commit` as a test artifact, which later commits exclude. `commit` must come
+   * from `takeSnapshot`.
    */
   markArtifactsSince(commit: CommitId, signal: AbortSignal): Promise<void> {
     return this.#markArtifacts(commit, this.publishDir, signal);
   }
 
-  /** `sourceGitDir` is the repository that contains `since`, a commit or tree. */
-  async #markArtifacts(since: string, sourceGitDir: string, signal: AbortSignal): Promise<void> {
+  /** Marks every change since `treeish`, a commit or tree in `sourceGitDir`, as an artifact. */
+  async #markArtifacts(treeish: string, sourceGitDir: string, signal: AbortSignal): Promise<void> {
     this.#artifacts = await this.#withTempDir('new-', (scratch) =>
-      changesSince(
+      findArtifactsSince(
         this.#snapshotRequest(scratch, signal),
-        since,
+        treeish,
         sourceGitDir,
-        attemptPaths(this.#context.root).before,
+        attemptPaths(this.#context.root).originalsPackPrefix,
       ),
     );
   }
 
   /**
-   * Recreates the commit with the test and review results. Uses a new `publishDir`, because tests and the reviewer
-   * could write to the old one.
+   * Recreates the commit with trailers for the test and review results. Uses a fresh `publishDir`, because the tests or
+   * the reviewer may have tampered with the old one.
    */
-  async recreateCommit(commit: CommitId, verified: boolean | null, signal: AbortSignal): Promise<CommitId> {
+  async recreateCommit(commit: CommitId, testsPassed: boolean | null, signal: AbortSignal): Promise<CommitId> {
     return this.#withTempDir('retake-', async (scratch) => {
       const oldGitDir = join(scratch, 'from.git');
       await rename(this.publishDir, oldGitDir);
-      const request = { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir, verified };
+      const request = { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir, verified: testsPassed };
       return recreateCommit(request, this.#toCommittedWork(commit), oldGitDir);
     });
   }
 
   /**
-   * Packs the work and the session into a bundle. The work is either a commit from `snapshot` or the clone's current
-   * state, while the agent may still be running. Returns null if there is nothing to save.
+   * Packs the work and the session into a git bundle. Packs `options.commit` if set, and otherwise the clone's current
+   * files, even while the agent runs. Returns null if there is nothing to save.
    */
   async pack(options: SaveOptions, signal: AbortSignal): Promise<PackedWork | null> {
     const folder = await mkdtemp(join(this.#context.root, 'checkpoint-'));
     const request = this.#snapshotRequest(join(folder, 'scratch'), signal);
-    const committed = options.commit && { ...this.#toCommittedWork(options.commit), gitDir: this.publishDir };
-    return packProgress({ folder, request, committed, sessionDir: this.sessionDir }, options);
+    const existingCommit = options.commit && { ...this.#toCommittedWork(options.commit), gitDir: this.publishDir };
+    return bundleWork(
+      { outputDir: folder, snapshotRequest: request, existingCommit, sessionDir: this.sessionDir },
+      options,
+    );
   }
 
-  /** Returns the metadata of a commit from `snapshot`. */
+  /** Describes how a commit from `takeSnapshot` was produced. */
   originOf(commit: CommitId): CommitOrigin {
-    const { custom, title } = this.#context;
-    const movedFrom = this.#rewrittenBranch;
-    const leftBehind = this.#excludedLeftovers;
-    return { ...this.#toCommittedWork(commit), base: this.base.commit, custom, title, movedFrom, leftBehind };
+    const { commitConventions, title } = this.#context;
+    const rewrittenBranch = this.#rewrittenBranch;
+    const excludedLeftovers = this.#excludedLeftovers;
+    return {
+      ...this.#toCommittedWork(commit),
+      base: this.base.commit,
+      commitConventions,
+      title,
+      rewrittenBranch,
+      excludedLeftovers,
+    };
   }
 
   /** Returns the tracked files that the agent starts with. Call this before anything has run in the clone. */
   async listInitialFiles(signal: AbortSignal): Promise<readonly IndexFile[]> {
-    const startsAtBase = !this.isContinued && this.#context.merged === null;
+    const startsAtBase = !this.hasEarlierWork && this.#context.mergedCommit === null;
     return startsAtBase ? this.#context.files : listIndexFiles(cloneGitOptions(this.clone, signal));
   }
 
-  async baseline(signal: AbortSignal): Promise<Baseline> {
+  /** Returns the commit before the agent's change, for comparing test results. */
+  async getBaseline(signal: AbortSignal): Promise<Baseline> {
     this.#baseline ??= await findBaseline(this.#context, signal);
     return this.#baseline;
   }
 
   /** Runs `action` with a new clone of the baseline. */
-  async withBaseline<T>(action: (clone: PristineClone) => Promise<T>, signal: AbortSignal): Promise<T> {
+  async withBaselineClone<T>(action: (clone: PristineClone) => Promise<T>, signal: AbortSignal): Promise<T> {
     const { mirror, mirrors, remote } = this.#context;
     const request = {
-      ...(await this.baseline(signal)),
-      name: this.places.name,
+      ...(await this.getBaseline(signal)),
+      repositoryName: this.sandboxPaths.repositoryName,
       mirrorDir: mirror.dir,
       mirrors,
       remote,
@@ -323,7 +344,8 @@ export class Workspace {
   }
 
   /**
-   * Runs `action` with a disposable clone of a commit from `snapshot`. Changes in that clone do not affect the work.
+   * Runs `action` with a disposable clone of a commit from `takeSnapshot`. Changes in that clone do not affect the
+   * work.
    */
   async withDisposableClone<T>(
     commit: CommitId,
@@ -333,7 +355,16 @@ export class Workspace {
     const mirrorDir = this.#context.mirror.dir;
     const from = this.publishDir;
     return this.#withTempDir('copy-', async (root) =>
-      action(await createDisposableClone({ root, name: this.places.name, mirrorDir, from, commit, signal })),
+      action(
+        await createDisposableClone({
+          root,
+          repositoryName: this.sandboxPaths.repositoryName,
+          mirrorDir,
+          sourceGitDir: from,
+          commit,
+          signal,
+        }),
+      ),
     );
   }
 
@@ -343,7 +374,7 @@ export class Workspace {
 
   /** Builds a snapshot request whose `publishDir` is inside `scratch`. Some callers override that path. */
   #snapshotRequest(scratch: string, signal: AbortSignal): SnapshotRequest {
-    const { mirror, base, files, start, merged, submodules } = this.#context;
+    const { mirror, base, files, startCommit, mergedCommit, submodules } = this.#context;
     return {
       ...commitMetadataOf(this.#context),
       clone: this.clone,
@@ -351,20 +382,20 @@ export class Workspace {
       publishDir: join(scratch, 'repository.git'),
       scratch,
       base: this.base.commit,
-      files: this.base === base ? files : undefined,
-      start,
-      merged,
-      submodules: submodules.present,
+      baseFiles: this.base === base ? files : undefined,
+      start: startCommit,
+      merged: mergedCommit,
+      submodules: submodules.mirrorDirsByPath,
       review: this.reviewTrailer,
       artifacts: this.#artifacts,
-      lent: this.#lentFiles,
+      lentFiles: this.#lentFiles,
       signal,
     };
   }
 
   /** Runs `action` with a temporary folder whose name the agent cannot guess. */
-  async #withTempDir<T>(name: string, action: (scratch: string) => Promise<T>): Promise<T> {
-    const scratch = await mkdtemp(join(this.#context.root, name));
+  async #withTempDir<T>(prefix: string, action: (scratch: string) => Promise<T>): Promise<T> {
+    const scratch = await mkdtemp(join(this.#context.root, prefix));
     try {
       return await action(scratch);
     } finally {
@@ -373,13 +404,13 @@ export class Workspace {
   }
 
   /**
-   * Records the clone's state before the agent starts. The `lent` files are never published. Untracked files that exist
-   * now are not reported by `findUnpublishedFiles`.
+   * Records the clone's state before the agent starts. `lentFiles` are never published. `findUnpublishedFiles` ignores
+   * the untracked files that exist now.
    */
-  async recordSetup(lent: readonly LentFile[], signal: AbortSignal): Promise<void> {
+  async recordSetup(lentFiles: readonly LentFile[], signal: AbortSignal): Promise<void> {
     const { clone, base } = this;
     const gitDir = this.#context.mirror.dir;
-    this.#lentFiles = lent;
+    this.#lentFiles = lentFiles;
     this.#preexistingFiles = await this.#withTempDir('others-', async (scratch) =>
       listUntrackedFiles({ clone, gitDir, scratch, commit: base.commit, signal }),
     );
@@ -392,32 +423,38 @@ export class Workspace {
     await this.writeRecord();
   }
 
-  /** Writes the attempt record, so that a later peer process can recover this folder. */
+  /** Writes the workspace's metadata file, so that the peer can recover this folder after a restart. */
   async writeRecord(): Promise<void> {
-    const { root, task, base, start, merged, session, mirror } = this.#context;
-    const record = { task: task.id, base: base.commit, start, merged, session };
+    const { root, task, base, startCommit, mergedCommit, sessionFormat, mirror } = this.#context;
+    const record = {
+      task: task.id,
+      base: base.commit,
+      start: startCommit,
+      merged: mergedCommit,
+      session: sessionFormat,
+    };
     await writeAttemptRecord(root, { ...record, mirror: basename(mirror.dir), saved: this.#savedTree });
   }
 
   /**
-   * Removes the folder and returns null. If the folder holds unsaved work and `discardWork` is false, retains the
-   * folder instead and returns its new path.
+   * Removes the folder and returns null. If the folder holds unsaved work and `shouldDiscardWork` is false, keeps the
+   * folder under a new name and returns that path.
    */
-  async close(discardWork: boolean): Promise<string | null> {
-    const { root, retain, mirror, submodules } = this.#context;
+  async close(shouldDiscardWork: boolean): Promise<string | null> {
+    const { root, retainFolder, mirror, submodules } = this.#context;
     try {
-      if (!discardWork && (await this.#hasUnsavedWork())) return await retain();
+      if (!shouldDiscardWork && (await this.#hasUnsavedWork())) return await retainFolder();
       await removeFolder(root);
       return null;
     } finally {
       for (const { release } of [mirror, ...submodules.mirrors]) release();
-      await removeIfEmpty(dirname(root));
+      await removeVisibleFolderIfEmpty(dirname(root));
     }
   }
 
   #hasUnsavedWork(): Promise<boolean> {
     const { root, base, mirror, submodules } = this.#context;
-    const work = { root, base: base.commit, mirrorDir: mirror.dir, submodules: submodules.present };
-    return hasUnsavedWork({ ...work, saved: this.#savedTree, artifacts: this.#artifacts });
+    const request = { root, base: base.commit, mirrorDir: mirror.dir, submodules: submodules.mirrorDirsByPath };
+    return hasUnsavedWork({ ...request, saved: this.#savedTree, artifacts: this.#artifacts });
   }
 }

@@ -7,7 +7,7 @@ import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
 import { checkOutBase, cloneGitOptions, createAgentClone, resolveTaskFolder } from '../clone.ts';
 import { isAttributesFile, usesLfs } from '../commit/checks/lfs.ts';
-import { readChecks } from '../commit/commit.ts';
+import { readCheckTrailers } from '../commit/commit.ts';
 import { rethrowAsBadResult } from '../commit/import.ts';
 import { findForcePushedTip } from '../commit/rewritten.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
@@ -22,21 +22,27 @@ import { prepareWorkTree } from '../pull-branch.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { packRetainedWork } from './pack-retained.ts';
 import { pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
-import { createRunningFolder, removeIfEmpty, visibleFolder } from './running-folder.ts';
+import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import { Workspace } from './workspace.ts';
 import type { Attempt, RestoredWork, WorkspaceContext } from './workspace-context.ts';
 
 export interface OpenWorkspaceRequest extends Attempt {
   readonly remote: GitRemote;
-  /** The checkpoint to continue from. Null starts from the repository alone. */
-  readonly saved: SavedCheckpoint | null;
-  /** If set, continue from the retained workspace of this task instead of `saved`. */
-  readonly keptOf: TaskId | null;
-  /** Earlier, already published work on the same pull request. Only its session is restored. */
-  readonly published: SavedCheckpoint | null;
-  /** Returns the default commit subject, in the style of the repository's recent `subjects`. */
-  readonly subjectLike: (subjects: readonly string[]) => string;
+  /** The checkpoint to continue from. Null means a fresh start. */
+  readonly savedWork: SavedCheckpoint | null;
+  /**
+   * An earlier task that left its workspace, with unsaved work, on this PC. If set, that workspace is used instead of
+   * `savedWork`.
+   */
+  readonly retainedTaskId: TaskId | null;
+  /**
+   * Earlier, already published work on the same pull request. Only the agent's session (its saved conversation) is
+   * restored from it.
+   */
+  readonly publishedWork: SavedCheckpoint | null;
+  /** Returns the default commit subject, in the style of the repository's recent commit subjects. */
+  readonly formatSubject: (subjects: readonly string[]) => string;
   /** Called after the fetch and before the clone. Throw to skip the clone. */
   readonly onFetched?: (mirror: Mirror) => Promise<void>;
   readonly signal: AbortSignal;
@@ -45,54 +51,61 @@ export interface OpenWorkspaceRequest extends Attempt {
 const folderPurpose = 'attempts';
 
 /**
- * Creates and cleans up the workspaces of this PC's attempts. They live in `work` in the state folder or, without a
- * sandbox, in `visibleFolder`.
+ * Creates and cleans up the workspaces of this PC's attempts. Workspaces are in `<stateDir>/work` if a sandbox mounts
+ * the clone at another path. Otherwise they are in a non-hidden folder, because many tools ignore hidden paths.
  */
 export class Workspaces {
-  readonly #home: string;
+  readonly #stateDir: string;
   readonly #sandboxRemapsClones: boolean;
-  readonly #folder: string;
+  readonly #workFolder: string;
   readonly #mirrors: Mirrors;
-  readonly #fateOf: (task: TaskId) => RetentionStatus;
+  readonly #retentionStatusOf: (task: TaskId) => RetentionStatus;
 
-  constructor(home: string, mirrors: Mirrors, fateOf: (task: TaskId) => RetentionStatus, sandboxRemapsClones = true) {
-    this.#home = home;
+  constructor(
+    stateDir: string,
+    mirrors: Mirrors,
+    retentionStatusOf: (task: TaskId) => RetentionStatus,
+    sandboxRemapsClones = true,
+  ) {
+    this.#stateDir = stateDir;
     this.#sandboxRemapsClones = sandboxRemapsClones;
-    this.#folder = join(home, 'work');
+    this.#workFolder = join(stateDir, 'work');
     this.#mirrors = mirrors;
-    this.#fateOf = fateOf;
+    this.#retentionStatusOf = retentionStatusOf;
   }
 
   /**
-   * Removes the folders that a killed peer left behind, but retains those with unsaved work. Call this before the first
-   * attempt starts.
+   * Removes the workspaces that a killed peer left behind. Retains (renames and keeps) those with unsaved work. Call
+   * this before the first attempt starts.
    */
-  async sweep(): Promise<void> {
-    for (const folder of [this.#folder, await visibleFolder(this.#home, folderPurpose)].filter((dir) => dir !== null)) {
+  async cleanUpAfterCrash(): Promise<void> {
+    for (const folder of [this.#workFolder, await findVisibleFolder(this.#stateDir, folderPurpose)].filter(
+      (dir) => dir !== null,
+    )) {
       for (const name of await readdir(folder).catch(() => [])) {
         if (name.startsWith('kept-')) continue;
         const root = join(folder, name);
-        await ((await this.#shouldRetain(root)) ? retainWorkspace(this.#folder, root) : tryRemoveFolder(root));
+        await ((await this.#shouldRetain(root)) ? retainWorkspace(this.#workFolder, root) : tryRemoveFolder(root));
       }
-      await removeIfEmpty(folder);
+      await removeVisibleFolderIfEmpty(folder);
     }
-    await this.clean();
+    await this.pruneRetained();
   }
 
   /** Removes retained workspaces that have expired or that no task needs. */
-  clean(): Promise<void> {
-    return pruneRetainedWorkspaces(this.#folder, (task) => this.#isSettled(task));
+  pruneRetained(): Promise<void> {
+    return pruneRetainedWorkspaces(this.#workFolder, (task) => this.#isDoneOrCancelled(task));
   }
 
   async #shouldRetain(root: string): Promise<boolean> {
     const record = await readAttemptRecord(root);
-    if (record === null || this.#isSettled(record.task)) return false;
+    if (record === null || this.#isDoneOrCancelled(record.task)) return false;
     const mirrorDir = this.#mirrors.pathOf(record.mirror);
     return hasUnsavedWork({ ...record, root, mirrorDir, submodules: new Map(), artifacts: await readArtifacts(root) });
   }
 
-  #isSettled(task: TaskId): boolean {
-    return this.#fateOf(task) === 'settled';
+  #isDoneOrCancelled(task: TaskId): boolean {
+    return this.#retentionStatusOf(task) === 'settled';
   }
 
   /**
@@ -105,20 +118,20 @@ export class Workspaces {
     const mirror = await this.#mirrors.refresh(remote, startBranchOf(task.body), signal);
     const name = `${shortTaskId(task.id)}-${attempt}`;
     const folder = this.#sandboxRemapsClones
-      ? this.#folder
-      : await createRunningFolder(this.#home, folderPurpose, this.#folder);
+      ? this.#workFolder
+      : await createVisibleFolder(this.#stateDir, folderPurpose, this.#workFolder);
     const root = join(folder, name);
     await removeFolder(root);
     try {
       await request.onFetched?.(mirror);
       const workspace = await this.#populate(root, mirror, request, {
-        retain: () => retainWorkspace(this.#folder, root),
+        retainFolder: () => retainWorkspace(this.#workFolder, root),
       });
       await workspace.writeRecord();
       return workspace;
     } catch (error) {
       // Check the disk before removing the folder, which would free space.
-      const cause = await this.#mirrors.checkDisk().then(
+      const cause = await this.#mirrors.requireWritableDisk().then(
         () => error,
         (diskError: unknown) => diskError,
       );
@@ -133,25 +146,26 @@ export class Workspaces {
     root: string,
     mirror: Mirror,
     request: OpenWorkspaceRequest,
-    callbacks: Pick<WorkspaceContext, 'retain'>,
+    callbacks: Pick<WorkspaceContext, 'retainFolder'>,
   ): Promise<Workspace> {
-    const { task, attempt, event, identity, coAuthor, session, remote, signal } = request;
-    const { clone, folder, sessionDir, savedDir } = attemptPaths(root);
+    const { task, attempt, eventId, identity, coAuthor, sessionFormat, remote, signal } = request;
+    const { clone, executorDir, sessionDir, savedWorkDir } = attemptPaths(root);
     await mkdir(root, { recursive: true, mode: 0o700 });
-    for (const dir of [folder, sessionDir]) await mkdir(dir);
-    const [custom] = await awaitAll([
+    for (const dir of [executorDir, sessionDir]) await mkdir(dir);
+    const [commitConventions] = await awaitAll([
       readCommitConventions(mirror.base.commit, { gitDir: mirror.dir, signal }),
       createAgentClone(clone, mirror.dir, request),
     ]);
-    const title = request.subjectLike(custom.subjects);
+    const title = request.formatSubject(commitConventions.recentSubjects);
     const retainedScratch = join(root, 'kept');
     const earlierWork = await this.#findEarlierWork(retainedScratch, mirror, title, request);
     if (earlierWork !== null) await fetchCommit(mirror.dir, remote, earlierWork.base, signal);
-    const { saved, hasMoved } = await selectSavedWork(task, earlierWork, mirror, signal);
-    const base = saved === null || hasMoved ? mirror.base : { ...mirror.base, commit: saved.base };
-    const restored = saved === null ? null : await restore(root, mirror.dir, saved, signal);
-    const { published } = request;
-    const changedSince = published === null ? null : await restoreSession(root, mirror, published, signal);
+    const { savedWork, hasBranchMoved } = await selectSavedWork(task, earlierWork, mirror, signal);
+    const base = savedWork === null || hasBranchMoved ? mirror.base : { ...mirror.base, commit: savedWork.base };
+    const restoredWork = savedWork === null ? null : await restoreCheckpoint(root, mirror.dir, savedWork, signal);
+    const { publishedWork } = request;
+    const filesChangedSinceSession =
+      publishedWork === null ? null : await restoreSession(root, mirror, publishedWork, signal);
     await removeFolder(retainedScratch);
     const [files] = await awaitAll([
       listTreeFiles(base.commit, { gitDir: mirror.dir, signal }),
@@ -162,7 +176,15 @@ export class Workspaces {
       join(clone, '.git'),
       files.map(({ path }) => path),
     );
-    const merged = await prepareWorkTree({ clone, savedDir, mirror, task, saved, hasMoved, signal });
+    const mergedCommit = await prepareWorkTree({
+      clone,
+      savedWorkDir,
+      mirror,
+      task,
+      savedWork,
+      hasBranchMoved,
+      signal,
+    });
     const cwd = await resolveTaskFolder(clone, task.body.path);
     const hasLfs = files.some(isAttributesFile) && (await usesLfs(mirror.dir, base.commit, signal));
     const submoduleRequest = {
@@ -175,19 +197,30 @@ export class Workspaces {
       signal,
     };
     const submodules = await cloneSubmodules(submoduleRequest);
-    const start = hasMoved ? base.commit : (saved?.commit ?? base.commit);
-    const isInCheckpoint = request.keptOf === null && !hasMoved;
-    const work = {
+    const startCommit = hasBranchMoved ? base.commit : (savedWork?.commit ?? base.commit);
+    const matchesStoredCheckpoint = request.retainedTaskId === null && !hasBranchMoved;
+    const initialState = {
       base,
       files,
-      merged,
-      start,
+      mergedCommit,
+      startCommit,
       cwd,
-      isContinued: saved !== null,
-      saved: isInCheckpoint ? restored : null,
+      hasEarlierWork: savedWork !== null,
+      restoredWork: matchesStoredCheckpoint ? restoredWork : null,
     };
-    const attemptInfo = { task, title, custom, attempt, event, identity, coAuthor, session, changedSince, ...work };
-    const refresh = async (signal: AbortSignal): Promise<boolean> => {
+    const attemptInfo = {
+      task,
+      title,
+      commitConventions,
+      attempt,
+      eventId,
+      identity,
+      coAuthor,
+      sessionFormat,
+      filesChangedSinceSession,
+      ...initialState,
+    };
+    const refreshMirror = async (signal: AbortSignal): Promise<boolean> => {
       const handle = await this.#mirrors.acquire(remote, signal).catch(() => null);
       handle?.release();
       return handle !== null;
@@ -198,7 +231,7 @@ export class Workspaces {
       mirror,
       mirrors: this.#mirrors,
       remote,
-      refresh,
+      refreshMirror,
       submodules,
       usesLfs: hasLfs,
       ...attemptInfo,
@@ -212,54 +245,60 @@ export class Workspaces {
     title: string,
     request: OpenWorkspaceRequest,
   ): Promise<SavedCheckpoint | null> {
-    const { keptOf, saved } = request;
-    if (keptOf === null) return saved;
-    const paths = { workFolder: this.#folder, mirrorDir: dir, scratch };
-    // A git failure here means that the retained workspace is corrupt. Convert the GitError, or `open` would discard
-    // the mirror.
-    return packRetainedWork(keptOf, { ...request, ...paths, title }).catch(rethrowAsBadResult);
+    const { retainedTaskId, savedWork } = request;
+    if (retainedTaskId === null) return savedWork;
+    const paths = { workFolder: this.#workFolder, mirrorDir: dir, scratch };
+    // A git failure here means that the retained workspace is corrupt. Do not throw a GitError: `open` would blame the
+    // mirror and delete it.
+    return packRetainedWork(retainedTaskId, { ...request, ...paths, title }).catch(rethrowAsBadResult);
   }
 }
 
 /**
- * Decides whether to use the saved work. `hasMoved` means that the work must be reapplied to the branch's new tip,
- * because someone pushed to the pull request or rewrote the base. If so, a half-resolved merge is dropped, because the
- * merge must start over.
+ * Decides whether to continue from the saved work.
+ *
+ * `hasBranchMoved` is true if someone pushed to the pull request or force-pushed the base branch. The work must then be
+ * reapplied to the new tip. A half-resolved merge cannot be reapplied, so it is dropped.
  */
-async function selectSavedWork({ body }: Task, saved: SavedCheckpoint | null, mirror: Mirror, signal: AbortSignal) {
+async function selectSavedWork({ body }: Task, savedWork: SavedCheckpoint | null, mirror: Mirror, signal: AbortSignal) {
   const { branch, commit: tip } = mirror.base;
   const isPull = body.source.type === 'pull';
-  const hasMoved =
-    saved !== null &&
-    (isPull ? saved.base !== tip : (await findForcePushedTip(saved.base, branch, mirror, signal)) !== null);
-  const isMerge = body.source.type === 'pull' && body.source.why === 'conflict';
-  return hasMoved && isMerge ? { saved: null, hasMoved: false } : { saved, hasMoved };
+  const hasBranchMoved =
+    savedWork !== null &&
+    (isPull ? savedWork.base !== tip : (await findForcePushedTip(savedWork.base, branch, mirror, signal)) !== null);
+  const isConflictTask = body.source.type === 'pull' && body.source.why === 'conflict';
+  return hasBranchMoved && isConflictTask ? { savedWork: null, hasBranchMoved: false } : { savedWork, hasBranchMoved };
 }
 
 /** Restores the session of earlier, published work. Returns the files that changed on the branch since then. */
-async function restoreSession(root: string, { dir, base }: Mirror, published: SavedCheckpoint, signal: AbortSignal) {
-  await restore(root, dir, published, signal);
-  const { savedDir: gitDir } = attemptPaths(root);
-  return changedPaths(published.commit, base.commit, { gitDir, signal });
+async function restoreSession(
+  root: string,
+  { dir, base }: Mirror,
+  publishedWork: SavedCheckpoint,
+  signal: AbortSignal,
+) {
+  await restoreCheckpoint(root, dir, publishedWork, signal);
+  const { savedWorkDir: gitDir } = attemptPaths(root);
+  return changedPaths(publishedWork.commit, base.commit, { gitDir, signal });
 }
 
-async function restore(
+async function restoreCheckpoint(
   root: string,
   mirrorDir: string,
-  saved: SavedCheckpoint,
+  savedWork: SavedCheckpoint,
   signal: AbortSignal,
 ): Promise<RestoredWork> {
   const scratch = join(root, 'restored');
   await mkdir(scratch);
-  const { savedDir: gitDir, sessionDir } = attemptPaths(root);
+  const { savedWorkDir: gitDir, sessionDir } = attemptPaths(root);
   const unpackRequest = {
-    ...saved,
+    ...savedWork,
     gitDir,
     mirrorDir,
-    sessionDir: saved.withSession ? sessionDir : null,
+    sessionDir: savedWork.hasSession ? sessionDir : null,
     scratch,
     signal,
   };
   const contents = await unpackCheckpoint(unpackRequest);
-  return { ...contents, ...(await readChecks(saved.commit, { gitDir, signal })) };
+  return { ...contents, ...(await readCheckTrailers(savedWork.commit, { gitDir, signal })) };
 }

@@ -2,7 +2,7 @@ import { ForgeError } from './errors.ts';
 import { GitHub } from './github.ts';
 import { type Environment, gitHubSettings } from './settings.ts';
 
-export type TokenCheck =
+export type TokenCheckResult =
   | { readonly type: 'none' }
   | { readonly type: 'valid'; readonly login: string }
   | { readonly type: 'refused'; readonly error: ForgeError };
@@ -15,11 +15,11 @@ export async function hasLogin(env: Environment): Promise<boolean> {
 }
 
 /** Checks whether GitHub accepts the token, and whose token it is. */
-export async function checkToken(env: Environment): Promise<TokenCheck> {
+export async function checkToken(env: Environment): Promise<TokenCheckResult> {
   const settings = gitHubSettings(env);
   try {
     if ((await settings.login.token(null)) === null) return { type: 'none' };
-    return { type: 'valid', login: await new GitHub(settings).login() };
+    return { type: 'valid', login: await new GitHub(settings).fetchLoginName() };
   } catch (error) {
     if (error instanceof ForgeError) return { type: 'refused', error };
     throw error;

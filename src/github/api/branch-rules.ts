@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { RepositoryName } from '../logins/login.ts';
 import { nullIfInaccessible, parseResponse } from './responses.ts';
 
-/** `parameters` is optional: many rules, such as `deletion`, have none. */
+/** A rule of a GitHub ruleset. Many rules, such as `deletion`, have no parameters. */
 const ruleSchema = z.object({ type: z.string(), parameters: z.unknown().optional(), ruleset_id: z.int().optional() });
 export type BranchRule = z.infer<typeof ruleSchema>;
 
@@ -23,7 +23,7 @@ export async function fetchBranchRules(
 }
 
 /** Returns the validated parameters of all rules of one type. */
-export const ruleParameters = <T extends object>(
+export const parseRuleParameters = <T extends object>(
   rules: readonly BranchRule[],
   type: string,
   schema: z.ZodType<T>,
@@ -33,9 +33,9 @@ export const ruleParameters = <T extends object>(
     .map(({ parameters }) => schema.safeParse(parameters).data)
     .filter((parameters) => parameters !== undefined);
 
-const checksSchema = z.object({ required_status_checks: z.array(z.object({ context: z.string() })) });
+const statusChecksRuleSchema = z.object({ required_status_checks: z.array(z.object({ context: z.string() })) });
 
-/** Only administrators see a branch's full protection, but everyone sees the required checks. */
+/** The required checks of a branch's classic protection. Only administrators can see the other protection settings. */
 const branchSchema = z.object({
   protection: z
     .object({
@@ -45,12 +45,12 @@ const branchSchema = z.object({
     .catch(undefined),
 });
 
-const reviewSchema = z.object({ required_review_thread_resolution: z.boolean() });
+const pullRequestRuleSchema = z.object({ required_review_thread_resolution: z.boolean() });
 
 /** GitHub's requirements for merging into a branch. */
 export interface MergeRules {
   /** The names of the checks that must pass. */
-  readonly checks: ReadonlySet<string>;
+  readonly requiredChecks: ReadonlySet<string>;
   /** Whether a ruleset requires all review threads to be resolved. Classic branch protection is not considered. */
   readonly requiresResolvedThreads: boolean;
 }
@@ -70,15 +70,15 @@ export async function fetchMergeRules(
     fetchBranchRules(octokit, repository, branch),
     nullIfInaccessible(octokit.rest.repos.getBranch({ owner, repo, branch })),
   ]);
-  const rulesetChecks = ruleParameters(rules, 'required_status_checks', checksSchema).flatMap(
+  const rulesetChecks = parseRuleParameters(rules, 'required_status_checks', statusChecksRuleSchema).flatMap(
     ({ required_status_checks: checks }) => checks.map(({ context }) => context),
   );
   const { required_status_checks: protection } =
     parseResponse(branchSchema, branchResponse?.data ?? {}).protection ?? {};
   const isUnprotected = protection === undefined || protection.enforcement_level === 'off';
-  const reviews = ruleParameters(rules, 'pull_request', reviewSchema);
+  const pullRequestRules = parseRuleParameters(rules, 'pull_request', pullRequestRuleSchema);
   return {
-    checks: new Set([...rulesetChecks, ...(isUnprotected ? [] : protection.contexts)]),
-    requiresResolvedThreads: reviews.some((review) => review.required_review_thread_resolution),
+    requiredChecks: new Set([...rulesetChecks, ...(isUnprotected ? [] : protection.contexts)]),
+    requiresResolvedThreads: pullRequestRules.some((review) => review.required_review_thread_resolution),
   };
 }

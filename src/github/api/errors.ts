@@ -1,23 +1,25 @@
 /**
- * The variables that set GitHub's URL. Errors name them but never print their values, which could be misplaced secrets.
+ * The environment variables that set GitHub's URL. Error messages print only these names, because a user may have put a
+ * secret in a value by mistake.
  */
 export const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
 
 export type ForgeErrorCode =
-  /** There is no token, or the forge rejects it. */
+  /** There is no token, or the server rejects it. */
   | 'unauthorized'
   /** The token lacks a permission. */
   | 'forbidden'
   | 'not-found'
   | 'rate-limited'
   | 'network'
-  /** The forge rejects the request itself, regardless of credentials. */
+  /** The server rejects the request itself, regardless of credentials. */
   | 'invalid';
 
-/** A failed request to a forge. The message is one line that ends with the fix. */
+/** A failed request to a forge (a git host such as GitHub). The message has the form `<problem>: <fix>`. */
 export class ForgeError extends Error {
   override readonly name = 'ForgeError';
   readonly code: ForgeErrorCode;
+  /** What the user should do about the error. */
   readonly fix: string;
   /** The HTTP status. Null if the forge did not respond. */
   readonly status: number | null;

@@ -6,7 +6,7 @@ type OctokitResponse = Awaited<ReturnType<Octokit['request']>>;
 
 interface CacheEntry {
   readonly etag: string;
-  readonly answer: OctokitResponse;
+  readonly response: OctokitResponse;
 }
 
 /** Enough for 300 open pull requests with six responses each. A cache that is too small would miss on every poll. */
@@ -21,30 +21,30 @@ export function installEtagCache(octokit: Octokit): void {
   octokit.hook.wrap('request', async (request, options) => {
     if (options.method !== 'GET' || options.headers['if-none-match'] !== undefined) return request(options);
     const { url } = octokit.request.endpoint.parse(options);
-    const cached = cache.get(url);
-    if (cached !== undefined) options.headers['if-none-match'] = cached.etag;
+    const cacheEntry = cache.get(url);
+    if (cacheEntry !== undefined) options.headers['if-none-match'] = cacheEntry.etag;
     try {
       const response = await request(options);
       const { etag } = response.headers;
       // Do not cache text responses: a log can be many megabytes.
       const isCacheable = typeof response.data !== 'string';
       if (etag !== undefined && isCacheable)
-        setBounded(cache, url, { etag, answer: structuredClone(response) }, maxCacheEntries);
+        setBounded(cache, url, { etag, response: structuredClone(response) }, maxCacheEntries);
       return response;
     } catch (error) {
-      if (cached === undefined || !(error instanceof ForgeError && error.status === 304)) throw error;
-      setBounded(cache, url, cached, maxCacheEntries);
+      if (cacheEntry === undefined || !(error instanceof ForgeError && error.status === 304)) throw error;
+      setBounded(cache, url, cacheEntry, maxCacheEntries);
       // Clone the response, because Octokit mutates it during pagination.
-      return withNextPage(structuredClone(cached.answer), new URL(url));
+      return withNextPageLink(structuredClone(cacheEntry.response), new URL(url));
     }
   });
 }
 
 /**
- * Adds a `next` link to a cached page that is full. An ETag covers only the body, so a full last page keeps its ETag
- * when a new page starts.
+ * Adds a `next` link to a cached page that is full, so that pagination also checks the following page. An ETag covers
+ * only the body, so the cached headers may predate that page.
  */
-function withNextPage(response: OctokitResponse, url: URL): OctokitResponse {
+function withNextPageLink(response: OctokitResponse, url: URL): OctokitResponse {
   const { data, headers } = response;
   const isFull = Array.isArray(data) && data.length === Number(url.searchParams.get('per_page'));
   if (!isFull || headers.link?.includes('rel="next"')) return response;

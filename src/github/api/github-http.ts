@@ -12,9 +12,12 @@ import type { GitHubSettings } from './settings.ts';
 const requestTimeoutMs = 15_000;
 /** The delay before each retry. */
 const defaultRetryDelaysMs: readonly number[] = [300, 1_500];
-/** The longest rate limit to wait out. A longer one is reported to the user. */
+/** Maximum time to wait for a rate limit to end. If the limit lasts longer, the request fails. */
 const maxRateLimitWaitMs = 10_000;
-/** The wait if GitHub gives no reset time. Its documentation asks for at least a minute. */
+/**
+ * How long to pause after a rate limit if GitHub gives no reset time. GitHub's documentation asks for at least a
+ * minute.
+ */
 const defaultRateLimitWaitMs = 60_000;
 
 /** Retry and cancellation options for GitHub requests. */
@@ -57,17 +60,17 @@ export function createOctokit(settings: GitHubSettings, retryOptions: GitHubRetr
         return response;
       } catch (error) {
         if (isHttpFailure(error)) quota.update(error.response?.headers);
-        const failure = toForgeError(error, options, settings, now());
-        if (failure instanceof ForgeError && failure.waitMs > 0) quota.blockedUntil = now() + failure.waitMs;
-        const retryDelayMs = retryDelaysMs[retries];
+        const forgeError = toForgeError(error, options, settings, now());
+        if (forgeError instanceof ForgeError && forgeError.waitMs > 0) quota.blockedUntil = now() + forgeError.waitMs;
+        const baseDelayMs = retryDelaysMs[retries];
         const waitMs =
-          retryDelayMs === undefined ? null : computeRetryDelayMs(error, isWrite(options), retryDelayMs, now());
-        if (waitMs === null) throw failure;
+          baseDelayMs === undefined ? null : computeRetryDelayMs(error, isWrite(options), baseDelayMs, now());
+        if (waitMs === null) throw forgeError;
         await sleep(waitMs);
       }
     }
   });
-  // These hooks are registered after the wrapper above, so they see its final outcome.
+  // Register these hooks after the retry wrapper above, so that they run once, after the last retry.
   octokit.hook.after('request', ({ headers }, options) => {
     recordAuthResult(settings.login, true);
     const repository = findTargetRepository({ ...options });
@@ -83,22 +86,24 @@ export function createOctokit(settings: GitHubSettings, retryOptions: GitHubRetr
 
 const noop = (): void => {};
 
-/** GraphQL counts as a read, because our mutations are safe to retry. */
+/**
+ * Whether a request is unsafe to retry. GraphQL requests never count as writes, because our mutations are idempotent.
+ */
 const isWrite = ({ method, url }: { readonly method: string; readonly url: string }): boolean =>
   method !== 'GET' && !isGraphql(url);
 
 const isGraphql = (url: string): boolean => url.endsWith('/graphql');
 
 /**
- * Except for logs, GitHub responds to every read with an object or an array. Octokit returns malformed JSON as a
- * string.
+ * Detects a malformed response body. GitHub answers every read, except for logs, with an object or an array. Octokit
+ * returns malformed JSON as a string.
  */
 const isValidBody = (options: { readonly method: string; readonly url: string }, data: unknown): boolean =>
   options.url.endsWith('/logs') || (isWrite(options) && data === '') || (typeof data === 'object' && data !== null);
 
 /** Redacts secrets from a write request: its content becomes visible to everyone who can read the repository. */
 function redactSecrets(options: { readonly headers: unknown; readonly url: string; readonly request?: unknown }): void {
-  const { headers: _login, url: _url, request: _client, ...payload } = options;
+  const { headers: _headers, url: _url, request: _request, ...payload } = options;
   Object.assign(options, secrets.redactDeep(payload));
 }
 
@@ -122,16 +127,16 @@ const isHttpFailure = (error: unknown): error is HttpFailure =>
   error instanceof Error && 'status' in error && typeof error.status === 'number';
 
 /**
- * Returns the delay before a retry, or null if the request must not be retried. A failed write is retried only after a
- * rate limit, because GitHub may otherwise have applied it.
+ * Returns the delay before a retry, or null if the request must not be retried. A write is retried only after a rate
+ * limit: after any other failure, GitHub may have applied the write.
  */
-function computeRetryDelayMs(error: unknown, isWriting: boolean, retryDelayMs: number, nowMs: number): number | null {
+function computeRetryDelayMs(error: unknown, isWriting: boolean, baseDelayMs: number, nowMs: number): number | null {
   if (!isHttpFailure(error)) return null;
   if (isRateLimit(error)) {
-    const waitMs = rateLimitMs(error, nowMs);
-    return waitMs !== null && waitMs <= maxRateLimitWaitMs ? Math.max(waitMs, retryDelayMs) : null;
+    const waitMs = readRateLimitWaitMs(error, nowMs);
+    return waitMs !== null && waitMs <= maxRateLimitWaitMs ? Math.max(waitMs, baseDelayMs) : null;
   }
-  return !isWriting && (error.response === undefined || error.status >= 500) ? retryDelayMs : null;
+  return !isWriting && (error.response === undefined || error.status >= 500) ? baseDelayMs : null;
 }
 
 const readHeader = (failure: HttpFailure, name: string): string | null => {
@@ -140,8 +145,8 @@ const readHeader = (failure: HttpFailure, name: string): string | null => {
 };
 
 /**
- * GitHub also uses 403 for missing permissions, so look for a rate limit header, documentation link or message. Opening
- * many pull requests in a short time yields a 422.
+ * Whether a failure is a rate limit. A 403 can also mean a missing permission, so it needs further evidence. GitHub
+ * returns 422 if many pull requests are opened in a short time.
  */
 const isRateLimit = (failure: HttpFailure): boolean =>
   failure.status === 429 ||
@@ -158,7 +163,7 @@ function documentationUrlOf({ response }: HttpFailure): string {
 }
 
 /** Returns the time until the rate limit ends, or null if GitHub does not report it. */
-function rateLimitMs(failure: HttpFailure, nowMs: number): number | null {
+function readRateLimitWaitMs(failure: HttpFailure, nowMs: number): number | null {
   const retryAfterS = Number(readHeader(failure, 'retry-after') ?? Number.NaN);
   if (Number.isFinite(retryAfterS)) return retryAfterS * 1_000;
   // The reset header applies only to the primary quota, not to secondary limits such as content creation.
@@ -167,11 +172,11 @@ function rateLimitMs(failure: HttpFailure, nowMs: number): number | null {
   return Number.isFinite(resetS) ? Math.max(0, resetS * 1_000 - nowMs) : null;
 }
 
-const nameSchema = z.object({ owner: z.string(), name: z.string() });
+const repositoryNameSchema = z.object({ owner: z.string(), name: z.string() });
 
 /**
- * Returns the repository that a request targets. Checks the REST parameters, the URL (for later pages of a list),
- * `request.about` (for requests by id) and the GraphQL variables.
+ * Returns the repository that a request targets, or null. Looks at the REST parameters, the URL and the GraphQL
+ * variables. A request that contains only ids can name its repository in our own option `request.about`.
  */
 function findTargetRepository({
   owner,
@@ -184,8 +189,8 @@ function findTargetRepository({
   const urlMatch = /\/repos\/([^/{}]+)\/([^/?{}]+)/.exec(String(url));
   if (urlMatch !== null)
     return { owner: decodeURIComponent(urlMatch[1] ?? ''), name: decodeURIComponent(urlMatch[2] ?? '') };
-  const { about } = z.object({ about: nameSchema }).safeParse(request).data ?? {};
-  return about ?? nameSchema.safeParse(variables).data ?? null;
+  const { about: explicitRepository } = z.object({ about: repositoryNameSchema }).safeParse(request).data ?? {};
+  return explicitRepository ?? repositoryNameSchema.safeParse(variables).data ?? null;
 }
 
 const parseRepositoryId = (links: string): string => /\/repositories\/(\d+)\//.exec(links)?.[1] ?? '';
@@ -209,13 +214,13 @@ function toForgeError(
 ): unknown {
   if (!isHttpFailure(error)) return error;
   const repository = findTargetRepository({ ...options });
-  const subject = describeTarget({ ...options }, repository, settings.apiUrl);
+  const target = describeTarget({ ...options }, repository, settings.apiUrl);
   const isWriting = isWrite(options);
   const { status } = error;
   const createError = (code: ForgeError['code'], problem: string, fix: string): ForgeError =>
     new ForgeError(code, problem, fix, error.response === undefined ? null : status, { cause: error });
   if (error.response === undefined || status >= 500) return networkError(error, settings);
-  if (isRateLimit(error)) return rateLimitError(settings, status, rateLimitMs(error, nowMs));
+  if (isRateLimit(error)) return rateLimitError(settings, status, readRateLimitWaitMs(error, nowMs));
   switch (status) {
     case 401:
       return createError('unauthorized', 'GitHub refused the token (401)', settings.login.renewalHint);
@@ -223,20 +228,20 @@ function toForgeError(
     case 451:
       return createError(
         'forbidden',
-        `GitHub forbids ${isWriting ? 'writing to' : 'reading'} ${subject} (${errorMessageOf(error)})`,
-        ssoFix(error) ?? permissionFix(settings, isWriting),
+        `GitHub forbids ${isWriting ? 'writing to' : 'reading'} ${target} (${errorMessageOf(error)})`,
+        ssoAdvice(error) ?? permissionAdvice(settings, isWriting),
       );
     case 404:
     case 410:
       return createError(
         'not-found',
-        `GitHub shows no ${subject} (${status})`,
+        `GitHub shows no ${target} (${status})`,
         repository === null
           ? `check ${urlVariableNames}: the API at ${settings.apiUrl} is asked`
-          : notFoundFix(settings, isWriting),
+          : notFoundAdvice(settings, isWriting),
       );
     default:
-      return createError('invalid', `GitHub refused the request about ${subject} (${status})`, errorMessageOf(error));
+      return createError('invalid', `GitHub refused the request about ${target} (${status})`, errorMessageOf(error));
   }
 }
 
@@ -266,15 +271,15 @@ function rateLimitError({ login }: GitHubSettings, status: number | null, waitMs
 }
 
 /**
- * Returns the fix for an organization with single sign-on. The response header has the URL at which the user authorizes
- * the token.
+ * Returns advice if the token is not authorized for an organization's single sign-on, and null otherwise. The response
+ * header contains the authorization URL.
  */
-function ssoFix(error: HttpFailure): string | null {
+function ssoAdvice(error: HttpFailure): string | null {
   const [, url] = /^required; url=(https?:\/\/[!-~]{1,500})$/.exec(readHeader(error, 'x-github-sso') ?? '') ?? [];
   return url === undefined ? null : `authorize the token for the organization at ${url}`;
 }
 
-const permissionFix = ({ login }: GitHubSettings, isWrite: boolean): string =>
+const permissionAdvice = ({ login }: GitHubSettings, isWrite: boolean): string =>
   !login.isAvailable
     ? 'set GITHUB_TOKEN'
     : isWrite
@@ -283,7 +288,7 @@ const permissionFix = ({ login }: GitHubSettings, isWrite: boolean): string =>
 
 const credentialLabel = ({ type }: GitHubLogin): string => (type === 'app' ? 'App' : 'token');
 
-const notFoundFix = ({ login }: GitHubSettings, isWrite: boolean): string =>
+const notFoundAdvice = ({ login }: GitHubSettings, isWrite: boolean): string =>
   !login.isAvailable
     ? 'check its name, or set GITHUB_TOKEN if it is private'
     : `check its name, and that the ${credentialLabel(login)} may ${isWrite ? 'write' : 'read'} it`;

@@ -67,8 +67,9 @@ const templatesQuery = {
 };
 
 export interface NewPull {
-  /** `head` and `base` are branch names. */
+  /** The name of the branch with the changes. */
   readonly head: string;
+  /** The name of the branch to merge into. */
   readonly base: string;
   readonly title: string;
   readonly body: string;
@@ -90,8 +91,8 @@ export class GitHub {
     this.octokit = createOctokit(settings, retryOptions);
   }
 
-  /** Returns the login of the token's owner. An App comments and opens pull requests as `<slug>[bot]`. */
-  async login(): Promise<string> {
+  /** Returns the user name of the token's owner, or `<slug>[bot]` for a GitHub App. */
+  async fetchLoginName(): Promise<string> {
     if (this.settings.login.type === 'app') {
       const { data } = await this.octokit.rest.apps.getAuthenticated();
       return `${parseResponse(z.object({ slug: z.string() }), data).slug}[bot]`;
@@ -101,7 +102,7 @@ export class GitHub {
   }
 
   /** Fetches a repository. Follows renames, so the result has the current name. */
-  async repository({ owner, name }: RepositoryName): Promise<GitHubRepositoryInfo> {
+  async fetchRepository({ owner, name }: RepositoryName): Promise<GitHubRepositoryInfo> {
     const { data } = await this.octokit.rest.repos.get({ owner, repo: name });
     return parseResponse(repositorySchema, data);
   }
@@ -146,44 +147,52 @@ export class GitHub {
   }
 
   /** Returns the messages of a pull request's first 250 commits, oldest first. Returns an empty list on a 404. */
-  async listCommitMessages({ owner, name }: RepositoryName, pull: number): Promise<readonly string[]> {
-    const query = { owner, repo: name, pull_number: pull, per_page: pageSize };
+  async listCommitMessages({ owner, name }: RepositoryName, pullNumber: number): Promise<readonly string[]> {
+    const query = { owner, repo: name, pull_number: pullNumber, per_page: pageSize };
     const data = await nullIfNotFound(this.octokit.paginate(this.octokit.rest.pulls.listCommits, query));
     return parseResponse(z.array(pullCommitSchema), data ?? []).map(({ commit }) => commit.message);
   }
 
   /** Lists a pull request's inline comments, oldest first. */
-  async reviewComments({ owner, name }: RepositoryName, pull: number): Promise<readonly ReviewComment[]> {
-    const query = { owner, repo: name, pull_number: pull, per_page: pageSize };
+  async listReviewComments({ owner, name }: RepositoryName, pullNumber: number): Promise<readonly ReviewComment[]> {
+    const query = { owner, repo: name, pull_number: pullNumber, per_page: pageSize };
     return parseResponse(
       z.array(reviewCommentSchema),
       await this.octokit.paginate(this.octokit.rest.pulls.listReviewComments, query),
     );
   }
 
-  async reply({ owner, name }: RepositoryName, pull: number, comment: number, body: string): Promise<void> {
-    const params = { owner, repo: name, pull_number: pull, comment_id: comment };
+  async replyToReviewComment(
+    { owner, name }: RepositoryName,
+    pullNumber: number,
+    commentId: number,
+    body: string,
+  ): Promise<void> {
+    const params = { owner, repo: name, pull_number: pullNumber, comment_id: commentId };
     await this.octokit.rest.pulls.createReplyForReviewComment({ ...params, body });
   }
 
-  /** Marks a draft as ready for review, unless a user converted the pull request to a draft. This needs GraphQL. */
-  async markReady({ owner, name }: RepositoryName, pull: number): Promise<void> {
-    const { data } = await this.octokit.rest.pulls.get({ owner, repo: name, pull_number: pull });
+  /**
+   * Marks a draft pull request as ready for review, unless a user converted it to a draft. Uses GraphQL, because the
+   * REST API cannot do this.
+   */
+  async markReady({ owner, name }: RepositoryName, pullNumber: number): Promise<void> {
+    const { data } = await this.octokit.rest.pulls.get({ owner, repo: name, pull_number: pullNumber });
     const { node_id: id, draft } = parseResponse(
       z.object({ node_id: z.string(), draft: z.boolean().optional() }),
       data,
     );
     if (draft !== true) return;
-    const events = await new IssueClient(this.octokit, { owner, name }).events(pull);
+    const events = await new IssueClient(this.octokit, { owner, name }).listEvents(pullNumber);
     if (events.some(({ event }) => event === 'convert_to_draft')) return;
     await runGraphql(this.octokit, { owner, name }, markReadyMutation, { id });
   }
 
   /**
-   * Returns the default pull request template of the repository, or else of its owner. Ignores templates in a template
-   * folder, which GitHub does not apply automatically.
+   * Returns the repository's default pull request template, or else the default of the account that owns the
+   * repository. Ignores templates in a template folder, which GitHub does not apply automatically.
    */
-  async pullTemplate(repository: RepositoryName): Promise<string | null> {
+  async fetchPullTemplate(repository: RepositoryName): Promise<string | null> {
     const templates = await runGraphql(this.octokit, repository, templatesQuery, {});
     const defaultTemplate = templates.find(({ filename }) =>
       /^(?:.*\/)?pull_request_template(?:\.\w+)?$/i.test(filename ?? ''),
@@ -197,6 +206,6 @@ export class GitHub {
   }
 }
 
-/** GitHub's API reports merged pull requests as closed. */
+/** Returns a pull request's state. GitHub's API reports a merged pull request as closed. */
 export const pullStateOf = (pull: Pick<Pull, 'state' | 'merged_at'>): 'open' | 'closed' | 'merged' =>
   pull.state === 'open' ? 'open' : typeof pull.merged_at === 'string' ? 'merged' : 'closed';

@@ -8,15 +8,16 @@ import { parseResponse } from './responses.ts';
 interface GraphqlQuery<T> {
   readonly query: string;
   readonly schema: z.ZodType<T>;
-  /** The error text if GitHub rejects the query, such as `GitHub does not say who edited the issue`. */
+  /** The error message to use if GitHub rejects the query. */
   readonly problem: string;
+  /** What the user should do if GitHub rejects the query. */
   readonly fix: string;
-  /** Accept a partial response, in which the fields that GitHub denied are null. */
+  /** Whether to accept a partial response, in which the fields that GitHub denied are null. */
   readonly isPartial?: boolean;
 }
 
 /**
- * Runs a GraphQL query and validates the response. The repository selects the credentials.
+ * Runs a GraphQL query and validates the response. Uses the credentials for the given repository.
  *
  * @throws ForgeError
  */

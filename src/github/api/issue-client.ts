@@ -15,7 +15,7 @@ const issueSchema = z.object({
   user: userSchema,
   labels: z.array(z.union([z.string(), z.object({ name: z.string().nullish() })])),
   comments: z.int().nonnegative(),
-  /** GitHub's API lists pull requests as issues too. */
+  /** Present if the issue is a pull request. GitHub's API lists pull requests as issues too. */
   pull_request: z.looseObject({}).nullish(),
   parent_issue_url: z.string().nullish(),
   sub_issues_summary: z.object({ total: z.int() }).nullish(),
@@ -63,7 +63,7 @@ export class IssueClient {
   }
 
   /** Lists an issue's comments, oldest first. */
-  async comments(number: number): Promise<readonly Comment[]> {
+  async listComments(number: number): Promise<readonly Comment[]> {
     const params = { ...this.#repoParams, issue_number: number, per_page: pageSize };
     return parseResponse(
       z.array(commentSchema),
@@ -74,7 +74,7 @@ export class IssueClient {
   /**
    * Returns the comments created or edited since `sinceMs`, grouped by issue number. Reads at most `maxPages` pages.
    */
-  async commentsSince(sinceMs: number, maxPages: number): Promise<ReadonlyMap<number, readonly Comment[]>> {
+  async listCommentsSince(sinceMs: number, maxPages: number): Promise<ReadonlyMap<number, readonly Comment[]>> {
     const schema = z.array(commentSchema.extend({ html_url: z.string() }));
     const query = {
       since: new Date(sinceMs).toISOString(),
@@ -92,9 +92,9 @@ export class IssueClient {
     return Map.groupBy(comments.values(), ({ html_url }) => Number(/(\d+)#[^/]*$/.exec(html_url)?.[1]));
   }
 
-  /** Returns the last two pages of comments, oldest first. `total` is the issue's comment count. */
-  async newestComments(number: number, total: number): Promise<readonly Comment[]> {
-    const lastPage = Math.ceil(total / pageSize);
+  /** Returns the last two pages of an issue's comments, oldest first. */
+  async listNewestComments(number: number, commentCount: number): Promise<readonly Comment[]> {
+    const lastPage = Math.ceil(commentCount / pageSize);
     const comments: Comment[] = [];
     for (let page = Math.max(1, lastPage - 1); page <= lastPage; page += 1) {
       const params = { ...this.#repoParams, issue_number: number };
@@ -108,39 +108,42 @@ export class IssueClient {
    * Lists an issue's events, such as `closed`, oldest first. See
    * https://docs.github.com/en/rest/using-the-rest-api/issue-event-types
    */
-  async events(number: number): Promise<readonly ApiIssueEvent[]> {
+  async listEvents(number: number): Promise<readonly ApiIssueEvent[]> {
     const params = { ...this.#repoParams, issue_number: number, per_page: pageSize };
     const events = await this.#octokit.paginate(this.#octokit.rest.issues.listEvents, params);
     return parseResponse(z.array(eventSchema), events);
   }
 
   /** Posts a comment and returns its id. */
-  async comment(number: number, body: string): Promise<number> {
+  async postComment(number: number, body: string): Promise<number> {
     const { data } = await this.#octokit.rest.issues.createComment({ ...this.#repoParams, issue_number: number, body });
     return parseResponse(commentSchema, data).id;
   }
 
-  /** Posts each comment unless an existing comment contains its marker. */
-  async commentOnce(
+  /**
+   * Posts each comment that the issue does not have yet. A comment counts as posted if any existing comment contains
+   * its `marker` text.
+   */
+  async postMissingComments(
     number: number,
     newComments: readonly { readonly marker: string; readonly body: string }[],
   ): Promise<void> {
     if (newComments.length === 0) return;
-    const existing = await this.comments(number);
+    const existingComments = await this.listComments(number);
     for (const { marker, body } of newComments) {
-      if (!existing.some((comment) => comment.body?.includes(marker))) await this.comment(number, body);
+      if (!existingComments.some((comment) => comment.body?.includes(marker))) await this.postComment(number, body);
     }
   }
 
-  async edit(comment: number, body: string): Promise<void> {
-    await this.#octokit.rest.issues.updateComment({ ...this.#repoParams, comment_id: comment, body });
+  async editComment(commentId: number, body: string): Promise<void> {
+    await this.#octokit.rest.issues.updateComment({ ...this.#repoParams, comment_id: commentId, body });
   }
 
-  async remove(comment: number): Promise<void> {
-    await this.#octokit.rest.issues.deleteComment({ ...this.#repoParams, comment_id: comment });
+  async deleteComment(commentId: number): Promise<void> {
+    await this.#octokit.rest.issues.deleteComment({ ...this.#repoParams, comment_id: commentId });
   }
 
-  /** Adds labels, which GitHub creates if necessary. Returns false if the login lacks permission. */
+  /** Adds labels, which GitHub creates if necessary. Returns false if the token lacks permission. */
   async addLabels(number: number, labels: readonly string[]): Promise<boolean> {
     if (labels.length === 0) return true;
     try {

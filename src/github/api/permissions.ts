@@ -6,7 +6,10 @@ import { createOctokit } from './github-http.ts';
 import { parseResponse } from './responses.ts';
 import type { GitHubSettings } from './settings.ts';
 
-/** The mesh's operations on GitHub, each with the permission that an App or a fine-grained token needs. */
+/**
+ * The operations that the mesh performs on GitHub (`what`), each with the permission that a GitHub App or a
+ * fine-grained token needs for it.
+ */
 const requirements = [
   { what: 'read issues', permission: 'issues', level: 'read' },
   { what: 'push', permission: 'contents', level: 'write' },
@@ -15,12 +18,16 @@ const requirements = [
   { what: 'read checks', permission: 'actions', level: 'read' },
   { what: 'read commit statuses', permission: 'statuses', level: 'read' },
 ] as const;
-/** Only an App can have this permission. A fine-grained token reads GitHub Actions jobs instead. */
+/**
+ * Only a GitHub App can have the `checks` permission. With a fine-grained token, the mesh reads GitHub Actions jobs
+ * instead.
+ */
 const appOnlyRequirement = { what: 'read checks of other services', permission: 'checks', level: 'read' } as const;
 type Requirement = (typeof requirements)[number] | typeof appOnlyRequirement;
 
-/** A permission that the login lacks. `what` names the operation that needs it, such as `push`. */
+/** A permission that the token or App lacks. */
 export interface MissingPermission {
+  /** The operation that needs the permission, such as `push`. */
   readonly what: string;
   /** The permission to grant, such as `contents: write`. */
   readonly permission: string;
@@ -28,13 +35,13 @@ export interface MissingPermission {
 
 export interface PermissionReport {
   readonly missing: readonly MissingPermission[];
-  /** Permissions that GitHub does not report for this kind of token. */
+  /** Required permissions that could not be verified, because GitHub does not report them for this kind of token. */
   readonly unknown: readonly MissingPermission[];
 }
 
 /**
- * Determines which permissions the login lacks in a repository, without writing to it. GitHub reports an App's
- * permissions and a classic token's scopes. A fine-grained token has to be probed.
+ * Determines which permissions the token or App lacks in a repository, without writing to it. GitHub reports an App's
+ * permissions and a classic token's scopes. A fine-grained token is tested with sample requests.
  *
  * @throws ForgeError
  */
@@ -79,7 +86,7 @@ async function checkTokenPermissions(
   { owner, name: repo }: RepositoryName,
 ): Promise<PermissionReport> {
   const { data, headers } = await octokit.rest.repos.get({ owner, repo });
-  const { private: isPrivate, permissions, html_url: page } = parseResponse(repositorySchema, data);
+  const { private: isPrivate, permissions, html_url: repositoryUrl } = parseResponse(repositorySchema, data);
   const writeRequirements = requirements.filter(({ level }) => level === 'write');
   if (permissions?.push !== true) {
     return {
@@ -102,8 +109,9 @@ async function checkTokenPermissions(
   for (const requirement of requirements.filter(({ level }) => level === 'read')) {
     if (await isForbidden(readProbes[requirement.permission])) missing.push(toMissingPermission(requirement));
   }
-  // Probe only the repository's own server. If only GITHUB_API_URL is set, the token must not go to the default server.
-  if (page.startsWith(`${settings.serverUrl}/`) && !(await canPush(settings, { owner, name: repo })))
+  // Test pushing only if the repository is on `serverUrl`. If only GITHUB_API_URL is set, `serverUrl` defaults to
+  // github.com, which must not receive an Enterprise token.
+  if (repositoryUrl.startsWith(`${settings.serverUrl}/`) && !(await canPush(settings, { owner, name: repo })))
     missing.push({ what: 'push', permission: 'contents: write' });
   return { missing, unknown: writeRequirements.map(toMissingPermission) };
 }
@@ -111,8 +119,10 @@ async function checkTokenPermissions(
 const probeTimeoutMs = 10_000;
 
 /**
- * Checks whether the token may push. The API reports the user's permissions, not the token's, so this sends the first
- * request of a push, which changes nothing. Only a 403 returns false: git reports any other error later.
+ * Checks whether the token may push, by sending the first request of a git push. That request changes nothing. The REST
+ * API cannot tell, because it reports the user's permissions and not the token's.
+ *
+ * Returns false only on a 403. The real push reports any other error.
  */
 export async function canPush(
   { serverUrl, login, fetch }: GitHubSettings,

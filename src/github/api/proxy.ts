@@ -1,20 +1,23 @@
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/** Returns a `fetch` that honors the proxy variables, as git and `gh` do. Node's own `fetch` ignores them. */
+/**
+ * Returns a `fetch` that honors `http_proxy`, `https_proxy` and `no_proxy`, as git and `gh` do. Node's own `fetch`
+ * ignores these variables.
+ */
 export function createProxyAwareFetch(env: Readonly<Record<string, string | undefined>>): Fetch {
   const readVariable = (name: string): string => env[name] || env[name.toUpperCase()] || '';
   const [httpProxy = '', httpsProxy = ''] = ['http_proxy', 'https_proxy'].map((name) => withScheme(readVariable(name)));
   if (httpProxy === '' && httpsProxy === '') return (url, init) => fetch(url, init);
   let proxiedFetch: Promise<Fetch> | undefined;
-  const load = async (): Promise<Fetch> => {
-    // Import undici lazily because it is slow to load. Its dispatchers work only with its own `fetch`, whose types
-    // differ from Node's only in name.
+  const loadProxiedFetch = async (): Promise<Fetch> => {
+    // Import undici lazily, because it is slow to load. Its proxy agent works only with undici's own `fetch`. The casts
+    // are safe: undici's types are equivalent to Node's.
     const undici = await import('undici');
     const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy: readVariable('no_proxy') });
     return (url, init) => undici.fetch(url, { ...(init as object), dispatcher }) as Promise<Response>;
   };
   return async (url, init) => {
-    proxiedFetch ??= load();
+    proxiedFetch ??= loadProxiedFetch();
     return (await proxiedFetch)(url, init);
   };
 }

@@ -2,7 +2,10 @@ import { z } from 'zod';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { GitHubLogin } from '../logins/login.ts';
 
-/** The fraction of the user's quota that polling never uses. */
+/**
+ * The fraction of the GitHub rate limit that is reserved for other requests. Polling pauses when only this fraction
+ * remains.
+ */
 const reservedFraction = 0.4;
 
 /** The rate limit status that GitHub reported for this PC's token. */
@@ -18,9 +21,9 @@ const headersSchema = z.object({
   'x-ratelimit-reset': z.coerce.number().positive(),
 });
 
-/** Tracks one rate limit (REST or GraphQL) of a login. */
+/** Tracks one GitHub rate limit (REST or GraphQL) of a token or App. */
 export class Quota {
-  latest: RateLimit | null = null;
+  latestStatus: RateLimit | null = null;
   /** Send no request before this time, or GitHub may ban the client. */
   blockedUntil = 0;
 
@@ -28,7 +31,7 @@ export class Quota {
   update(headers: unknown): void {
     const { data } = headersSchema.safeParse(headers);
     if (data === undefined) return;
-    this.latest = {
+    this.latestStatus = {
       limit: data['x-ratelimit-limit'],
       remaining: data['x-ratelimit-remaining'],
       resetAt: wallMs(data['x-ratelimit-reset'] * 1_000),
@@ -39,9 +42,12 @@ export class Quota {
     return this.nextPollAt(now) <= now;
   }
 
-  /** Returns the earliest time for the next poll: now, or when the block ends or the quota resets. */
+  /**
+   * Returns the earliest time at which polling is allowed. Polling waits for `blockedUntil` and, if the quota is low,
+   * for its reset.
+   */
   nextPollAt(now: number): WallMs {
-    const { limit = 1, remaining = 1, resetAt = now } = this.latest ?? {};
+    const { limit = 1, remaining = 1, resetAt = now } = this.latestStatus ?? {};
     const isLow = remaining <= limit * reservedFraction && resetAt > now;
     return wallMs(Math.max(now, this.blockedUntil, isLow ? resetAt : 0));
   }
@@ -51,7 +57,10 @@ export type Quotas = Readonly<Record<'rest' | 'graphql', Quota>>;
 
 const quotasByLogin = new WeakMap<GitHubLogin, Quotas>();
 
-/** Returns a login's quotas. All clients of the login share them, so a rate limit on one client pauses them all. */
+/**
+ * Returns the quotas of a token or App. All API clients with these credentials share them, so one rate limit pauses
+ * every client.
+ */
 export function quotasOf(login: GitHubLogin): Quotas {
   const quotas = quotasByLogin.get(login) ?? { rest: new Quota(), graphql: new Quota() };
   quotasByLogin.set(login, quotas);

@@ -20,7 +20,7 @@ export function invalidResponseError(cause?: unknown): ForgeError {
 
 export const nullIfNotFound = <T>(request: Promise<T>): Promise<T | null> => nullOnErrorCodes(['not-found'], request);
 
-/** Resolves to null if the resource does not exist or this login may not see it. */
+/** Resolves to null if the resource does not exist or the token may not see it. */
 export const nullIfInaccessible = <T>(request: Promise<T>): Promise<T | null> =>
   nullOnErrorCodes(['not-found', 'forbidden'], request);
 

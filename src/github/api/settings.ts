@@ -5,9 +5,11 @@ import { createProxyAwareFetch, type Fetch } from './proxy.ts';
 
 /** The GitHub server and the credentials to use. */
 export interface GitHubSettings {
-  /** Neither URL ends with a slash. */
+  /** The base URL of the API, without a trailing slash. */
   readonly apiUrl: string;
+  /** The base URL of the website and of git remotes, without a trailing slash. */
   readonly serverUrl: string;
+  /** The source of credentials: a GitHub App, a token or the `gh` CLI. */
   readonly login: GitHubLogin;
   /** Use this for every request to GitHub, so that proxy settings apply. */
   readonly fetch: Fetch;
@@ -15,7 +17,7 @@ export interface GitHubSettings {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Settings are cached per environment, because a login caches its tokens. */
+/** Caches the settings per environment, so that all callers share one login and its cached tokens. */
 const settingsCache = new WeakMap<Environment, GitHubSettings>();
 
 /**

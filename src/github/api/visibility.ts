@@ -13,15 +13,19 @@ export const isSameRepository = (a: RepositoryName, b: RepositoryName): boolean 
  *
  * @throws ForgeError
  */
-export async function canQuoteAcross(octokit: Octokit, from: RepositoryName, to: RepositoryName): Promise<boolean> {
-  if (isSameRepository(from, to)) return true;
+export async function canQuoteAcross(
+  octokit: Octokit,
+  source: RepositoryName,
+  target: RepositoryName,
+): Promise<boolean> {
+  if (isSameRepository(source, target)) return true;
   const [isSourcePrivate, isTargetPrivate] = await Promise.all(
-    [from, to].map((repository) => isPrivate(octokit, repository)),
+    [source, target].map((repository) => isPrivate(octokit, repository)),
   );
   return isSourcePrivate === false || isTargetPrivate === true;
 }
 
-/** Returns null if this login cannot see the repository. */
+/** Whether the repository is private. Returns null if the token cannot see the repository. */
 async function isPrivate(octokit: Octokit, { owner, name: repo }: RepositoryName): Promise<boolean | null> {
   const response = await nullIfInaccessible(octokit.rest.repos.get({ owner, repo }));
   return response && parseResponse(z.object({ private: z.boolean() }), response.data).private;

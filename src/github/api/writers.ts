@@ -5,14 +5,14 @@ import { ForgeError } from './errors.ts';
 import { nullIfNotFound, parseResponse } from './responses.ts';
 
 /**
- * GitHub maps the maintain role to `write` and the triage role to `read`. Custom organization roles also map to one of
- * these values.
+ * A user's permission in a repository. GitHub reports the maintain role as `write` and the triage role as `read`.
+ * Custom organization roles also map to one of these values.
  */
 export type Permission = 'admin' | 'write' | 'read' | 'none';
 const responseSchema = z.object({ permission: z.enum(['admin', 'write', 'read', 'none']) });
 
 /**
- * Fetches a user's permission in a repository. The login needs write access to ask.
+ * Fetches a user's permission in a repository. GitHub answers only if our own token has write access.
  *
  * @throws ForgeError
  */
@@ -28,7 +28,7 @@ export async function fetchPermission(
 /** Checks that this PC's login may write to the repository. @throws ForgeError */
 export async function requireWriteAccess(octokit: Octokit, repository: RepositoryName): Promise<void> {
   try {
-    // The username does not matter: without write access, GitHub rejects the request itself.
+    // Any username works here: GitHub rejects every permission query from a token without write access.
     await fetchPermission(octokit, repository, repository.owner);
   } catch (error) {
     if (!(error instanceof ForgeError) || error.code !== 'forbidden') throw error;
@@ -39,7 +39,7 @@ export async function requireWriteAccess(octokit: Octokit, repository: Repositor
 }
 
 /** Checks which users have write access to a repository. Caches the result for each user. */
-export class Writers {
+export class WriteAccessChecker {
   readonly #octokit: Octokit;
   readonly #repository: RepositoryName;
   readonly #cache = new Map<string, Promise<boolean>>();
@@ -52,25 +52,25 @@ export class Writers {
   }
 
   /**
-   * Whether the user has write access. `login` is null for a deleted account.
+   * Whether the user has write access. `username` is null for a deleted account.
    *
-   * `association` is a comment's `author_association`. Only `OWNER` is conclusive: most tokens see `NONE` for
-   * organization members whose membership is private.
+   * `association` is a comment's `author_association`. Only the value `OWNER` is trusted: GitHub often reports `NONE`
+   * for organization members whose membership is private.
    */
-  async has(login: string | null, association?: string): Promise<boolean> {
-    if (login === null) return false;
+  async hasWriteAccess(username: string | null, association?: string): Promise<boolean> {
+    if (username === null) return false;
     if (association === 'OWNER') return true;
-    const key = login.toLowerCase();
-    const result = this.#cache.get(key) ?? this.#query(login);
+    const key = username.toLowerCase();
+    const result = this.#cache.get(key) ?? this.#query(username);
     this.#cache.set(key, result);
     return result;
   }
 
-  async #query(login: string): Promise<boolean> {
-    if (login.toLowerCase() === this.#repository.owner.toLowerCase()) return true;
+  async #query(username: string): Promise<boolean> {
+    if (username.toLowerCase() === this.#repository.owner.toLowerCase()) return true;
     if (!this.#canQuery) return false;
     try {
-      return ['admin', 'write'].includes(await fetchPermission(this.#octokit, this.#repository, login));
+      return ['admin', 'write'].includes(await fetchPermission(this.#octokit, this.#repository, username));
     } catch (error) {
       if (!(error instanceof ForgeError) || (error.code !== 'forbidden' && error.code !== 'unauthorized')) throw error;
       this.#canQuery = false;

@@ -34,11 +34,13 @@ export async function fetchOpenBlockers(
   return [...new Set(references)];
 }
 
-/** An issue that a user submits manually. */
-export interface FoundIssue extends IssueSnapshot {
-  /** The open issues that block this issue. Absent if the lookup failed or an older peer read the issue. */
+/** An issue that a user submits manually, with its blockers and the pull requests that would close it. */
+export interface IssueWithBlockers extends IssueSnapshot {
+  /**
+   * The open issues that block this issue. Absent if the lookup failed, or if the response came from an older release.
+   */
   readonly blockedBy?: readonly string[];
-  /** The open pull requests that will close this issue when merged. Absent in the same cases as `blockedBy`. */
+  /** The open pull requests that will close this issue when merged. Optional for the same reasons as `blockedBy`. */
   readonly solvedBy?: readonly string[];
 }
 
@@ -47,12 +49,12 @@ export interface FoundIssue extends IssueSnapshot {
  *
  * @throws ForgeError
  */
-export async function findIssue(
+export async function fetchIssueWithBlockers(
   env: Environment,
   repository: RepositoryName,
   number: number,
   readOptions: IssueReadOptions,
-): Promise<FoundIssue> {
+): Promise<IssueWithBlockers> {
   const [{ createOctokit }, { gitHubSettings }, { ForgeError }, { fetchClosingPulls }] = await Promise.all([
     import('../api/github-http.ts'),
     import('../api/settings.ts'),
@@ -61,8 +63,8 @@ export async function findIssue(
   ]);
   const settings = gitHubSettings(env);
   const octokit = createOctokit(settings);
-  // Both lookups are only informational, so ignore their forge errors. They run concurrently with the issue fetch,
-  // whose errors take precedence.
+  // The blocker and pull request lookups are only informational, so ignore their GitHub errors. They run concurrently
+  // with `fetchIssue`, whose errors take precedence.
   const ignoreForgeError = <T>(lookup: Promise<T>): Promise<T | undefined> =>
     lookup.catch((error) => (error instanceof ForgeError ? undefined : Promise.reject(error)));
   const fetchClosingReferences = async (): Promise<readonly string[]> => {

@@ -8,7 +8,7 @@ import type { RepositoryName } from '../api/github.ts';
 import { type Comment, IssueClient } from '../api/issue-client.ts';
 import { parseResponse } from '../api/responses.ts';
 import { canQuoteAcross } from '../api/visibility.ts';
-import { Writers } from '../api/writers.ts';
+import { WriteAccessChecker } from '../api/writers.ts';
 import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../report/marker.ts';
 import type { IssueRound } from '../watch/triggers.ts';
 import { fetchOpenBlockers } from './blockers.ts';
@@ -22,7 +22,7 @@ const closingPullsTtlMs = 10 * 60_000;
 const maxCachedIssues = 1_000;
 
 /** GitHub requests for blocked issues. All methods throw ForgeError. */
-export class BlockedClient {
+export class BlockedIssueClient {
   readonly #octokit: Octokit;
   readonly #now: () => number;
   /** Cache of each issue's closing pull requests. */
@@ -45,25 +45,35 @@ export class BlockedClient {
 
   /**
    * Returns everything that must be closed before the work starts: blocking issues, and other users' pull requests that
-   * close this issue. `rounds` returns the mesh's tasks for an issue.
+   * close this issue. `roundsOf` returns the mesh's tasks for an issue.
    */
-  async blockers(
+  async fetchBlockers(
     repository: RepositoryName,
     issue: number,
-    rounds: (key: TaskKey) => readonly IssueRound[],
+    roundsOf: (key: TaskKey) => readonly IssueRound[],
   ): Promise<readonly string[]> {
-    const meshPulls = new Set(rounds(issueKey(repository, issue)).map(({ pull }) => `#${pull}`));
+    const meshPulls = new Set(roundsOf(issueKey(repository, issue)).map(({ pull }) => `#${pull}`));
     const pulls = (await this.#closingPullsOf(repository, issue)).filter((pull) => !meshPulls.has(pull));
-    // GitHub leaves an issue open if its pull request was merged into a non-default branch.
-    const isMerged = (name: string): boolean => {
-      const [, owner = repository.owner, repo = repository.name, number] = /^(?:(.+)\/(.+))?#(\d+)$/.exec(name) ?? [];
-      const blockerRounds = rounds(issueKey({ owner, name: repo }, Number(number)));
-      return blockerRounds.toSorted((a, b) => a.askedAt - b.askedAt).at(-1)?.merged === 'named-base';
+    // A blocker is also done if the mesh's pull request for it was merged into a non-default branch. GitHub leaves such
+    // an issue open.
+    const isMergedIntoOtherBranch = (reference: string): boolean => {
+      const [, owner = repository.owner, repo = repository.name, number] =
+        /^(?:(.+)\/(.+))?#(\d+)$/.exec(reference) ?? [];
+      const blockerRounds = roundsOf(issueKey({ owner, name: repo }, Number(number)));
+      return blockerRounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1)?.merged === 'named-base';
     };
-    return [...(await fetchOpenBlockers(this.#octokit, repository, issue)).filter((name) => !isMerged(name)), ...pulls];
+    return [
+      ...(await fetchOpenBlockers(this.#octokit, repository, issue)).filter(
+        (reference) => !isMergedIntoOtherBranch(reference),
+      ),
+      ...pulls,
+    ];
   }
 
-  /** Cached, because every GraphQL query counts against the rate limit. */
+  /**
+   * Returns the other users' pull requests that close the issue. The result is cached, because every GraphQL query
+   * counts against the rate limit.
+   */
   async #closingPullsOf(repository: RepositoryName, issue: number): Promise<readonly string[]> {
     const key = issueKey(repository, issue);
     const cached = this.#closingPullsCache.get(key);
@@ -81,9 +91,12 @@ export class BlockedClient {
     return isBlockedComment((await this.#findProgressComment(repository, issue))?.body);
   }
 
-  /** Whether a comment by this account may be the mesh's own. Strangers can copy the comment's marker. */
-  async isTrusted(repository: RepositoryName, login: string): Promise<boolean> {
-    return login.endsWith('[bot]') || new Writers(this.#octokit, repository).has(login);
+  /**
+   * Whether this account may have posted a comment for the mesh: it is a bot or has write access. The comment's hidden
+   * marker is no proof, because anyone can copy it.
+   */
+  async isTrustedAuthor(repository: RepositoryName, login: string): Promise<boolean> {
+    return login.endsWith('[bot]') || new WriteAccessChecker(this.#octokit, repository).hasWriteAccess(login);
   }
 
   /** Creates or updates the progress comment. An empty `blockers` list means that the issue is no longer waiting. */
@@ -92,8 +105,8 @@ export class BlockedClient {
     const body = `${progressMarker}\n${names.length === 0 ? idleText : blockedText([...new Set(names)])}`;
     const comment = await this.#findProgressComment(repository, issue);
     const issues = new IssueClient(this.#octokit, repository);
-    if (comment === null) await issues.comment(issue, body);
-    else if (comment.body !== body) await issues.edit(comment.id, body);
+    if (comment === null) await issues.postComment(issue, body);
+    else if (comment.body !== body) await issues.editComment(comment.id, body);
   }
 
   /**
@@ -108,9 +121,9 @@ export class BlockedClient {
   }
 
   async #findProgressComment(repository: RepositoryName, issue: number): Promise<Comment | null> {
-    const comments = await new IssueClient(this.#octokit, repository).comments(issue);
+    const comments = await new IssueClient(this.#octokit, repository).listComments(issue);
     for (const comment of comments.filter(({ body }) => isProgressComment(body)))
-      if (await this.isTrusted(repository, comment.user?.login ?? '')) return comment;
+      if (await this.isTrustedAuthor(repository, comment.user?.login ?? '')) return comment;
     return null;
   }
 }

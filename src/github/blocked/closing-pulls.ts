@@ -4,15 +4,16 @@ import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
 import { nullIfInaccessible } from '../api/responses.ts';
 
+/** An open pull request that will close an issue when merged. */
 export interface ClosingPull {
-  /** `#5`, or `acme/tools#5` in another repository. */
+  /** A reference such as `#5`, or `acme/tools#5` for another repository. */
   readonly reference: string;
   /** Whether the pull request's branch is in the issue's repository. */
   readonly isSameRepository: boolean;
   readonly branch: string;
 }
 
-/** GitHub also lists pull requests that are already merged, so the schema filters by state. */
+/** The query also returns merged pull requests, so `schema` keeps only the open ones. */
 const closingPullsQuery = {
   query: `query Solutions($owner: String!, $name: String!, $number: Int!) {
     repository(owner: $owner, name: $name) {

@@ -1,6 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { fetchBranchRules, ruleParameters } from '../api/branch-rules.ts';
+import { fetchBranchRules, parseRuleParameters } from '../api/branch-rules.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
@@ -21,7 +21,7 @@ const settingsSchema = z.object({
 
 const pullRequestRuleSchema = z.object({ allowed_merge_methods: z.array(z.string()).optional() });
 
-/** Matches events that show auto-merge was enabled before. If it is off now, that is intentional. */
+/** Matches the timeline events that show that auto-merge or the merge queue was used on a pull request before. */
 const autoMergeEventPattern =
   /^(?:auto_(?:merge|squash|rebase)_(?:en|dis)abled|(?:added_to|removed_from)_merge_queue)$/;
 
@@ -48,7 +48,7 @@ const mergeMutation = {
   fix: 'merge it yourself',
 };
 
-/** The `mergeable_state` values that allow an immediate merge. At most optional checks have not passed. */
+/** The `mergeable_state` values that allow an immediate merge. In these states, all required checks have passed. */
 const readyStates = new Set(['clean', 'unstable', 'has_hooks']);
 
 /**
@@ -64,30 +64,29 @@ export class AutoMerge {
 
   /** Returns why auto-merge is unavailable in the repository, or null if it is available. */
   async findProblem({ owner, name: repo }: RepositoryName): Promise<string | null> {
-    return autoMergeProblem((await this.#octokit.rest.repos.get({ owner, repo })).data);
+    return findAutoMergeProblem((await this.#octokit.rest.repos.get({ owner, repo })).data);
   }
 
   /**
-   * Enables auto-merge only once, so that a user can turn it off again. GitHub also turns it off when the merge queue
-   * removes the pull request. In that case it is re-enabled if `isRepaired`, which means that the mesh has since fixed
-   * the checks.
+   * Enables auto-merge, unless it was enabled before: a user may have turned it off on purpose. The exception is a pull
+   * request that the merge queue removed and whose checks the mesh has since fixed (`hasFixedChecks`).
    *
-   * GitHub refuses auto-merge if all `required` checks have already passed. The method then merges immediately and
-   * returns true.
+   * GitHub refuses auto-merge if all `requiredChecks` have already passed. The method then merges immediately. Returns
+   * true only in that case.
    */
-  async enable(pull: OpenPull, isRepaired: boolean, required: ReadonlySet<string>): Promise<boolean> {
+  async enable(pull: OpenPull, hasFixedChecks: boolean, requiredChecks: ReadonlySet<string>): Promise<boolean> {
     const { repository, number, base, nodeId: id, head } = pull;
-    const events = await new IssueClient(this.#octokit, repository).events(number);
+    const events = await new IssueClient(this.#octokit, repository).listEvents(number);
     const lastEvent = events.findLast(({ event }) => autoMergeEventPattern.test(event));
-    if (lastEvent !== undefined && !(isRepaired && isRemovedByQueue(lastEvent))) return false;
-    const how = (await this.#methodFor(repository, base)).toUpperCase();
+    if (lastEvent !== undefined && !(hasFixedChecks && isRemovedByQueue(lastEvent))) return false;
+    const mergeMethod = (await this.#chooseMergeMethod(repository, base)).toUpperCase();
     try {
-      await runGraphql(this.#octokit, repository, enableAutoMergeMutation, { id, how, head });
+      await runGraphql(this.#octokit, repository, enableAutoMergeMutation, { id, how: mergeMethod, head });
       return false;
     } catch (error) {
       const isRefused = error instanceof ForgeError && error.code === 'forbidden';
-      if (!isRefused || required.size === 0 || !(await this.#isReady(pull, required))) throw error;
-      await runGraphql(this.#octokit, repository, mergeMutation, { id, how, head });
+      if (!isRefused || requiredChecks.size === 0 || !(await this.#isReady(pull, requiredChecks))) throw error;
+      await runGraphql(this.#octokit, repository, mergeMutation, { id, how: mergeMethod, head });
       return true;
     }
   }
@@ -97,38 +96,38 @@ export class AutoMerge {
     await this.#octokit.rest.pulls.updateBranch({ owner, repo, pull_number: number, expected_head_sha: head });
   }
 
-  async #isReady({ repository, number, checks }: OpenPull, required: ReadonlySet<string>): Promise<boolean> {
+  async #isReady({ repository, number, checks }: OpenPull, requiredChecks: ReadonlySet<string>): Promise<boolean> {
     const hasPassed = (name: string): boolean => {
       const namedChecks = checks.filter((check) => check.name === name);
       return namedChecks.length > 0 && namedChecks.every(({ state }) => state === 'passed');
     };
-    if (![...required].every(hasPassed)) return false;
+    if (![...requiredChecks].every(hasPassed)) return false;
     const { owner, name: repo } = repository;
     const { data } = await this.#octokit.rest.pulls.get({ owner, repo, pull_number: number });
     return readyStates.has(data.mergeable_state);
   }
 
-  async #methodFor(repository: RepositoryName, branch: string): Promise<string> {
+  async #chooseMergeMethod(repository: RepositoryName, branch: string): Promise<string> {
     const { owner, name: repo } = repository;
     const settings = parseResponse(settingsSchema, (await this.#octokit.rest.repos.get({ owner, repo })).data);
     const rules = await fetchBranchRules(this.#octokit, repository, branch);
-    const pullRules = ruleParameters(rules, 'pull_request', pullRequestRuleSchema);
+    const pullRules = parseRuleParameters(rules, 'pull_request', pullRequestRuleSchema);
     const isAllowed: Readonly<Record<(typeof mergeMethods)[number], boolean>> = {
       merge: settings.allow_merge_commit && rules.every(({ type }) => type !== 'required_linear_history'),
       squash: settings.allow_squash_merge,
       rebase: settings.allow_rebase_merge,
     };
-    const allowed = mergeMethods.filter(
+    const usableMethods = mergeMethods.filter(
       (method) =>
         isAllowed[method] &&
         pullRules.every(({ allowed_merge_methods: allowedMethods }) => allowedMethods?.includes(method) !== false),
     );
-    return allowed[0] ?? 'merge';
+    return usableMethods[0] ?? 'merge';
   }
 }
 
 /** Returns why auto-merge is unavailable, or null. `repository` is the REST API's repository object. */
-export const autoMergeProblem = (repository: unknown): string | null =>
+export const findAutoMergeProblem = (repository: unknown): string | null =>
   parseResponse(settingsSchema, repository).allow_auto_merge === false
     ? 'the repository does not allow auto-merge: switch it on in its settings, under Pull Requests'
     : null;

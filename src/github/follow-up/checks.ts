@@ -9,7 +9,7 @@ import type { FailedCheck, PullCheck } from './open-pull.ts';
 import { extractStepLog, stepSchema } from './step-log.ts';
 
 const pageSize = 100;
-/** How long to wait before retrying a forbidden request. The user may have granted the permission by then. */
+/** How long to wait before retrying a request that GitHub denied. The user may grant the permission in the meantime. */
 const forbiddenRetryMs = 3_600_000;
 /** How long branch rules are cached. */
 const rulesTtlMs = 5 * 60_000;
@@ -21,12 +21,12 @@ const maxAnnotations = 30;
 
 const passingConclusions = new Set(['success', 'neutral', 'skipped']);
 /**
- * Conclusions that are neither a pass nor a fixable failure. `startup_failure` means a broken workflow file: there is
- * no log, and an agent needs the user's permission to change the file.
+ * Conclusions that are neither a pass nor a fixable failure. `startup_failure` is included because it means a broken
+ * workflow file, which has no log and which an agent may not change without permission.
  */
 const inconclusiveConclusions = new Set(['cancelled', 'stale', 'action_required', 'startup_failure']);
 
-function stateOfRun(status: string, conclusion: string | null | undefined): PullCheck['state'] {
+function stateOfCheckRun(status: string, conclusion: string | null | undefined): PullCheck['state'] {
   if (status === 'waiting') return 'waiting';
   if (status !== 'completed') return 'running';
   if (passingConclusions.has(conclusion ?? '')) return 'passed';
@@ -34,9 +34,10 @@ function stateOfRun(status: string, conclusion: string | null | undefined): Pull
 }
 
 /**
- * Treats a failed sign-off (DCO) check as stopped. Only a user can sign off a commit, so an agent run would be wasted.
+ * Maps the state of a failed sign-off (DCO) check to `stopped`, so that no agent tries to fix it. Only a user can sign
+ * off a commit.
  */
-const stopIfSignOffCheck = (name: string, state: PullCheck['state']): PullCheck['state'] =>
+const adjustSignOffState = (name: string, state: PullCheck['state']): PullCheck['state'] =>
   state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name) ? 'stopped' : state;
 
 const outputSchema = z.object({
@@ -47,7 +48,7 @@ const outputSchema = z.object({
 });
 
 /** A check run or a GitHub Actions job. A job has the same id as its check run. */
-const runSchema = z.object({
+const checkRunSchema = z.object({
   id: z.int(),
   name: z.string(),
   html_url: z.string().nullish(),
@@ -58,16 +59,16 @@ const runSchema = z.object({
   check_suite: z.object({ id: z.int() }).nullish(),
   output: outputSchema.nullish(),
 });
-type Run = z.infer<typeof runSchema>;
+type CheckRun = z.infer<typeof checkRunSchema>;
 
 const actionsAppSlug = 'github-actions';
 
-const toPullCheck = ({ id, name, html_url, status, conclusion, app, output }: Run): PullCheck => ({
+const toPullCheck = ({ id, name, html_url, status, conclusion, app, output }: CheckRun): PullCheck => ({
   name,
   url: html_url ?? null,
-  state: stopIfSignOffCheck(name, stateOfRun(status, conclusion)),
-  job: (app?.slug ?? actionsAppSlug) === actionsAppSlug ? id : null,
-  run: (output?.annotations_count ?? 0) > 0 ? id : null,
+  state: adjustSignOffState(name, stateOfCheckRun(status, conclusion)),
+  jobId: (app?.slug ?? actionsAppSlug) === actionsAppSlug ? id : null,
+  annotatedRunId: (output?.annotations_count ?? 0) > 0 ? id : null,
   outputText: [output?.title, output?.summary, output?.text]
     .map(visibleText)
     .filter(Boolean)
@@ -86,12 +87,12 @@ const statusesSchema = z.object({
     }),
   ),
 });
-type Status = z.infer<typeof statusesSchema>['statuses'][number];
+type CommitStatus = z.infer<typeof statusesSchema>['statuses'][number];
 
-function stateOfStatus({ state, updated_at: updated }: Status, now: number): PullCheck['state'] {
+function stateOfStatus({ state, updated_at: updatedAt }: CommitStatus, now: number): PullCheck['state'] {
   if (state === 'success') return 'passed';
   if (state !== 'pending') return 'failed';
-  return now - Date.parse(updated ?? '') < pendingTimeoutMs ? 'running' : 'waiting';
+  return now - Date.parse(updatedAt ?? '') < pendingTimeoutMs ? 'running' : 'waiting';
 }
 
 const jobSchema = z.object({
@@ -113,7 +114,7 @@ interface RepoParams {
 export class CheckClient {
   readonly #octokit: Octokit;
   readonly #now: () => number;
-  /** Maps each forbidden endpoint to its next retry time, because denied requests also count against the rate limit. */
+  /** The next retry time of each endpoint that GitHub has denied. Denied requests also count against the rate limit. */
   readonly #forbiddenUntil = new Map<string, number>();
 
   /** Cache of merge rules, keyed by repository and branch. */
@@ -129,13 +130,13 @@ export class CheckClient {
    * Omits whatever the token cannot read.
    */
   async listForCommit(repoParams: RepoParams, ref: string): Promise<readonly PullCheck[]> {
-    const runs =
+    const checkRuns =
       (await this.#nullIfForbidden('runs', repoParams, () => this.#fetchCheckRuns(repoParams, ref))) ??
       (await this.#nullIfForbidden('jobs', repoParams, () => this.#fetchJobs(repoParams, ref))) ??
       [];
     const statuses = await this.#nullIfForbidden('statuses', repoParams, () => this.#fetchStatuses(repoParams, ref));
-    const latest = await this.#keepLatestRuns(repoParams, ref, runs);
-    return [...latest.map(toPullCheck), ...(statuses ?? [])];
+    const latestCheckRuns = await this.#keepLatestRuns(repoParams, ref, checkRuns);
+    return [...latestCheckRuns.map(toPullCheck), ...(statuses ?? [])];
   }
 
   /** Lists the checks of a branch's tip. Returns an empty list if the branch no longer exists. */
@@ -145,9 +146,9 @@ export class CheckClient {
   }
 
   /** Adds the failed step, the log and the annotations to each check, where available. */
-  fetchFailures(repoParams: RepoParams, failed: readonly PullCheck[]): Promise<readonly FailedCheck[]> {
+  fetchFailures(repoParams: RepoParams, failedChecks: readonly PullCheck[]): Promise<readonly FailedCheck[]> {
     return Promise.all(
-      failed.map(async (check) => ({
+      failedChecks.map(async (check) => ({
         ...check,
         ...(await this.#fetchFailureDetails(repoParams, check)),
         annotations: await this.#fetchAnnotations(repoParams, check),
@@ -155,16 +156,16 @@ export class CheckClient {
     );
   }
 
-  async rulesOf(repoParams: RepoParams, branch: string): Promise<MergeRules> {
-    const id = `${repoParams.owner}/${repoParams.repo} ${branch}`;
-    const cached = this.#rulesCache.get(id);
+  async fetchMergeRulesCached(repoParams: RepoParams, branch: string): Promise<MergeRules> {
+    const cacheKey = `${repoParams.owner}/${repoParams.repo} ${branch}`;
+    const cached = this.#rulesCache.get(cacheKey);
     if (cached !== undefined && this.#now() - cached.at < rulesTtlMs) return cached.rules;
     const rules = await fetchMergeRules(this.#octokit, { owner: repoParams.owner, name: repoParams.repo }, branch);
-    this.#rulesCache.set(id, { at: this.#now(), rules });
+    this.#rulesCache.set(cacheKey, { at: this.#now(), rules });
     return rules;
   }
 
-  /** Whether this login can read all checks, judging by the requests so far. */
+  /** Whether GitHub has allowed all requests so far for the repository's check runs and commit statuses. */
   canReadAllChecks({ owner, repo }: RepoParams): boolean {
     return !['runs', 'statuses'].some((endpoint) => this.#forbiddenUntil.has(`${endpoint} ${owner}/${repo}`));
   }
@@ -173,11 +174,11 @@ export class CheckClient {
    * Reruns failed GitHub Actions jobs once, in case the tests are flaky. Returns false if all jobs have already been
    * rerun, or if this login lacks permission.
    */
-  async rerunFailed(repoParams: RepoParams, failed: readonly PullCheck[]): Promise<boolean> {
-    const jobs = await Promise.all(failed.map(({ job }) => this.#fetchJob(repoParams, job)));
-    const runs = new Set(jobs.flatMap((job) => (job?.run_attempt === 1 ? (job.run_id ?? []) : [])));
+  async rerunFailed(repoParams: RepoParams, failedChecks: readonly PullCheck[]): Promise<boolean> {
+    const jobs = await Promise.all(failedChecks.map(({ jobId }) => this.#fetchJob(repoParams, jobId)));
+    const workflowRunIds = new Set(jobs.flatMap((job) => (job?.run_attempt === 1 ? (job.run_id ?? []) : [])));
     const rerunStarted = await Promise.all(
-      [...runs].map(async (run_id) => {
+      [...workflowRunIds].map(async (run_id) => {
         const rerunRequest = this.#octokit.rest.actions.reRunWorkflowFailedJobs({ ...repoParams, run_id });
         return (await nullIfInaccessible(rerunRequest)) !== null;
       }),
@@ -186,19 +187,19 @@ export class CheckClient {
   }
 
   async #nullIfForbidden<T>(endpoint: string, { owner, repo }: RepoParams, send: () => Promise<T>): Promise<T | null> {
-    const id = `${endpoint} ${owner}/${repo}`;
-    if ((this.#forbiddenUntil.get(id) ?? 0) > this.#now()) return null;
+    const endpointKey = `${endpoint} ${owner}/${repo}`;
+    if ((this.#forbiddenUntil.get(endpointKey) ?? 0) > this.#now()) return null;
     try {
       return await send();
     } catch (error) {
       if (!(error instanceof ForgeError && error.code === 'forbidden')) throw error;
-      this.#forbiddenUntil.set(id, this.#now() + forbiddenRetryMs);
+      this.#forbiddenUntil.set(endpointKey, this.#now() + forbiddenRetryMs);
       return null;
     }
   }
 
   async #fetchStatuses(repoParams: RepoParams, ref: string): Promise<readonly PullCheck[]> {
-    const statuses: Status[] = [];
+    const statuses: CommitStatus[] = [];
     // Paginate manually: Octokit's `paginate` does not support this response.
     for (let page = 1, isLastPage = false; !isLastPage; page += 1) {
       const params = { ...repoParams, ref, per_page: pageSize, page };
@@ -210,28 +211,28 @@ export class CheckClient {
     return statuses.map((status) => ({
       name: status.context,
       url: status.target_url ?? null,
-      state: stopIfSignOffCheck(status.context, stateOfStatus(status, this.#now())),
-      job: null,
-      run: null,
+      state: adjustSignOffState(status.context, stateOfStatus(status, this.#now())),
+      jobId: null,
+      annotatedRunId: null,
       outputText: status.description ?? '',
     }));
   }
 
-  async #fetchCheckRuns(repoParams: RepoParams, ref: string): Promise<readonly Run[]> {
+  async #fetchCheckRuns(repoParams: RepoParams, ref: string): Promise<readonly CheckRun[]> {
     const params = { ...repoParams, ref, per_page: pageSize };
     return parseResponse(
-      z.array(runSchema),
+      z.array(checkRunSchema),
       await this.#octokit.paginate(this.#octokit.rest.checks.listForRef, params),
     );
   }
 
-  async #fetchJobs(repoParams: RepoParams, ref: string): Promise<readonly Run[]> {
-    const list = this.#octokit.rest.actions.listJobsForWorkflowRun;
-    const jobs = (await this.#fetchWorkflowRuns(repoParams, ref)).map(async ({ id, check_suite_id: suite }) => {
-      const runJobs = await this.#octokit.paginate(list, { ...repoParams, run_id: id, per_page: pageSize });
-      return runJobs.map((job) => ({ ...job, ...(suite !== undefined && { check_suite: { id: suite } }) }));
+  async #fetchJobs(repoParams: RepoParams, ref: string): Promise<readonly CheckRun[]> {
+    const listJobs = this.#octokit.rest.actions.listJobsForWorkflowRun;
+    const jobs = (await this.#fetchWorkflowRuns(repoParams, ref)).map(async ({ id, check_suite_id: suiteId }) => {
+      const runJobs = await this.#octokit.paginate(listJobs, { ...repoParams, run_id: id, per_page: pageSize });
+      return runJobs.map((job) => ({ ...job, ...(suiteId !== undefined && { check_suite: { id: suiteId } }) }));
     });
-    return parseResponse(z.array(runSchema), (await Promise.all(jobs)).flat());
+    return parseResponse(z.array(checkRunSchema), (await Promise.all(jobs)).flat());
   }
 
   #fetchWorkflowRuns(repoParams: RepoParams, ref: string) {
@@ -243,15 +244,21 @@ export class CheckClient {
    * Keeps only the checks of each workflow's latest run, as GitHub's website does. The API lists the checks of all runs
    * for a commit.
    */
-  async #keepLatestRuns(repoParams: RepoParams, ref: string, runs: readonly Run[]): Promise<readonly Run[]> {
-    const nameOf = ({ name, app }: Run): string => `${app?.slug} ${name}`;
-    const groups = [...Map.groupBy(runs, nameOf).values()];
-    if (groups.every((group) => new Set(group.map(suiteIdOf)).size === 1)) return runs;
+  async #keepLatestRuns(
+    repoParams: RepoParams,
+    ref: string,
+    checkRuns: readonly CheckRun[],
+  ): Promise<readonly CheckRun[]> {
+    const nameOf = ({ name, app }: CheckRun): string => `${app?.slug} ${name}`;
+    const groups = [...Map.groupBy(checkRuns, nameOf).values()];
+    if (groups.every((group) => new Set(group.map(suiteIdOf)).size === 1)) return checkRuns;
     const workflowRuns = await this.#nullIfForbidden('jobs', repoParams, () =>
       this.#fetchWorkflowRuns(repoParams, ref),
     );
-    const workflows = new Map(workflowRuns?.map((run) => [run.check_suite_id, `${run.workflow_id} ${run.event}`]));
-    const runsByWorkflow = Map.groupBy(runs, (run) => `${workflows.get(suiteIdOf(run))} ${nameOf(run)}`);
+    const workflowBySuiteId = new Map(
+      workflowRuns?.map((run) => [run.check_suite_id, `${run.workflow_id} ${run.event}`]),
+    );
+    const runsByWorkflow = Map.groupBy(checkRuns, (run) => `${workflowBySuiteId.get(suiteIdOf(run))} ${nameOf(run)}`);
     return [...runsByWorkflow.values()].flatMap((group) => {
       const latestRun = group.reduce((a, b) => (startTimeOf(b) > startTimeOf(a) ? b : a));
       return group.filter((run) => suiteIdOf(run) === suiteIdOf(latestRun));
@@ -266,7 +273,7 @@ export class CheckClient {
 
   async #fetchFailureDetails(
     repoParams: RepoParams,
-    { job: id }: PullCheck,
+    { jobId: id }: PullCheck,
   ): Promise<Pick<FailedCheck, 'step' | 'log' | 'hasNoSteps'>> {
     const job = await this.#fetchJob(repoParams, id);
     if (id === null || job === null) return { step: null, log: null };
@@ -278,11 +285,11 @@ export class CheckClient {
     return { step: step?.name ?? null, log };
   }
 
-  async #fetchAnnotations(repoParams: RepoParams, { run }: PullCheck): Promise<readonly string[]> {
-    if (run === null) return [];
+  async #fetchAnnotations(repoParams: RepoParams, { annotatedRunId }: PullCheck): Promise<readonly string[]> {
+    if (annotatedRunId === null) return [];
     const request = this.#octokit.rest.checks.listAnnotations({
       ...repoParams,
-      check_run_id: run,
+      check_run_id: annotatedRunId,
       per_page: maxAnnotations,
     });
     const annotations = await nullIfInaccessible(
@@ -294,7 +301,7 @@ export class CheckClient {
   }
 }
 
-const suiteIdOf = ({ check_suite }: Run): number | undefined => check_suite?.id;
+const suiteIdOf = ({ check_suite }: CheckRun): number | undefined => check_suite?.id;
 /** Returns the start time for sorting. A run that has not started yet counts as the latest. */
-const startTimeOf = ({ started_at }: Run): number =>
+const startTimeOf = ({ started_at }: CheckRun): number =>
   started_at == null ? Number.POSITIVE_INFINITY : Date.parse(started_at);

@@ -25,15 +25,15 @@ const timeSchema = z.iso.datetime({ offset: true }).transform((text) => wallMs(D
 const userSchema = z.object({ login: z.string(), type: z.string().optional() }).nullish();
 
 /**
- * Returns a user's login, with `[bot]` appended for bots. Bots are recognized by that suffix, but `Copilot` lacks it in
- * inline comments.
+ * Returns a user's login, and ensures that a bot's login ends in `[bot]`. Callers recognize bots by that suffix, but
+ * GitHub omits it for `Copilot` in inline comments.
  */
 function loginOf(user: z.infer<typeof userSchema>): string {
   const { login = 'ghost', type } = user ?? {};
   return type === 'Bot' && !login.endsWith('[bot]') ? `${login}[bot]` : login;
 }
 
-/** Null if the repository was deleted. */
+/** The head or base repository of a pull request. Null if the repository was deleted. */
 const repositorySchema = z
   .object({
     id: z.int(),
@@ -106,14 +106,14 @@ const commentSchema = z
       at: created_at,
       editedAt: updated_at,
       path,
-      place: describePosition(comment),
+      position: describePosition(comment),
       hunk: diff_hunk,
     };
   });
 
 interface CommentPosition {
   readonly line?: number | null | undefined;
-  /** Null for a single-line comment. */
+  /** The first line of a multi-line comment. Null for a single-line comment. */
   readonly start_line?: number | null | undefined;
   /** `LEFT` means that the line numbers refer to the file before the change. */
   readonly side?: string | null | undefined;
@@ -140,8 +140,8 @@ function reviewDecisionOf(reviews: readonly z.infer<typeof reviewStateSchema>[])
 }
 
 /**
- * Review states that can request work. `COMMENTED` is included because GitHub does not let users request changes on
- * their own pull request. With a personal token, the owner can only comment.
+ * Review states that can request work. `COMMENTED` is included because the mesh may open pull requests with the user's
+ * own token, and GitHub does not let users request changes on their own pull requests.
  */
 const actionableStates = new Set(['CHANGES_REQUESTED', 'COMMENTED']);
 
@@ -149,7 +149,7 @@ const actionableStates = new Set(['CHANGES_REQUESTED', 'COMMENTED']);
  * Returns the reviews that request work, unless the same reviewer approved later. `reviews` must be sorted oldest
  * first.
  */
-const actionableReviews = <T extends z.input<typeof reviewStateSchema>>(reviews: readonly T[]): readonly T[] =>
+const filterActionableReviews = <T extends z.input<typeof reviewStateSchema>>(reviews: readonly T[]): readonly T[] =>
   reviews.filter(({ user, state }, index) => {
     const laterReviews = reviews.slice(index + 1);
     return (
@@ -167,8 +167,8 @@ const reviewSchema = z
   );
 
 /**
- * Maps a conversation comment back into its review thread. If GitHub rejects a reply in a thread, the mesh posts it in
- * the conversation instead.
+ * Converts a conversation comment into a reply in the review thread that it answers. Returns an empty list for any
+ * other comment. The mesh posts such comments when GitHub rejects a reply in the thread itself.
  */
 function toThreadReply(
   { user, body, created_at }: Comment,
@@ -191,25 +191,31 @@ export interface EndedPull {
 
 export const isEndedPull = (pull: OpenPull | EndedPull): pull is EndedPull => 'end' in pull;
 
-/** Builds the pull request state that is broadcast to all PCs. `waits` lists the actions that users must take. */
-export function toPullView(
+/** Builds the pull request status that is broadcast to all PCs. */
+export function toPullStatus(
   repository: RepositoryName,
   number: number,
   pull: OpenPull | EndedPull,
-  waits: readonly MergeBlocker[],
+  blockers: readonly MergeBlocker[],
   at: WallMs,
 ): PullRequestStatus {
   const common = { repository: watchKeyOf(repository), number, at, isStopped: false };
   if (isEndedPull(pull)) return { ...common, ...pull.end, checks: null, review: null };
-  const { checks, decision: review, head } = pull;
-  const waitsFor = waits.length > 0 && { waitsFor: formatWaits(waits) };
+  const { checks, reviewDecision: review, head } = pull;
+  const waitsFor = blockers.length > 0 && { waitsFor: formatMergeBlockers(blockers) };
   return { ...common, state: 'open', checks: summarizeChecks(checks), review, head, ...waitsFor };
 }
 
-/** Joins and truncates the waits. Older peers preserve unknown fields only if they are short. */
-function formatWaits(waits: readonly MergeBlocker[]): string {
-  const text = waits.map(({ on }) => on).join(', ');
-  return clip(text, Buffer.byteLength(text) > Limits.waitsFor ? Limits.waitsFor / 3 : Limits.waitsFor);
+/**
+ * Joins and truncates the descriptions of the blockers. The text must be short, because older releases drop long values
+ * of fields that they do not know.
+ */
+function formatMergeBlockers(blockers: readonly MergeBlocker[]): string {
+  const text = blockers.map(({ waitsFor }) => waitsFor).join(', ');
+  return clip(
+    text,
+    Buffer.byteLength(text) > Limits.mergeBlockerText ? Limits.mergeBlockerText / 3 : Limits.mergeBlockerText,
+  );
 }
 
 function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {
@@ -227,16 +233,18 @@ export class PullClient {
   readonly autoMerge: AutoMerge;
   readonly #hasGraphqlQuota: () => boolean;
 
-  /** `graphql` is the login's GraphQL quota. */
-  constructor(octokit: Octokit, now: () => number, graphql?: Quota) {
+  constructor(octokit: Octokit, now: () => number, graphqlQuota?: Quota) {
     this.#octokit = octokit;
     this.checks = new CheckClient(octokit, now);
     this.autoMerge = new AutoMerge(octokit);
-    this.#hasGraphqlQuota = () => graphql === undefined || graphql.canPoll(now());
+    this.#hasGraphqlQuota = () => graphqlQuota === undefined || graphqlQuota.canPoll(now());
   }
 
-  /** Returns an empty map while the remaining GraphQL quota is reserved for the user. */
-  async overview(
+  /**
+   * Fetches a fingerprint of each pull request, which shows whether it has changed. Returns an empty map if the GraphQL
+   * quota is low, and null on a network or server error.
+   */
+  async fetchFingerprints(
     repository: RepositoryName,
     numbers: readonly number[],
     isAutoMergeEnabled = false,
@@ -245,14 +253,14 @@ export class PullClient {
   }
 
   /**
-   * Reads a pull request. Returns only its final state if it is no longer open. `isRequest` selects the comments that
-   * ask the mesh for work. It is applied to the conversation, and to comments posted on the issue while the agent was
-   * working.
+   * Reads a pull request. Returns only its final state if it is no longer open.
+   * `isWorkRequest` selects the comments that ask the mesh for work. It is applied to the pull request's conversation,
+   * and to the comments posted on `issue` while the agent was working.
    */
   async read(
     { owner, name }: OpenPull['repository'],
     number: number,
-    isRequest: (body: string) => boolean,
+    isWorkRequest: (body: string) => boolean,
     issue: { readonly number: number; readonly askedAt: WallMs } | null = null,
   ): Promise<OpenPull | EndedPull> {
     const { pulls } = this.#octokit.rest;
@@ -270,26 +278,28 @@ export class PullClient {
     );
     const issues = new IssueClient(this.#octokit, { owner, name });
     const openedAt = pull.created_at ?? 0;
-    const commentsDuringWork = (issue === null ? [] : await issues.comments(issue.number)).filter(({ created_at }) => {
-      const at = Date.parse(created_at);
-      return at > (issue?.askedAt ?? 0) && at <= openedAt;
-    });
-    const toRequests = (comments: readonly Comment[]): readonly PullReview[] =>
+    const commentsDuringWork = (issue === null ? [] : await issues.listComments(issue.number)).filter(
+      ({ created_at }) => {
+        const at = Date.parse(created_at);
+        return at > (issue?.askedAt ?? 0) && at <= openedAt;
+      },
+    );
+    const toWorkRequests = (comments: readonly Comment[]): readonly PullReview[] =>
       comments.flatMap(({ id, user, body, created_at }) => {
-        if (body == null || !isRequest(body)) return [];
+        if (body == null || !isWorkRequest(body)) return [];
         return [{ id, by: loginOf(user), body, at: wallMs(Date.parse(created_at)), isComment: true }];
       });
-    const conversation = await issues.comments(number);
+    const conversation = await issues.listComments(number);
     const lineComments = parseResponse(
       z.array(commentSchema),
       await this.#octokit.paginate(pulls.listReviewComments, listParams),
     );
-    const requests = [
-      ...toRequests(commentsDuringWork).map((request) => ({
+    const workRequests = [
+      ...toWorkRequests(commentsDuringWork).map((request) => ({
         ...request,
         ...(issue !== null && { issue: issue.number }),
       })),
-      ...toRequests(conversation),
+      ...toWorkRequests(conversation),
     ];
     return {
       repository: { owner, name },
@@ -299,11 +309,11 @@ export class PullClient {
       author: loginOf(pull.user),
       nodeId: pull.node_id,
       isDraft: pull.draft === true,
-      isAutoMerging: pull.auto_merge != null,
+      isAutoMergeEnabled: pull.auto_merge != null,
       // Use the pull ref if the fork was deleted: the base repository may have an unrelated branch of the same name.
       branch: fork === null && head.repo !== null ? head.ref : `pull/${number}/head`,
       fork,
-      obstacle: findPushObstacle(pull),
+      pushObstacle: findPushObstacle(pull),
       head: head.sha,
       base: base.ref,
       isMergeable: pull.mergeable,
@@ -312,16 +322,17 @@ export class PullClient {
       pendingTeams: pull.requested_teams?.map(({ slug }) => slug) ?? [],
       isEmpty: pull.changed_files === 0,
       comments: [...lineComments, ...conversation.flatMap((comment) => toThreadReply(comment, lineComments))],
-      reviews: [...parseResponse(z.array(reviewSchema), actionableReviews(reviews)), ...requests],
-      decision: reviewDecisionOf(reviews),
+      reviews: [...parseResponse(z.array(reviewSchema), filterActionableReviews(reviews)), ...workRequests],
+      reviewDecision: reviewDecisionOf(reviews),
       checks: await this.checks.listForCommit({ owner, repo: name }, head.sha),
     };
   }
 
   async queueStateOf({ repository, number }: OpenPull): Promise<QueueState> {
-    return queueStateFromEvents(await new IssueClient(this.#octokit, repository).events(number));
+    return queueStateFromEvents(await new IssueClient(this.#octokit, repository).listEvents(number));
   }
 
+  /** Fetches the data that the planner asked for. */
   async runQuery(pull: OpenPull, { topic, checks }: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]> {
     const params = { owner: pull.repository.owner, repo: pull.repository.name };
     switch (topic) {
@@ -338,7 +349,7 @@ export class PullClient {
         return (
           removal && {
             ...removal,
-            checks: removal.commit ? await this.checks.listForCommit(params, removal.commit) : [],
+            checks: removal.testedCommit ? await this.checks.listForCommit(params, removal.testedCommit) : [],
           }
         );
       }
@@ -357,7 +368,7 @@ export class PullClient {
       case 'say': {
         const marker = `<!-- issue-mesh: ${action.id} -->`;
         const body = `${action.text}\n\n${marker}`;
-        await new IssueClient(this.#octokit, repository).commentOnce(number, [{ marker, body }]);
+        await new IssueClient(this.#octokit, repository).postMissingComments(number, [{ marker, body }]);
         return false;
       }
       case 'rerun':
@@ -366,7 +377,7 @@ export class PullClient {
         await this.#octokit.rest.pulls.update({ ...params, pull_number: number, title: action.title });
         return true;
       case 'auto-merge':
-        return this.autoMerge.enable(pull, action.isRepaired, rules.checks);
+        return this.autoMerge.enable(pull, action.hasFixedChecks, rules.requiredChecks);
       case 'update-branch':
         await this.autoMerge.updateBranch(pull);
         return true;
@@ -389,7 +400,8 @@ export class PullClient {
     return findPushObstacle(pull);
   }
 
-  async wasOpen({ owner, name }: OpenPull['repository'], number: number, at: WallMs): Promise<boolean> {
+  /** Whether the pull request had not been closed yet at time `at`. */
+  async wasOpenAt({ owner, name }: OpenPull['repository'], number: number, at: WallMs): Promise<boolean> {
     const { data } = await this.#octokit.rest.pulls.get({ owner, repo: name, pull_number: number });
     return (parseResponse(pullSchema, data).closed_at ?? Number.POSITIVE_INFINITY) > at;
   }

@@ -4,7 +4,10 @@ import { runGraphql } from '../api/graphql.ts';
 import { nullIfInaccessible } from '../api/responses.ts';
 import type { OpenPull } from './open-pull.ts';
 
-/** Team names come from the REST API, because any team field in GraphQL needs permission to read the organization. */
+/**
+ * Lists the requested reviewers, without team names: reading a team in GraphQL needs permission to read the
+ * organization. Team names come from the REST API instead.
+ */
 const query = `query Reviewers($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) {
     pullRequest(number: $number) {
@@ -14,9 +17,9 @@ const query = `query Reviewers($owner: String!, $name: String!, $number: Int!) {
   }
 }`;
 
-const requestSchema = z.object({
+const reviewRequestSchema = z.object({
   asCodeOwner: z.boolean(),
-  /** Null for a team that this login may not see. */
+  /** Null for a team that the token may not see. */
   requestedReviewer: z.object({ login: z.string().optional() }).nullable(),
 });
 
@@ -27,7 +30,7 @@ const reviewersQuery = {
       repository: z.object({
         pullRequest: z.object({
           reviewDecision: z.string().nullable(),
-          reviewRequests: z.object({ nodes: z.array(requestSchema.nullable()) }).nullable(),
+          reviewRequests: z.object({ nodes: z.array(reviewRequestSchema.nullable()) }).nullable(),
         }),
       }),
     })
@@ -45,9 +48,9 @@ const reviewersQuery = {
 export async function fetchMissingCodeOwners(octokit: Octokit, pull: OpenPull): Promise<readonly string[]> {
   const { repository, number, pendingTeams = [] } = pull;
   const result = await nullIfInaccessible(runGraphql(octokit, repository, reviewersQuery, { number }));
-  const requests = result?.reviewDecision === 'REVIEW_REQUIRED' ? (result.reviewRequests?.nodes ?? []) : [];
+  const reviewRequests = result?.reviewDecision === 'REVIEW_REQUIRED' ? (result.reviewRequests?.nodes ?? []) : [];
   const teams = pendingTeams.length === 0 ? ['a team'] : pendingTeams.map((slug) => `@${repository.owner}/${slug}`);
-  const names = requests.flatMap((request) => {
+  const names = reviewRequests.flatMap((request) => {
     if (request?.asCodeOwner !== true) return [];
     const login = request.requestedReviewer?.login;
     return login === undefined ? teams : [`@${login}`];

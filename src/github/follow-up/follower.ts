@@ -5,7 +5,7 @@ import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
-import { isEndedPull, type PullClient, toPullView } from './client.ts';
+import { isEndedPull, type PullClient, toPullStatus } from './client.ts';
 import { type LineComment, type OpenPull, repoParamsOf } from './open-pull.ts';
 import { digestOf, type PullFingerprint } from './overview.ts';
 import { runPlan } from './plan/loop.ts';
@@ -26,11 +26,11 @@ export interface FollowerDeps {
   readonly now: () => WallMs;
   readonly canRequestWork: (login: string) => Promise<boolean>;
   /** Whether a conversation comment requests a change. */
-  readonly isRequest: (body: string) => boolean;
+  readonly isWorkRequest: (body: string) => boolean;
   /**
-   * Whether a review comment is only a command, such as `/peer stop`, rather than work for an agent. Also applies the
-   * command to `issue` if its author is authorized. In a reply, `/peer` is a request to address the thread's other
-   * comments.
+   * Applies the command in a review comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
+   * if the comment is only a command, with no work for an agent. In a reply, `/peer` is work: it asks the agent to
+   * address the thread.
    */
   readonly handleCommand: (
     issue: number,
@@ -38,11 +38,11 @@ export interface FollowerDeps {
     isReply: boolean,
   ) => Promise<boolean>;
   /** Returns other users' pull requests that the mesh was asked to follow. */
-  readonly adopted: (repository: RepositoryName) => readonly TrackedPull[];
-  /** Whether a user has stopped the work on the issue since `askedAt`. */
+  readonly listAdoptedPulls: (repository: RepositoryName) => readonly TrackedPull[];
+  /** Whether a user has stopped the work on the issue since the work was requested. */
   readonly isStopped: (issue: NonNullable<TrackedPull['issue']>) => boolean;
   /** Returns when a user last resumed the work on the issue after a stop. */
-  readonly continuedAt: (issue: number) => WallMs | null;
+  readonly lastResumedAt: (issue: number) => WallMs | null;
 }
 
 /** How often to reread a closed pull request, which may be reopened. */
@@ -50,26 +50,27 @@ const recheckIntervalMs = 5 * 60_000;
 /** How often to rebroadcast an unchanged state, for peers that have started since. */
 const rebroadcastIntervalMs = 5 * 60_000;
 
-/** This poller's state for one pull request. */
+/** The polling state of one pull request. */
 interface PullPollState {
-  memory: PullCache;
-  readAt: number;
-  /** The state that was last broadcast to the mesh, and when. */
-  told: { readonly facts: PullRequestStatus; readonly at: number } | null;
-  /** The error of the last poll, if any. */
-  problem: string | null;
+  cache: PullCache;
+  lastReadAt: number;
+  /** The status that was last broadcast to the mesh, and when. */
+  lastBroadcast: { readonly status: PullRequestStatus; readonly at: number } | null;
+  /** The error message of the last poll. Null if that poll succeeded. */
+  lastError: string | null;
+  /** Whether GitHub is expected to auto-merge this pull request as soon as its checks and reviews pass. */
   isNextInLine: boolean;
 }
 
-/** Follows the open pull requests of one repository: polls them and performs the actions that `plan` returns. */
+/** Follows the open pull requests of one repository: polls them and reacts to reviews, failed checks and conflicts. */
 export class Follower {
   readonly #deps: FollowerDeps;
   /** Keyed by pull request number. */
   #pollStates = new Map<number, PullPollState>();
-  /** When the overview query started to fail. Null while it succeeds. */
-  #overviewFailingSince: number | null = null;
+  /** When the batch query for fingerprints started to fail. Null while it succeeds. */
+  #batchQueryFailingSince: number | null = null;
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
-  mergeProblem: string | null = null;
+  autoMergeProblem: string | null = null;
 
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
@@ -81,32 +82,42 @@ export class Follower {
    * @throws ForgeError if GitHub is unreachable or rate-limits us.
    */
   async poll(repository: FollowedRepository): Promise<void> {
-    const { client, mesh, adopted, now } = this.#deps;
+    const { client, mesh, listAdoptedPulls, now } = this.#deps;
     const isAutoMergeEnabled = repository.autoMerge === true;
     const problem = isAutoMergeEnabled ? await client.autoMerge.findProblem(repository) : null;
-    if (problem !== null && problem !== this.mergeProblem) mesh.warnOfMerging(repository, problem);
-    this.mergeProblem = problem;
-    const pulls = [...mesh.ownPulls(repository), ...adopted(repository)].map((tracked) => {
-      const initialState = { memory: emptyPullCache, readAt: 0, told: null, problem: null, isNextInLine: false };
-      return { tracked, pollState: this.#pollStates.get(tracked.number) ?? initialState };
+    if (problem !== null && problem !== this.autoMergeProblem) mesh.warnAutoMergeProblem(repository, problem);
+    this.autoMergeProblem = problem;
+    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls(repository)].map((trackedPull) => {
+      const initialState = {
+        cache: emptyPullCache,
+        lastReadAt: 0,
+        lastBroadcast: null,
+        lastError: null,
+        isNextInLine: false,
+      };
+      return { tracked: trackedPull, pollState: this.#pollStates.get(trackedPull.number) ?? initialState };
     });
-    this.#pollStates = new Map(pulls.map(({ tracked, pollState }) => [tracked.number, pollState]));
-    const unmerged = pulls.flatMap(({ tracked, pollState }) =>
-      latestViewOf(tracked, pollState)?.state === 'merged' ? [] : tracked.number,
+    this.#pollStates = new Map(pulls.map(({ tracked: trackedPull, pollState }) => [trackedPull.number, pollState]));
+    const unmergedNumbers = pulls.flatMap(({ tracked: trackedPull, pollState }) =>
+      latestStatusOf(trackedPull, pollState)?.state === 'merged' ? [] : trackedPull.number,
     );
-    const fingerprints = await client.overview(repository, unmerged, isAutoMergeEnabled);
-    this.#overviewFailingSince = fingerprints === null ? (this.#overviewFailingSince ?? now()) : null;
-    // While the overview fails, skip idle pull requests for a while. Otherwise one failed query would cause thousands
-    // of reads.
-    const skipsIdle = this.#overviewFailingSince !== null && now() - this.#overviewFailingSince < recheckIntervalMs;
+    const fingerprints = await client.fetchFingerprints(repository, unmergedNumbers, isAutoMergeEnabled);
+    this.#batchQueryFailingSince = fingerprints === null ? (this.#batchQueryFailingSince ?? now()) : null;
+    // A fingerprint shows whether a pull request has changed. While fingerprints are unavailable, skip idle pull
+    // requests for a while, so that one failed query does not cause thousands of reads.
+    const shouldSkipIdle =
+      this.#batchQueryFailingSince !== null && now() - this.#batchQueryFailingSince < recheckIntervalMs;
     const updates: PullRequestStatus[] = [];
     try {
-      for (const { tracked, pollState } of pulls) {
-        if (skipsIdle && latestViewOf(tracked, pollState)?.digest !== undefined) continue;
-        const view = await this.#pollPull(repository, tracked, pollState, fingerprints?.get(tracked.number)).catch(
-          (error: unknown) => this.#handleError(repository, tracked, pollState, error),
-        );
-        if (view !== null && this.#shouldBroadcast(pollState, view)) updates.push(view);
+      for (const { tracked: trackedPull, pollState } of pulls) {
+        if (shouldSkipIdle && latestStatusOf(trackedPull, pollState)?.digest !== undefined) continue;
+        const status = await this.#pollPull(
+          repository,
+          trackedPull,
+          pollState,
+          fingerprints?.get(trackedPull.number),
+        ).catch((error: unknown) => this.#handleError(repository, trackedPull, pollState, error));
+        if (status !== null && this.#shouldBroadcast(pollState, status)) updates.push(status);
       }
     } finally {
       if (updates.length > 0) await mesh.broadcastPulls(updates);
@@ -115,118 +126,133 @@ export class Follower {
 
   #handleError(repository: RepositoryName, { number }: TrackedPull, pollState: PullPollState, error: unknown): null {
     if (isTransient(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0)) throw error;
-    if (pollState.problem !== messageOf(error)) this.#deps.mesh.warnOfPull(repository, number, messageOf(error));
-    pollState.problem = messageOf(error);
+    if (pollState.lastError !== messageOf(error))
+      this.#deps.mesh.warnFollowUpProblem(repository, number, messageOf(error));
+    pollState.lastError = messageOf(error);
     return null;
   }
 
-  #shouldBroadcast(pollState: PullPollState, view: PullRequestStatus): boolean {
-    const { told } = pollState;
+  #shouldBroadcast(pollState: PullPollState, status: PullRequestStatus): boolean {
+    const { lastBroadcast } = pollState;
     const now = this.#deps.now();
-    pollState.problem = null;
+    pollState.lastError = null;
     const isUnchanged =
-      told !== null && JSON.stringify({ ...told.facts, at: 0 }) === JSON.stringify({ ...view, at: 0 });
-    if (isUnchanged && now - told.at < rebroadcastIntervalMs) return false;
-    pollState.told = { facts: view, at: now };
+      lastBroadcast !== null &&
+      JSON.stringify({ ...lastBroadcast.status, at: 0 }) === JSON.stringify({ ...status, at: 0 });
+    if (isUnchanged && now - lastBroadcast.at < rebroadcastIntervalMs) return false;
+    pollState.lastBroadcast = { status: status, at: now };
     return true;
   }
 
   async #pollPull(
     repository: FollowedRepository,
-    tracked: TrackedPull,
+    trackedPull: TrackedPull,
     pollState: PullPollState,
     fingerprint?: PullFingerprint,
   ): Promise<PullRequestStatus> {
-    const { client, mesh, isRequest, isStopped, continuedAt, now } = this.#deps;
-    const prefix = pullKeyPrefix(repository, tracked.number);
-    const tasks = mesh.followUps(prefix);
-    const lastView = latestViewOf(tracked, pollState);
-    const digest = (): string | undefined => {
+    const { client, mesh, isWorkRequest, isStopped, lastResumedAt, now } = this.#deps;
+    const prefix = pullKeyPrefix(repository, trackedPull.number);
+    const tasks = mesh.listFollowUps(prefix);
+    const lastStatus = latestStatusOf(trackedPull, pollState);
+    const computeDigest = (): string | undefined => {
       const progress = tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort();
       const commandState = [
-        isStopped(controlIssueOf(tracked)),
-        continuedAt(controlIssueOf(tracked).number),
-        tracked.askedAt,
+        isStopped(controlIssueOf(trackedPull)),
+        lastResumedAt(controlIssueOf(trackedPull).number),
+        trackedPull.askedAt,
       ];
       return (
         fingerprint &&
-        digestOf(tracked.number, fingerprint, [progress, commandState, this.#canAutoMerge(repository, tracked)], now())
+        digestOf(
+          trackedPull.number,
+          fingerprint,
+          [progress, commandState, this.#canAutoMerge(repository, trackedPull)],
+          now(),
+        )
       );
     };
-    if (lastView?.digest !== undefined && lastView.digest === digest()) return { ...lastView, at: now() };
-    const isClosed = lastView?.state === 'closed' && now() - pollState.readAt < recheckIntervalMs;
-    const state = lastView?.state === 'merged' ? 'merged' : (fingerprint?.state ?? (isClosed ? 'closed' : 'open'));
-    if (state === 'open') pollState.readAt = now();
-    // The overview lacks the end time, so read an ended pull request once.
-    const isEndKnown = state !== 'open' && lastView?.state === state;
+    if (lastStatus?.digest !== undefined && lastStatus.digest === computeDigest()) return { ...lastStatus, at: now() };
+    const wasRecentlyClosed = lastStatus?.state === 'closed' && now() - pollState.lastReadAt < recheckIntervalMs;
+    const state =
+      lastStatus?.state === 'merged' ? 'merged' : (fingerprint?.state ?? (wasRecentlyClosed ? 'closed' : 'open'));
+    if (state === 'open') pollState.lastReadAt = now();
+    // The fingerprint lacks the end time, so read a merged or closed pull request once.
+    const isEndKnown = state !== 'open' && lastStatus?.state === state;
     const pull = isEndKnown
       ? { end: { state } }
-      : await client.read(repository, tracked.number, isRequest, tracked.issue);
+      : await client.read(repository, trackedPull.number, isWorkRequest, trackedPull.issue);
     if (isEndedPull(pull)) {
       pollState.isNextInLine = false;
       if (tasks.some(({ hasEnded }) => !hasEnded))
         await mesh.cancelFollowUps(prefix, `the pull request was ${pull.end.state}`);
-      return lastView?.state === pull.end.state ? lastView : toPullView(repository, tracked.number, pull, [], now());
+      return lastStatus?.state === pull.end.state
+        ? lastStatus
+        : toPullStatus(repository, trackedPull.number, pull, [], now());
     }
     const snapshot = await this.#buildSnapshot(
       repository,
-      tracked,
-      await this.#stripCommands(pull, tracked),
+      trackedPull,
+      await this.#stripCommands(pull, trackedPull),
       tasks,
       fingerprint,
     );
     pollState.isNextInLine = isNextToMerge(pull);
     const isIdle = await runPlan(snapshot, pollState, now(), {
-      answer: (question) => client.runQuery(pull, question),
+      runQuery: (query) => client.runQuery(pull, query),
       perform: (action) => this.#perform(repository, snapshot, pollState, action),
     });
-    const waits = findMergeBlockers({ ...snapshot, memory: pollState.memory, now: now() });
-    const view = { ...toPullView(repository, tracked.number, pull, waits, now()), isStopped: snapshot.isStopped };
-    // Store the digest only if both APIs agree on the head: the REST API may lag behind the overview.
-    return isIdle && fingerprint?.headRefOid === pull.head ? { ...view, digest: digest() } : view;
+    const waits = findMergeBlockers({ ...snapshot, cache: pollState.cache, now: now() });
+    const status = {
+      ...toPullStatus(repository, trackedPull.number, pull, waits, now()),
+      isStopped: snapshot.isStopped,
+    };
+    // An unchanged digest makes later polls skip this pull request. Store it only if the REST API, which may lag,
+    // reports the same head as the fingerprint.
+    return isIdle && fingerprint?.headRefOid === pull.head ? { ...status, digest: computeDigest() } : status;
   }
 
   #canAutoMerge({ autoMerge }: FollowedRepository, { task }: TrackedPull): boolean {
-    return autoMerge === true && task !== null && this.mergeProblem === null;
+    return autoMerge === true && task !== null && this.autoMergeProblem === null;
   }
 
-  async #stripCommands(pull: OpenPull, tracked: TrackedPull): Promise<OpenPull> {
-    const commands = new Set<unknown>();
+  async #stripCommands(pull: OpenPull, trackedPull: TrackedPull): Promise<OpenPull> {
+    const commandComments = new Set<unknown>();
     for (const comment of [...pull.comments, ...pull.reviews]) {
       const isReply = 'thread' in comment && comment.thread !== comment.id;
-      if (await this.#deps.handleCommand(controlIssueOf(tracked).number, comment, isReply)) commands.add(comment);
+      if (await this.#deps.handleCommand(controlIssueOf(trackedPull).number, comment, isReply))
+        commandComments.add(comment);
     }
-    const isNotCommand = (comment: unknown): boolean => !commands.has(comment);
+    const isNotCommand = (comment: unknown): boolean => !commandComments.has(comment);
     return { ...pull, comments: pull.comments.filter(isNotCommand), reviews: pull.reviews.filter(isNotCommand) };
   }
 
   async #buildSnapshot(
     repository: FollowedRepository,
-    tracked: TrackedPull,
+    trackedPull: TrackedPull,
     pull: OpenPull,
     tasks: readonly FollowUpTask[],
     fingerprint?: PullFingerprint,
   ): Promise<PullSnapshot> {
-    const { client, mesh, canRequestWork, isStopped, continuedAt } = this.#deps;
+    const { client, mesh, canRequestWork, isStopped, lastResumedAt } = this.#deps;
     const commenters = [...pull.comments, ...pull.reviews].map(({ by }) => by);
     const writers = new Set<string>();
     for (const login of new Set(pull.fork === null ? commenters : [...commenters, pull.author]))
       if (await canRequestWork(login)) writers.add(login);
     return {
       pull,
-      own: tracked,
+      trackedPull: trackedPull,
       tasks,
       writers,
-      rules: await client.checks.rulesOf(repoParamsOf(pull), pull.base),
-      queue: await client.queueStateOf(pull),
+      mergeRules: await client.checks.fetchMergeRulesCached(repoParamsOf(pull), pull.base),
+      queueState: await client.queueStateOf(pull),
       canReadAllChecks: client.checks.canReadAllChecks(repoParamsOf(pull)),
-      areChecksTracked: fingerprint?.checks != null,
-      isStopped: isStopped(controlIssueOf(tracked)),
-      continuedAt: continuedAt(controlIssueOf(tracked).number),
-      isFull: mesh.isFull(),
-      mayMerge: this.#canAutoMerge(repository, tracked),
+      areChecksInFingerprint: fingerprint?.checks != null,
+      isStopped: isStopped(controlIssueOf(trackedPull)),
+      resumedAt: lastResumedAt(controlIssueOf(trackedPull).number),
+      isMeshFull: mesh.isFull(),
+      canAutoMerge: this.#canAutoMerge(repository, trackedPull),
       isAnotherPullNext: [...this.#pollStates].some(
-        ([number, { isNextInLine }]) => isNextInLine && number !== tracked.number,
+        ([number, { isNextInLine }]) => isNextInLine && number !== trackedPull.number,
       ),
     };
   }
@@ -238,34 +264,39 @@ export class Follower {
     action: PullAction,
   ): Promise<ActionResult> {
     const { client, mesh } = this.#deps;
-    const { pull, own: tracked, rules } = snapshot;
+    const { pull, trackedPull, mergeRules } = snapshot;
     switch (action.type) {
       case 'submit':
-        return (await mesh.submitFollowUp(tracked.task, action.draft, repository)) ? 'changed' : 'later';
+        return (await mesh.submitFollowUp(trackedPull.task, action.draft, repository)) ? 'changed' : 'later';
       case 'cancel':
-        await mesh.cancelFollowUps(pullKeyPrefix(repository, tracked.number), action.reason);
+        await mesh.cancelFollowUps(pullKeyPrefix(repository, trackedPull.number), action.reason);
         // Retry at the next poll: a task that is being published cannot be cancelled.
         return 'later';
       case 'warn':
-        mesh.warnOfPull(repository, tracked.number, action.problem);
+        mesh.warnFollowUpProblem(repository, trackedPull.number, action.problem);
         return 'done';
     }
     try {
-      const hasChanged = await client.performAction(pull, action, rules);
+      const hasChanged = await client.performAction(pull, action, mergeRules);
       pollState.isNextInLine ||= action.type === 'update-branch';
       return hasChanged ? 'changed' : 'done';
     } catch (error) {
       if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
       // Warn and continue with the other actions. A locked conversation is a typical cause.
       const isMergeAction = action.type === 'auto-merge' || action.type === 'update-branch';
-      if (isMergeAction) mesh.warnOfMerging(repository, `#${tracked.number}: ${error.message}`);
-      else mesh.warnOfPull(repository, tracked.number, error.message);
+      if (isMergeAction) mesh.warnAutoMergeProblem(repository, `#${trackedPull.number}: ${error.message}`);
+      else mesh.warnFollowUpProblem(repository, trackedPull.number, error.message);
       return 'done';
     }
   }
 }
 
-/** Returns the newest known state, from this poller or another peer's. */
-function latestViewOf({ told: fromMesh = null }: TrackedPull, { told }: PullPollState): PullRequestStatus | null {
-  return told === null || (fromMesh !== null && fromMesh.at > told.facts.at) ? fromMesh : told.facts;
+/** Returns the newer of two statuses: the one that the mesh has stored, and the one that this poller last broadcast. */
+function latestStatusOf(
+  { lastStatus: meshStatus = null }: TrackedPull,
+  { lastBroadcast }: PullPollState,
+): PullRequestStatus | null {
+  return lastBroadcast === null || (meshStatus !== null && meshStatus.at > lastBroadcast.status.at)
+    ? meshStatus
+    : lastBroadcast.status;
 }

@@ -11,7 +11,7 @@ export interface MergeQueueRemoval {
   /** GitHub's reason code, such as `failed_checks` or `merge_conflict`. */
   readonly reason: string;
   /** The commit that the queue tested: the pull request merged with its base and with the entries ahead of it. */
-  readonly commit: CommitId | null;
+  readonly testedCommit: CommitId | null;
 }
 
 /** Whether the event is a removal by the queue itself rather than by a user. */
@@ -19,8 +19,8 @@ export const isRemovedByQueue = ({ event, actor }: ApiIssueEvent): boolean =>
   event === 'removed_from_merge_queue' && actor?.login === 'github-merge-queue[bot]';
 
 /**
- * Uses GraphQL because the REST API reports neither the reason nor the tested commit. If someone has pushed since, the
- * last item is that push.
+ * Fetches the last removal or push, whichever is newer. Uses GraphQL because the REST API reports neither the reason
+ * for a removal nor the tested commit.
  */
 const lastRemovalDocument = `query LastRemoval($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) {
@@ -32,7 +32,7 @@ const lastRemovalDocument = `query LastRemoval($owner: String!, $name: String!, 
   }
 }`;
 
-const itemSchema = z
+const timelineItemSchema = z
   .object({ reason: z.string().nullable(), beforeCommit: z.object({ oid: commitIdSchema }).nullable() })
   .partial();
 
@@ -41,7 +41,7 @@ const lastRemovalQuery = {
   schema: z
     .object({
       repository: z.object({
-        pullRequest: z.object({ timelineItems: z.object({ nodes: z.array(itemSchema.nullable()) }) }),
+        pullRequest: z.object({ timelineItems: z.object({ nodes: z.array(timelineItemSchema.nullable()) }) }),
       }),
     })
     .transform(({ repository }) => repository.pullRequest.timelineItems.nodes[0] ?? {}),
@@ -50,15 +50,15 @@ const lastRemovalQuery = {
 };
 
 /**
- * `queued`: the pull request is in the merge queue. `removed`: the queue itself removed it, and `event` is the id of
- * that event.
+ * `queued`: the pull request is in the merge queue. `removed`: the queue itself removed it, and `eventId` identifies
+ * that timeline event.
  */
-export type QueueState = { readonly type: 'none' | 'queued' } | { readonly type: 'removed'; readonly event: number };
+export type QueueState = { readonly type: 'none' | 'queued' } | { readonly type: 'removed'; readonly eventId: number };
 
 /** Derives the queue state from a pull request's events, sorted oldest first. */
 export function queueStateFromEvents(events: readonly ApiIssueEvent[]): QueueState {
   const lastEvent = events.findLast(({ event }) => event.endsWith('_merge_queue'));
-  if (lastEvent !== undefined && isRemovedByQueue(lastEvent)) return { type: 'removed', event: lastEvent.id };
+  if (lastEvent !== undefined && isRemovedByQueue(lastEvent)) return { type: 'removed', eventId: lastEvent.id };
   return { type: lastEvent?.event === 'added_to_merge_queue' ? 'queued' : 'none' };
 }
 
@@ -74,5 +74,5 @@ export async function fetchQueueRemoval(
   const { reason, beforeCommit } =
     (await nullIfInaccessible(runGraphql(octokit, repository, lastRemovalQuery, { number }))) ?? {};
   const isObsolete = reason === undefined || reason === 'merged';
-  return isObsolete ? null : { reason: reason ?? 'unknown', commit: beforeCommit?.oid ?? null };
+  return isObsolete ? null : { reason: reason ?? 'unknown', testedCommit: beforeCommit?.oid ?? null };
 }

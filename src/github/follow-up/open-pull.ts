@@ -4,10 +4,10 @@ import type { RepositoryName } from '../api/github.ts';
 
 /** A merge requirement that only a user can satisfy. */
 export interface MergeBlocker {
-  /** The thing that is awaited, such as `license/cla` or `a review by @acme/web`. */
-  readonly on: string;
+  /** What the merge waits for, such as `license/cla` or `a review by @acme/web`. */
+  readonly waitsFor: string;
   /** The comment to post on the pull request. Null if GitHub already notifies the users. */
-  readonly text: string | null;
+  readonly commentText: string | null;
 }
 
 /** An inline review comment. */
@@ -15,13 +15,14 @@ export interface LineComment {
   readonly id: number;
   /** The id of the thread's first comment, which may be this comment. */
   readonly thread: number;
+  /** The author's login. */
   readonly by: string;
   readonly body: string;
   readonly at: WallMs;
   readonly editedAt: WallMs;
   readonly path: string;
   /** The position in the file, such as `lines 3 to 5`. */
-  readonly place: string;
+  readonly position: string;
   /** The diff hunk, which ends at the commented line. */
   readonly hunk: string;
 }
@@ -30,9 +31,10 @@ export interface LineComment {
 export interface PullReview {
   /** Set for a conversation comment. */
   readonly isComment?: true;
-  /** The number of the issue that has the comment, if it was posted before the pull request was opened. */
+  /** Set if the comment was posted on the issue, before the pull request was opened. Holds the issue's number. */
   readonly issue?: number;
   readonly id: number;
+  /** The author's login. */
   readonly by: string;
   readonly body: string;
   readonly at: WallMs;
@@ -51,15 +53,16 @@ export interface PullCheck {
   readonly state: 'running' | 'waiting' | 'passed' | 'failed' | 'stopped';
   readonly url: string | null;
   /** The GitHub Actions job id. Null for an external check. */
-  readonly job: number | null;
-  /** The check run id, if the run has annotations. */
-  readonly run: number | null;
+  readonly jobId: number | null;
+  /** The check run id. Null if the check has no annotations. */
+  readonly annotatedRunId: number | null;
   /** The check's output text or status description. */
   readonly outputText: string;
 }
 
 /** A failed check with details of the failure. */
 export interface FailedCheck extends PullCheck {
+  /** The name of the step that failed. Null if unknown. */
   readonly step: string | null;
   /** The tail of the failed step's log. Null if the log is unavailable. */
   readonly log: string | null;
@@ -82,14 +85,13 @@ export interface OpenPull {
   /** The GraphQL node id. */
   readonly nodeId: string;
   readonly isDraft: boolean;
-  /** Whether auto-merge is enabled. */
-  readonly isAutoMerging: boolean;
+  readonly isAutoMergeEnabled: boolean;
   /** The head branch, or `pull/12/head` for a fork. */
   readonly branch: string;
-  /** Null if the branch is in the repository itself. */
+  /** The fork that holds the head branch. Null if the branch is in the repository itself. */
   readonly fork: (Fork & { readonly pushedAt: WallMs }) | null;
   /** Why the mesh cannot push to the branch. Absent or null if it can. */
-  readonly obstacle?: string | null;
+  readonly pushObstacle?: string | null;
   readonly head: CommitId;
   readonly base: string;
   /** Null while GitHub is still computing mergeability. */
@@ -99,7 +101,7 @@ export interface OpenPull {
   readonly comments: readonly LineComment[];
   readonly reviews: readonly PullReview[];
   readonly checks: readonly PullCheck[];
-  readonly decision: ReviewDecision;
+  readonly reviewDecision: ReviewDecision;
   /** The number of users and teams with a pending review request. */
   readonly pendingReviewerCount: number;
   /** The slugs of the teams with a pending review request. */

@@ -6,8 +6,8 @@ import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
 
 /**
- * Skip the overview for this many pull requests or fewer: conditional REST requests are free, but a GraphQL query is
- * not.
+ * The overview is a batched GraphQL query that shows which pull requests have changed. Up to this number of pull
+ * requests, it is skipped: conditional REST requests do not count against the rate limit, but GraphQL queries do.
  */
 const maxPullsWithoutOverview = 3;
 /** Batch size. GitHub aborts a query after 10 seconds. */
@@ -40,9 +40,10 @@ const fingerprintSchema = z
   .transform(({ state, commits, mergeable, mergeStateStatus, ...otherFields }) => ({
     ...otherFields,
     state: state.toLowerCase() as Lowercase<typeof state>,
-    /** Null if there are no checks, or if this login may not see them. */
+    /** The combined state of all checks. Null if there are no checks, or if the token may not see them. */
     checks: commits.nodes[0]?.commit.statusCheckRollup?.state ?? null,
-    // Both fields are `UNKNOWN` for a while after each push to the base.
+    // `mergeable` and `mergeStateStatus` are `UNKNOWN` for a while after each push to the base. Booleans keep the
+    // fingerprint more stable.
     hasConflict: mergeable === 'CONFLICTING',
     isBehind: mergeStateStatus === 'BEHIND',
   }));
@@ -53,9 +54,9 @@ export type PullFingerprint = z.infer<typeof fingerprintSchema>;
 const schema = z.object({ repository: z.record(z.string(), fingerprintSchema.nullable().catch(null)) });
 
 /**
- * Fetches the fingerprints of many pull requests in batches. The caller must read any missing pull request
- * individually. `isAutoMergeEnabled` adds the merge state, which is slow to compute. Returns null on a network or
- * server error.
+ * Fetches the fingerprints of many pull requests in batches. Returns null on a network or server error. The caller must
+ * read each pull request that is missing from the result.
+ * `isAutoMergeEnabled` also requests `mergeStateStatus`, which GitHub is slow to compute.
  */
 export async function readOverview(
   octokit: Octokit,
@@ -85,14 +86,15 @@ export async function readOverview(
 }
 
 /**
- * Hashes a fingerprint and its `context`. The digest is the same on every PC, and also changes once a day to force a
- * full read.
+ * Hashes a fingerprint together with the caller's `extraState`. The digest is the same on every PC. It also changes
+ * once a day, to force a full read.
  */
-export function digestOf(number: number, fingerprint: PullFingerprint, context: unknown, now: number): string {
-  // The golden ratio spreads the daily change of consecutive numbers evenly over the day.
+export function digestOf(number: number, fingerprint: PullFingerprint, extraState: unknown, now: number): string {
+  // Offset the day by a fraction derived from the pull request number, so that the digests do not all change at once.
+  // The golden ratio spreads the offsets evenly.
   const day = Math.floor(now / fullReadIntervalMs + ((number * 0.618034) % 1));
   return createHash('sha256')
-    .update(JSON.stringify([fingerprint, context, day]))
+    .update(JSON.stringify([fingerprint, extraState, day]))
     .digest('hex')
     .slice(0, 16);
 }

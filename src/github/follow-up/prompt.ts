@@ -8,17 +8,17 @@ import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
 
 const maxHunkLines = 12;
 
-/** Builds the agent's prompt for a follow-up. `failed` holds the failed checks with their logs. */
-export function buildFollowUpPrompt(pull: OpenPull, need: FollowUpNeed, failed: readonly FailedCheck[]): string {
+/** Builds the agent's prompt for a follow-up. */
+export function buildFollowUpPrompt(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): string {
   // Truncation may have split a surrogate pair, and some models reject malformed text.
-  const text = promptSections(pull, need, failed).join('\n\n').toWellFormed();
+  const text = promptSections(pull, need, failedChecks).join('\n\n').toWellFormed();
   return Buffer.byteLength(text) <= Limits.prompt
     ? text
     : new TextDecoder().decode(Buffer.from(text).subarray(0, Limits.prompt - 3));
 }
 
-function promptSections(pull: OpenPull, need: FollowUpNeed, failed: readonly FailedCheck[]): readonly string[] {
-  switch (need.why) {
+function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): readonly string[] {
+  switch (need.kind) {
     case 'reviews':
       return [
         ...need.reviews.map(
@@ -33,10 +33,12 @@ function promptSections(pull: OpenPull, need: FollowUpNeed, failed: readonly Fai
               `These checks pass on the branch alone. They failed in the merge queue, together with the newest \`${pull.base}\`. To see why, merge \`origin/${pull.base}\` first.`,
             ]
           : []),
-        ...failed.map(formatFailedCheck),
-        ...(need.alsoOnBase.length === 0
+        ...failedChecks.map(formatFailedCheck),
+        ...(need.baseFailureNames.length === 0
           ? []
-          : [`These checks fail on \`${pull.base}\` too, so leave them as they are: ${need.alsoOnBase.join(', ')}.`]),
+          : [
+              `These checks fail on \`${pull.base}\` too, so leave them as they are: ${need.baseFailureNames.join(', ')}.`,
+            ]),
       ];
     case 'conflict':
       return [`The branch \`${pull.branch}\` conflicts with \`${pull.base}\`.`];
@@ -50,7 +52,7 @@ function formatThread({ id, comments }: ReviewThread): string {
     ({ by, body }) => `${isOwnComment(body) ? 'You' : by}: ${visibleText(body).trim()}`,
   );
   return [
-    `Comment ${id} on ${firstComment.path}, ${firstComment.place}:`,
+    `Comment ${id} on ${firstComment.path}, ${firstComment.position}:`,
     ...firstComment.hunk.split('\n').slice(-maxHunkLines),
     ...commentLines,
   ].join('\n');
@@ -72,5 +74,5 @@ const titlePrefixes = {
   conflict: 'Resolve the conflicts of',
 } as const;
 
-export const followUpTitle = ({ number, title }: OpenPull, { why }: FollowUpNeed): string =>
-  oneLine(stripInvisible(`${titlePrefixes[why]} #${number}: ${title}`), Limits.title);
+export const followUpTitle = ({ number, title }: OpenPull, { kind }: FollowUpNeed): string =>
+  oneLine(stripInvisible(`${titlePrefixes[kind]} #${number}: ${title}`), Limits.title);

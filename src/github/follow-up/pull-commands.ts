@@ -8,7 +8,7 @@ import type { PullMesh, TrackedPull } from './pull-mesh.ts';
 
 interface PullCommandsDeps {
   readonly client: Pick<PullClient, 'findCommandObstacle'>;
-  readonly mesh: Pick<PullMesh, 'ownPulls'>;
+  readonly mesh: Pick<PullMesh, 'listMeshPulls'>;
   readonly history: TriggerHistory;
   readonly now: () => WallMs;
 }
@@ -20,30 +20,34 @@ interface PullCommandsDeps {
  */
 export class PullCommands {
   readonly #deps: PullCommandsDeps;
-  readonly #adopted = new Set<number>();
+  readonly #adoptedPullNumbers = new Set<number>();
 
   constructor(deps: PullCommandsDeps) {
     this.#deps = deps;
   }
 
-  /** Adapts the event context for events on pull requests. The context starts no tasks: only the follower does that. */
+  /**
+   * Adapts the context that handles commands on issues, so that it handles commands on pull requests. The result only
+   * records commands. `Follower` starts the tasks.
+   */
   eventContextFor(context: EventContext, repository: RepositoryName): EventContext {
     const { client, mesh, history } = this.#deps;
     const issueByPull = new Map(
-      mesh.ownPulls(repository).map(({ number, issue }) => [number, issue?.number ?? number]),
+      mesh.listMeshPulls(repository).map(({ number, issue }) => [number, issue?.number ?? number]),
     );
     const issueNumberOf = (pull: number): number => issueByPull.get(pull) ?? pull;
     return {
       ...context,
       history: {
         add: (trigger) => {
-          if (!issueByPull.has(trigger.issue) && trigger.type === 'start') this.#adopted.add(trigger.issue);
+          if (!issueByPull.has(trigger.issue) && trigger.type === 'start') this.#adoptedPullNumbers.add(trigger.issue);
           history.add({ ...trigger, issue: issueNumberOf(trigger.issue) });
         },
         stoppedAt: (pull, until) => history.stoppedAt(issueNumberOf(pull), until),
       },
-      // Report a finished round, so that every command is accepted regardless of earlier ones.
-      rounds: (pull) => [{ askedAt: wallMs(0), endedAt: wallMs(0), pull }],
+      // Pretend that the pull request has one finished task, so that every command is accepted regardless of earlier
+      // commands.
+      rounds: (pull) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull }],
       isBlocked: async () => false,
       isFull: () => false,
       start: ({ issue, at }) => client.findCommandObstacle(repository, issue, at),
@@ -52,10 +56,10 @@ export class PullCommands {
   }
 
   /** Returns other users' pull requests that the mesh has adopted, including those that a user has since stopped. */
-  adopted(repository: RepositoryName): readonly TrackedPull[] {
+  listAdoptedPulls(repository: RepositoryName): readonly TrackedPull[] {
     const { mesh, history, now } = this.#deps;
-    const meshPullNumbers = new Set(mesh.ownPulls(repository).map(({ number }) => number));
-    return [...this.#adopted].flatMap((number) => {
+    const meshPullNumbers = new Set(mesh.listMeshPulls(repository).map(({ number }) => number));
+    return [...this.#adoptedPullNumbers].flatMap((number) => {
       const askedAt = history.startedAt(number);
       if (meshPullNumbers.has(number) || askedAt === null || askedAt < now() - maxEventAgeMs) return [];
       return { number, task: null, issue: null, askedAt };

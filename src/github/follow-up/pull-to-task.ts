@@ -7,8 +7,8 @@ import type { LineComment, OpenPull, PullCheck, PullReview } from './open-pull.t
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
-const keyOf = ({ repository, number }: OpenPull, need: PullEvent['need'], id: string): TaskKey =>
-  pullKey(repository, number, { need, id });
+const keyOf = ({ repository, number }: OpenPull, need: PullEvent['kind'], id: string): TaskKey =>
+  pullKey(repository, number, { kind: need, id });
 
 /**
  * Follow-up work that an open pull request needs. The key identifies the triggering event, so submitting the same need
@@ -16,20 +16,21 @@ const keyOf = ({ repository, number }: OpenPull, need: PullEvent['need'], id: st
  */
 export type FollowUpNeed =
   | {
-      readonly why: 'reviews';
+      readonly kind: 'reviews';
       readonly key: TaskKey;
       readonly threads: readonly ReviewThread[];
       readonly reviews: readonly PullReview[];
     }
   | ChecksNeed
-  | { readonly why: 'conflict'; readonly key: TaskKey };
+  | { readonly kind: 'conflict'; readonly key: TaskKey };
 
+/** A need for a follow-up that fixes failed checks. */
 export interface ChecksNeed {
-  readonly why: 'checks';
+  readonly kind: 'checks';
   readonly key: TaskKey;
-  readonly failed: readonly PullCheck[];
+  readonly failedChecks: readonly PullCheck[];
   /** The names of checks that also fail on the base, and that this pull request therefore cannot fix. */
-  readonly alsoOnBase: readonly string[];
+  readonly baseFailureNames: readonly string[];
   /** Set if the checks failed only in the merge queue, against the latest base. */
   readonly isFromQueue?: true;
 }
@@ -44,15 +45,15 @@ export interface ReviewThread {
 export interface FollowUpContext {
   readonly now: WallMs;
   /**
-   * Returns the key to use for a need. The key is new if a user stopped the task with this key and later resumed the
-   * work.
+   * Returns the task key to submit. This is normally `key` itself. If a user stopped that task and later resumed the
+   * work, it is a new key, so that the task can run again.
    */
   effectiveKey(key: TaskKey): TaskKey;
   /** Whether a need with this key has been handled or is being handled. */
   isHandled(key: TaskKey): boolean;
-  /** Whether a task has already answered this review's body. */
-  hasReply(review: number): boolean;
-  /** Whether this user may request work. The rules are the same as for issues. */
+  /** Whether a task has already answered the body of the review with this id. */
+  hasReply(reviewId: number): boolean;
+  /** Whether this user is authorized to give the mesh work. */
   canRequestWork(login: string): boolean;
   /** The number of consecutive commits that the mesh has made to fix checks. */
   readonly checkFixCount: number;
@@ -60,7 +61,7 @@ export interface FollowUpContext {
 
 /** Debounce: wait this long after the last review comment, because reviewers often write several in a row. */
 const reviewDebounceMs = 2 * 60_000;
-/** Maximum number of replies in one thread. After that, a user must decide. */
+/** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
 const maxReplies = 5;
 /** Maximum number of consecutive commits to fix checks. After that, a user must step in. */
 export const maxCheckFixes = 3;
@@ -71,36 +72,37 @@ export function findNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed
     (need) => need !== null,
   );
   const needs = candidates.map((need): FollowUpNeed => ({ ...need, key: context.effectiveKey(need.key) }));
-  // Skip needs that already had a task, even an unsuccessful one, so that they do not block other needs.
+  // Skip needs that already had a task, even if it failed, so that they do not block other needs.
   return needs.find(({ key }) => !context.isHandled(key)) ?? null;
 }
 
 function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
-  const isForBot = mentionsAnyBot(otherBotNames(pull));
-  const isTrusted = (comment: AuthoredComment): boolean => !isForBot(comment) && isTrustedComment(comment, context);
+  const isForOtherBot = mentionsAnyBot(otherBotNames(pull));
+  const isTrusted = (comment: AuthoredComment): boolean =>
+    !isForOtherBot(comment) && isTrustedComment(comment, context);
   const threadRequests = groupIntoThreads(pull.comments, isTrusted)
     .flatMap((thread) => {
       const request = findOpenRequest(thread, isTrusted);
       return request === null ? [] : [{ thread, request }];
     })
-    .slice(0, Limits.threads);
+    .slice(0, Limits.reviewThreads);
   const reviews = pull.reviews
-    .filter((comment) => !isNonActionable(comment.body) && !isOwnComment(comment.body) && !isForBot(comment))
+    .filter((comment) => !isNonActionable(comment.body) && !isOwnComment(comment.body) && !isForOtherBot(comment))
     .filter(({ id, by }) => context.canRequestWork(by) && !context.hasReply(id))
-    .slice(0, Limits.threads);
-  const newest = [...threadRequests.map(({ request }) => request), ...reviews]
+    .slice(0, Limits.reviewThreads);
+  const newestRequest = [...threadRequests.map(({ request }) => request), ...reviews]
     .toSorted((a, b) => a.at - b.at || a.id - b.id)
     .at(-1);
-  if (newest === undefined || context.now - newest.at < reviewDebounceMs) return null;
+  if (newestRequest === undefined || context.now - newestRequest.at < reviewDebounceMs) return null;
   const threads = threadRequests.map(({ thread }) => thread);
-  return { why: 'reviews', key: keyOf(pull, 'review', `${newest.id}`), threads, reviews };
+  return { kind: 'reviews', key: keyOf(pull, 'review', `${newestRequest.id}`), threads, reviews };
 }
 
 /** Words of thanks and praise. `fillerPattern` matches the words that may surround them. */
 const praisePattern = /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love)$/i;
 const fillerPattern =
   /^(?:looks?|to|me|you|very|so|much|a|lot|this|that|is|it|work|job|one|all|well|done|really|and|for|the|by)$/i;
-/** Words of agreement. They count as a request only in a reply. */
+/** Words of agreement. In a reply, they approve a suggestion and so request work. Elsewhere they are only courtesy. */
 const agreementPattern = /^(?:ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
 
 /** Whether a comment has no words, or only praise or agreement. */
@@ -120,8 +122,8 @@ type AuthoredComment = Pick<LineComment, 'by' | 'body'>;
 const botSuffix = '[bot]';
 
 /**
- * Whether a comment is from an authorized user or from the mesh. A stranger's comment is untrusted even if it copies
- * the mesh's marker. With a GitHub App, the mesh comments as a bot.
+ * Whether a comment is from an authorized user or from the mesh. Anyone can copy the mesh's hidden marker, so the
+ * marker counts only in a bot's comment. The mesh comments as a bot when it uses a GitHub App.
  */
 const isTrustedComment = ({ by, body }: AuthoredComment, { canRequestWork }: FollowUpContext): boolean =>
   canRequestWork(by) || (by.endsWith(botSuffix) && isOwnComment(body));
@@ -143,8 +145,8 @@ const mentionsAnyBot =
     bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
 
 /**
- * Returns the last comment that requests something after the mesh's last reply. Returns null if the mesh has replied
- * too often, or if someone other than the request's author has commented since, which counts as an answer.
+ * Returns the latest comment that requests work and follows the mesh's last reply. Returns null if the mesh has replied
+ * `maxReplies` times, or if another user has since answered that comment.
  */
 function findOpenRequest(
   { comments }: ReviewThread,
@@ -164,8 +166,8 @@ function findOpenRequest(
 const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isOwnComment(body);
 
 /**
- * Groups comments into threads, each ending at its last trusted comment. Earlier comments by strangers and bots are
- * kept as context. Anything that they post or edit later is dropped, because no trusted user has read it.
+ * Groups comments into threads, each ending at its last trusted comment. Earlier untrusted comments are kept as
+ * context. Untrusted comments posted or edited later are dropped, because no trusted user has read them.
  */
 function groupIntoThreads(
   comments: readonly LineComment[],
@@ -183,11 +185,11 @@ function groupIntoThreads(
 }
 
 /**
- * Keyed by the head commit, so it triggers once per commit. The base may move many times a day while the conflict stays
- * the same.
+ * Returns a need if the pull request has a conflict. The key contains the head commit and not the base commit, because
+ * the base may move many times a day while the conflict stays the same.
  */
 const findConflictNeed = (pull: OpenPull): FollowUpNeed | null =>
-  pull.isMergeable === false ? { why: 'conflict', key: keyOf(pull, 'conflict', pull.head) } : null;
+  pull.isMergeable === false ? { kind: 'conflict', key: keyOf(pull, 'conflict', pull.head) } : null;
 
 /** Whether the checks still fail after the maximum number of fix attempts. */
 export const hasGivenUp = ({ checks }: OpenPull, { checkFixCount }: Pick<FollowUpContext, 'checkFixCount'>): boolean =>
@@ -196,11 +198,14 @@ export const hasGivenUp = ({ checks }: OpenPull, { checkFixCount }: Pick<FollowU
 const haveChecksFailed = (checks: readonly PullCheck[]): boolean =>
   checks.every(({ state }) => state !== 'running') && checks.some(({ state }) => state === 'failed');
 
-/** Triggers once per head commit, after all checks have finished. */
+/**
+ * Returns a need if all checks have finished and some failed. The key contains the head commit, so each commit gets one
+ * follow-up.
+ */
 function findChecksNeed(pull: OpenPull, { checkFixCount }: FollowUpContext): ChecksNeed | null {
   if (!haveChecksFailed(pull.checks) || checkFixCount >= maxCheckFixes) return null;
-  const failed = pull.checks.filter(({ state }) => state === 'failed');
-  return { why: 'checks', key: keyOf(pull, 'checks', pull.head), failed, alsoOnBase: [] };
+  const failedChecks = pull.checks.filter(({ state }) => state === 'failed');
+  return { kind: 'checks', key: keyOf(pull, 'checks', pull.head), failedChecks, baseFailureNames: [] };
 }
 
 /**
@@ -209,13 +214,13 @@ function findChecksNeed(pull: OpenPull, { checkFixCount }: FollowUpContext): Che
  */
 export function findQueueChecksNeed(
   pull: OpenPull,
-  failed: readonly PullCheck[],
+  failedChecks: readonly PullCheck[],
   context: FollowUpContext,
 ): ChecksNeed | null {
   const key = context.effectiveKey(keyOf(pull, 'checks', pull.head));
   return context.isHandled(key) || context.checkFixCount >= maxCheckFixes
     ? null
-    : { why: 'checks', key, failed, alsoOnBase: [] };
+    : { kind: 'checks', key, failedChecks, baseFailureNames: [] };
 }
 
 export const toPullSource = ({ number, url, branch, fork }: OpenPull, need: FollowUpNeed): PullSource => ({
@@ -223,9 +228,9 @@ export const toPullSource = ({ number, url, branch, fork }: OpenPull, need: Foll
   number,
   url,
   branch,
-  why: need.why,
-  threads: need.why === 'reviews' ? need.threads.map(({ id }) => id) : [],
-  ...(need.why === 'reviews' && requestIdsOf(need.reviews)),
+  why: need.kind,
+  threads: need.kind === 'reviews' ? need.threads.map(({ id }) => id) : [],
+  ...(need.kind === 'reviews' && requestIdsOf(need.reviews)),
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
 });
 

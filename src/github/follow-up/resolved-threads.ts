@@ -23,7 +23,7 @@ const pageSchema = z
   .object({
     repository: z.object({
       pullRequest: z.object({
-        /** Null if the branch was deleted. */
+        /** The base branch. Null if it was deleted. */
         baseRef: z
           .object({ refUpdateRule: z.object({ requiresConversationResolution: z.boolean() }).nullish() })
           .nullish(),
@@ -50,11 +50,11 @@ const threadsQuery = {
 
 /** The resolution state of a pull request's review threads. */
 export interface ReviewThreadStatus {
-  /** The id of the first comment of each resolved thread. */
-  readonly resolved: ReadonlySet<number>;
+  /** A thread's id is the id of its first comment. */
+  readonly resolvedThreadIds: ReadonlySet<number>;
   readonly openCount: number;
   /** Whether the base's branch protection blocks merging while a thread is unresolved. */
-  readonly mustBeResolved: boolean;
+  readonly isResolutionRequired: boolean;
 }
 
 /**
@@ -67,17 +67,20 @@ export async function fetchReviewThreadStatus(
   repository: RepositoryName,
   number: number,
 ): Promise<ReviewThreadStatus> {
-  const resolved = new Set<number>();
+  const resolvedThreadIds = new Set<number>();
   let openCount = 0;
-  for (let after: string | null = null; ; ) {
-    const page: z.infer<typeof pageSchema> = await runGraphql(octokit, repository, threadsQuery, { number, after });
+  for (let cursor: string | null = null; ; ) {
+    const page: z.infer<typeof pageSchema> = await runGraphql(octokit, repository, threadsQuery, {
+      number,
+      after: cursor,
+    });
     const { nodes, pageInfo } = page.reviewThreads;
     for (const { isResolved, comments } of nodes) {
       if (!isResolved) openCount += 1;
-      else for (const { fullDatabaseId: firstCommentId } of comments.nodes) resolved.add(firstCommentId);
+      else for (const { fullDatabaseId: firstCommentId } of comments.nodes) resolvedThreadIds.add(firstCommentId);
     }
-    after = pageInfo.endCursor;
-    const mustBeResolved = page.baseRef?.refUpdateRule?.requiresConversationResolution === true;
-    if (!pageInfo.hasNextPage) return { resolved, openCount, mustBeResolved };
+    cursor = pageInfo.endCursor;
+    const isResolutionRequired = page.baseRef?.refUpdateRule?.requiresConversationResolution === true;
+    if (!pageInfo.hasNextPage) return { resolvedThreadIds, openCount, isResolutionRequired };
   }
 }

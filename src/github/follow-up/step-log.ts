@@ -29,13 +29,13 @@ export function extractStepLog(log: string, step: JobStep | null): string {
   let lineTimeMs = Number.NaN;
   const lines: string[] = [];
   for (const line of log.split('\n')) {
-    const time = timestampPattern.exec(line);
-    if (time !== null) lineTimeMs = Date.parse(`${time[1]}Z`);
-    // Step times have one-second precision, so the last second may include lines of the next step.
+    const timestampMatch = timestampPattern.exec(line);
+    if (timestampMatch !== null) lineTimeMs = Date.parse(`${timestampMatch[1]}Z`);
+    // Step times have one-second precision.
     if (lineTimeMs < startMs || lineTimeMs > endMs) continue;
     lines.push(stripControlCharacters(line.replace(timestampPattern, '')));
   }
-  // The runner marks a step's errors. Lines after the last error belong to the next step.
+  // The last second of the step may include lines of the next step, so cut the log after the step's last error line.
   const lastErrorIndex = step === null ? -1 : lines.findLastIndex((line) => line.startsWith(errorMarker));
   return lines
     .slice(0, lastErrorIndex === -1 ? lines.length : lastErrorIndex + 1)

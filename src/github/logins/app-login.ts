@@ -18,10 +18,10 @@ export interface AppSettings {
 }
 
 /**
- * Backdates the App's JWT, in seconds. GitHub accepts a JWT for at most 10 minutes, by its own clock. Centering that
- * window on the current time tolerates 5 minutes of clock skew.
+ * Offset in seconds that backdates the App's JWT. GitHub accepts a JWT for at most 10 minutes, by its own clock.
+ * Centering that window on the current time tolerates 5 minutes of clock skew.
  */
-const jwtTimeOffsetS = -270;
+const jwtTimeOffsetSeconds = -270;
 
 interface AppClient {
   readonly auth: ReturnType<typeof createAppAuth>;
@@ -37,8 +37,8 @@ export class AppLogin implements GitHubLogin {
   readonly isAvailable = true;
   readonly renewalHint = 'check GITHUB_APP_ID, and that GITHUB_APP_PRIVATE_KEY_FILE names a key of that App';
   readonly #settings: AppSettings;
-  readonly #installations = new Map<string, number>();
-  #app: Promise<AppClient> | null = null;
+  readonly #installationIdByRepository = new Map<string, number>();
+  #clientPromise: Promise<AppClient> | null = null;
 
   constructor(settings: AppSettings) {
     this.#settings = settings;
@@ -54,13 +54,14 @@ export class AppLogin implements GitHubLogin {
     const { auth, octokit } = await this.#getClient();
     if (repository === null) return (await auth({ type: 'app' })).token;
     const key = `${repository.owner}/${repository.name}`.toLowerCase();
-    const installationId = this.#installations.get(key) ?? (await this.#findInstallationId(repository, octokit));
-    this.#installations.set(key, installationId);
+    const installationId =
+      this.#installationIdByRepository.get(key) ?? (await this.#findInstallationId(repository, octokit));
+    this.#installationIdByRepository.set(key, installationId);
     try {
       return (await auth({ type: 'installation', installationId })).token;
     } catch (error) {
       // Clear the cached id: the App may have been reinstalled.
-      this.#installations.delete(key);
+      this.#installationIdByRepository.delete(key);
       throw error;
     }
   }
@@ -79,15 +80,15 @@ export class AppLogin implements GitHubLogin {
 
   /** Initializes the App client once. After a failure, the next call retries. */
   #getClient(): Promise<AppClient> {
-    this.#app ??= this.#createClient().catch((error: unknown) => {
-      this.#app = null;
+    this.#clientPromise ??= this.#createClient().catch((error: unknown) => {
+      this.#clientPromise = null;
       throw error;
     });
-    return this.#app;
+    return this.#clientPromise;
   }
 
   async #createClient(): Promise<AppClient> {
-    const { appId, keyFile, ...urls } = this.#settings;
+    const { appId, keyFile, ...httpSettings } = this.#settings;
     const privateKey = await readPrivateKey(appId, keyFile);
     const [{ createAppAuth }, { createOctokit }] = await Promise.all([
       import('@octokit/auth-app'),
@@ -100,8 +101,8 @@ export class AppLogin implements GitHubLogin {
       renewalHint: this.renewalHint,
       token: async () => (await auth({ type: 'app' })).token,
     };
-    const octokit = createOctokit({ ...urls, login: jwtLogin });
-    const auth = createAppAuth({ appId, privateKey, request: octokit.request, timeDifference: jwtTimeOffsetS });
+    const octokit = createOctokit({ ...httpSettings, login: jwtLogin });
+    const auth = createAppAuth({ appId, privateKey, request: octokit.request, timeDifference: jwtTimeOffsetSeconds });
     return { auth, octokit };
   }
 }
@@ -117,8 +118,11 @@ async function readPrivateKey(appId: string, file: string): Promise<string> {
   const configError = (problem: string, fix: string, cause?: unknown): ForgeError =>
     new ForgeError('unauthorized', problem, fix, null, { cause });
   if (appId === '' || file === '') {
-    const [set, unset] = appId === '' ? ['PRIVATE_KEY_FILE', 'ID'] : ['ID', 'PRIVATE_KEY_FILE'];
-    throw configError(`GITHUB_APP_${set} is set, but GITHUB_APP_${unset} is not`, 'set both, or neither');
+    const [presentVariable, missingVariable] = appId === '' ? ['PRIVATE_KEY_FILE', 'ID'] : ['ID', 'PRIVATE_KEY_FILE'];
+    throw configError(
+      `GITHUB_APP_${presentVariable} is set, but GITHUB_APP_${missingVariable} is not`,
+      'set both, or neither',
+    );
   }
   if (!isAbsolute(file)) {
     // Do not quote the value: users sometimes put the key itself in this variable.
@@ -127,7 +131,7 @@ async function readPrivateKey(appId: string, file: string): Promise<string> {
       'give the path of the downloaded .pem file',
     );
   }
-  const { text } = await readText(file, { limit: maxKeyBytes }).catch((cause: Error) => {
+  const { text } = await readText(file, { maxBytes: maxKeyBytes }).catch((cause: Error) => {
     const fix = 'check GITHUB_APP_PRIVATE_KEY_FILE, and that you may read the file';
     throw configError(`cannot read the key of the GitHub App in ${file} (${cause.message})`, fix, cause);
   });

@@ -12,7 +12,7 @@ export class GhLogin implements GitHubLogin {
   readonly renewalHint = 'run `gh auth login`';
   readonly #env: Readonly<Record<string, string | undefined>>;
   readonly #serverUrl: string;
-  #cached: { readonly at: number; readonly token: Promise<string | null> } | null = null;
+  #cachedToken: { readonly at: number; readonly token: Promise<string | null> } | null = null;
   #isAvailable = false;
 
   constructor(env: Readonly<Record<string, string | undefined>>, serverUrl: string) {
@@ -20,7 +20,7 @@ export class GhLogin implements GitHubLogin {
     this.#serverUrl = serverUrl;
   }
 
-  /** Returns the last known state, and refreshes it in the background if it is stale. */
+  /** Whether `gh` had a token at the last check. Starts a new check in the background if that result is stale. */
   get isAvailable(): boolean {
     spawn('asking gh for its login', () => this.token());
     return this.#isAvailable;
@@ -28,8 +28,9 @@ export class GhLogin implements GitHubLogin {
 
   token(): Promise<string | null> {
     const now = performance.now();
-    if (this.#cached === null || now - this.#cached.at > tokenTtlMs) this.#cached = { at: now, token: this.#refresh() };
-    return this.#cached.token;
+    if (this.#cachedToken === null || now - this.#cachedToken.at > tokenTtlMs)
+      this.#cachedToken = { at: now, token: this.#refresh() };
+    return this.#cachedToken.token;
   }
 
   async #refresh(): Promise<string | null> {

@@ -13,13 +13,16 @@ export interface RepositoryName {
  */
 export interface GitHubLogin {
   readonly type: 'token' | 'gh' | 'app';
-  /** Whether credentials exist, as last known. Synchronous, because a bid cannot wait for a fresh check. */
+  /**
+   * Whether credentials existed at the last check. The value is cached, because a peer must answer a request for bids
+   * synchronously.
+   */
   readonly isAvailable: boolean;
   /** Advice for the user if GitHub rejects the token. */
   readonly renewalHint: string;
   /**
-   * Returns the token for a request on a repository or, if `repository` is null, on the account itself. Returns null if
-   * there are no credentials.
+   * Returns a token for requests about `repository`, or about the account itself if `repository` is null. Returns null
+   * if there are no credentials.
    *
    * @throws ForgeError if the credentials are misconfigured or cannot be used for the repository.
    */
@@ -31,18 +34,18 @@ export class TokenLogin implements GitHubLogin {
   readonly isAvailable = true;
   readonly renewalHint: string;
   readonly #token: string;
-  readonly #variable: string;
+  readonly #variableName: string;
 
   /** `variable` is the environment variable that supplied the token. */
   constructor(token: string, variable: string) {
     this.#token = token;
-    this.#variable = variable;
+    this.#variableName = variable;
     this.renewalHint = `set ${variable} to a valid one`;
   }
 
   async token(): Promise<string> {
     if (/^[\w.-]+$/.test(this.#token)) return this.#token;
-    const problem = `${this.#variable} contains characters that no token has`;
+    const problem = `${this.#variableName} contains characters that no token has`;
     throw new ForgeError('unauthorized', problem, 'set it to the token alone, or to the path of a file with it', null);
   }
 }

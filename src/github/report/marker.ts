@@ -1,4 +1,7 @@
-/** Every issue comment of the mesh starts with this prefix. GitHub does not render HTML comments. */
+/**
+ * A marker is an HTML comment, which GitHub does not render. Every issue comment that the mesh posts starts with this
+ * prefix.
+ */
 const markerPrefix = '<!-- issue-mesh:';
 
 /** Identifies the progress comment, so that any PC can find it regardless of which login wrote it. */

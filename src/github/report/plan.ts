@@ -12,34 +12,38 @@ export interface PostedComment {
   readonly editedAt: number;
 }
 
+/** The inputs that decide what an issue's progress comment should say. */
 export interface ReportSnapshot {
-  readonly reported: ReportedTask;
-  readonly nameOf: NonNullable<WorkerNameLookup>;
+  readonly reportedTask: ReportedTask;
+  readonly pcNameOf: NonNullable<WorkerNameLookup>;
   /** Null until the repository has been fetched. `at` is the time of the fetch. */
   readonly repository: { readonly isPrivate: boolean; readonly defaultBranch: string; readonly at: number } | null;
-  /** True if the login's API quota is so low that the remainder is reserved for the user. */
+  /** True if the GitHub API quota is low. The mesh then leaves the remaining quota to the user. */
   readonly isQuotaLow: boolean;
 }
 
 /** Cached state of an issue's progress comment. */
 export interface ReportCache {
-  /** Oldest first. Null if the comments must be fetched, because another PC may have changed them. */
+  /**
+   * The issue's progress comments, oldest first. Null if they must be fetched, because another PC may have changed
+   * them.
+   */
   readonly comments: readonly PostedComment[] | null;
   /** The comment that this PC just created. GitHub may not list it yet. */
-  readonly created: PostedComment | null;
+  readonly createdComment: PostedComment | null;
   /** True once a comment has been seen. If `comments` is empty later, a user has deleted the comment. */
   readonly hadComment: boolean;
-  /** True if GitHub does not allow this login to write the comment. */
-  readonly isRefused: boolean;
-  readonly writtenAt: number;
+  /** True if GitHub does not allow this PC to write the comment. */
+  readonly isWriteDenied: boolean;
+  readonly lastWriteAt: number;
 }
 
 export const emptyReportCache: ReportCache = {
   comments: null,
-  created: null,
+  createdComment: null,
   hadComment: false,
-  isRefused: false,
-  writtenAt: Number.NEGATIVE_INFINITY,
+  isWriteDenied: false,
+  lastWriteAt: Number.NEGATIVE_INFINITY,
 };
 
 export type ReportAction =
@@ -49,70 +53,73 @@ export type ReportAction =
   | { readonly type: 'edit'; readonly id: number; readonly body: string }
   | { readonly type: 'remove'; readonly id: number };
 
+/** The next step for a progress comment. The type `rest` means that there is nothing to do. */
 export type ReportStep = ReportAction | { readonly type: 'wait'; readonly ms: number } | { readonly type: 'rest' };
 
 const idleStep: ReportStep = { type: 'rest' };
 
 /** Returns the next step that brings an issue's progress comment up to date. Pure. */
 export function planReportStep(
-  { reported, nameOf, repository, isQuotaLow }: ReportSnapshot,
+  { reportedTask, pcNameOf, repository, isQuotaLow }: ReportSnapshot,
   cache: ReportCache,
   now: number,
 ): ReportStep {
-  const hasEnded = isEnded(reported.task);
+  const hasEnded = isEnded(reportedTask.task);
   // Write the final result even if the quota is low: it is a single write, and users are waiting for it.
-  if (cache.isRefused || (isQuotaLow && !hasEnded)) return idleStep;
+  if (cache.isWriteDenied || (isQuotaLow && !hasEnded)) return idleStep;
   if (cache.comments === null) return { type: 'read' };
   const [comment, duplicate] = cache.comments;
   // Two PCs created a comment concurrently. Every PC keeps the oldest comment.
   if (duplicate !== undefined) return { type: 'remove', id: duplicate.id };
   if (comment === undefined && cache.hadComment) return idleStep;
-  // A newer request is blocked by other issues. Keep the "blocked" text until its work starts.
-  if (hasEnded && isBlockedComment(comment?.body) && lastChangeTimeOf(reported) < (comment?.editedAt ?? 0))
+  // After this task ended, the work was requested again and is blocked by other issues. Keep the "blocked" text until
+  // that work starts.
+  if (hasEnded && isBlockedComment(comment?.body) && lastChangeTimeOf(reportedTask) < (comment?.editedAt ?? 0))
     return idleStep;
   if (repository === null) return { type: 'read-repository' };
-  const text = formatProgress(reported, repository.isPrivate ? nameOf : null, repository.defaultBranch);
+  const text = formatProgress(reportedTask, repository.isPrivate ? pcNameOf : null, repository.defaultBranch);
   const body = `${progressMarker}\n${text}`;
   if (comment?.body === body) return idleStep;
-  if (now < cache.writtenAt + minWriteIntervalMs)
-    return { type: 'wait', ms: cache.writtenAt + minWriteIntervalMs - now };
-  // Refetch the repository before writing PC names: it may have become public.
+  if (now < cache.lastWriteAt + minWriteIntervalMs)
+    return { type: 'wait', ms: cache.lastWriteAt + minWriteIntervalMs - now };
+  // The text contains PC names only in a private repository. Check again before writing: the repository may have become
+  // public.
   if (repository.isPrivate && now - repository.at > minWriteIntervalMs) return { type: 'read-repository' };
   return comment === undefined ? { type: 'create', body } : { type: 'edit', id: comment.id, body };
 }
 
-export function afterRead(cache: ReportCache, listedComments: readonly PostedComment[]): ReportCache {
-  const { created } = cache;
+export function cacheAfterRead(cache: ReportCache, listedComments: readonly PostedComment[]): ReportCache {
+  const { createdComment } = cache;
   const comments =
-    created === null || listedComments.some(({ id }) => id === created.id)
+    createdComment === null || listedComments.some(({ id }) => id === createdComment.id)
       ? listedComments
-      : [...listedComments, created];
-  return { ...cache, comments, created: null, hadComment: cache.hadComment || comments.length > 0 };
+      : [...listedComments, createdComment];
+  return { ...cache, comments, createdComment: null, hadComment: cache.hadComment || comments.length > 0 };
 }
 
-export const afterCreate = (cache: ReportCache, created: PostedComment): ReportCache => ({
+export const cacheAfterCreate = (cache: ReportCache, createdComment: PostedComment): ReportCache => ({
   ...cache,
   comments: null,
-  created,
-  writtenAt: created.editedAt,
+  createdComment,
+  lastWriteAt: createdComment.editedAt,
 });
 
-export const afterEdit = (cache: ReportCache, editedComment: PostedComment): ReportCache => ({
+export const cacheAfterEdit = (cache: ReportCache, editedComment: PostedComment): ReportCache => ({
   ...cache,
   comments: cache.comments && [editedComment],
-  writtenAt: editedComment.editedAt,
+  lastWriteAt: editedComment.editedAt,
 });
 
-export const afterRemove = (cache: ReportCache, removedId: number): ReportCache => ({
+export const cacheAfterRemove = (cache: ReportCache, removedId: number): ReportCache => ({
   ...cache,
   comments: cache.comments?.filter(({ id }) => id !== removedId) ?? null,
 });
 
 /** Invalidates the cached comments: a write that reported a failure may still have been applied. */
-export const afterFailure = (cache: ReportCache, isRefused: boolean): ReportCache => ({
+export const cacheAfterFailure = (cache: ReportCache, isWriteDenied: boolean): ReportCache => ({
   ...cache,
   comments: null,
-  isRefused,
+  isWriteDenied,
 });
 
 export const lastChangeTimeOf = ({ task }: Pick<ReportedTask, 'task'>): number =>

@@ -7,15 +7,15 @@ import { ForgeError } from '../api/errors.ts';
 import type { GitHub, RepositoryName } from '../api/github.ts';
 import { type Comment, IssueClient } from '../api/issue-client.ts';
 import { nullIfNotFound } from '../api/responses.ts';
-import { Writers } from '../api/writers.ts';
+import { WriteAccessChecker } from '../api/writers.ts';
 import type { Clock } from '../watch/watcher.ts';
 import { isProgressComment } from './marker.ts';
 import {
-  afterCreate,
-  afterEdit,
-  afterFailure,
-  afterRead,
-  afterRemove,
+  cacheAfterCreate,
+  cacheAfterEdit,
+  cacheAfterFailure,
+  cacheAfterRead,
+  cacheAfterRemove,
   emptyReportCache,
   lastChangeTimeOf,
   type PostedComment,
@@ -28,10 +28,11 @@ import {
 import type { ReportedTask } from './progress-text.ts';
 
 /**
- * After a restart, this PC's state of older tasks is stale. Reports on them wait this long for a sync with other PCs.
+ * How long to wait after a restart before reporting on tasks from before the restart. Their state is stale until this
+ * PC has synced with the others.
  */
 const catchUpMs = 20_000;
-/** Results older than this are skipped: the previous poller has already reported them. */
+/** Results older than this are assumed to have been reported already, by whichever PC polled the repository then. */
 const maxResultAgeMs = 24 * 3_600_000;
 /** Size of the issue cache. The comment of an evicted issue is fetched again. */
 const maxTrackedIssues = 5_000;
@@ -41,11 +42,12 @@ const maxSingleReads = 3;
 interface TrackedIssue {
   readonly repository: RepositoryName;
   readonly issue: number;
-  desired: Pick<ReportSnapshot, 'reported' | 'nameOf'>;
+  /** The data that the comment should show. */
+  content: Pick<ReportSnapshot, 'reportedTask' | 'pcNameOf'>;
   cache: ReportCache;
-  /** Number of tasks with this issue's key at the last report. */
-  tasks: number;
-  isBusy: boolean;
+  /** Number of tasks for this issue at the last `report` call. */
+  taskCount: number;
+  isUpdating: boolean;
   cancelTimer: () => void;
 }
 
@@ -53,14 +55,14 @@ interface TrackedIssue {
 type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
 
 /**
- * Maintains one progress comment on each issue that the mesh works on. The comment is found by its marker, so any PC
- * can update it. Its author must be this PC's login or have write access, so that a stranger cannot plant a fake
- * comment.
+ * Maintains one progress comment on each issue that the mesh works on. Any PC can find the comment by its hidden marker
+ * and update it. A comment counts only if its author is this PC's account or has write access, so that outsiders cannot
+ * plant a fake.
  */
 export class ProgressComments {
   readonly #github: GitHub;
   readonly #clock: Clock;
-  readonly #quotaFreeAt: () => WallMs;
+  readonly #quotaAvailableAt: () => WallMs;
   readonly #startedAt: WallMs;
   readonly #trackedIssues = new Map<string, TrackedIssue>();
   readonly #repositories = new Map<string, ReportSnapshot['repository']>();
@@ -69,13 +71,13 @@ export class ProgressComments {
   #login: string | null = null;
 
   /**
-   * `startedAt` is this peer's start time. `quotaFreeAt` returns the time at which the mesh may use the login's API
-   * quota again. Until then, the remaining quota is reserved for the user.
+   * `startedAt` is this peer's start time. `quotaAvailableAt` returns the time at which the mesh may use the GitHub API
+   * quota again. Until that time, the remaining quota is reserved for the user.
    */
-  constructor(github: GitHub, clock: Clock, startedAt: WallMs, quotaFreeAt: () => WallMs) {
+  constructor(github: GitHub, clock: Clock, startedAt: WallMs, quotaAvailableAt: () => WallMs) {
     this.#github = github;
     this.#clock = clock;
-    this.#quotaFreeAt = quotaFreeAt;
+    this.#quotaAvailableAt = quotaAvailableAt;
     this.#startedAt = startedAt;
   }
 
@@ -89,53 +91,58 @@ export class ProgressComments {
     nameOf: (peer: string) => string,
   ): Promise<void> {
     const tasksByKey = Map.groupBy(tasks, ({ task }) => task.key);
-    const latest = latestRounds(tasks.filter((reported) => this.#shouldReport(repository, reported)));
-    const trackedIssues = latest.flatMap((reported) => {
-      const { key } = reported.task;
+    const latestTasks = latestRounds(tasks.filter((reportedTask) => this.#shouldReport(repository, reportedTask)));
+    const trackedIssues = latestTasks.flatMap((reportedTask) => {
+      const { key } = reportedTask.task;
       const issue = parseIssueKey(key);
-      if (issue === null || this.#mayBeStale(reported)) return [];
-      const desired = { reported, nameOf };
-      const initial = {
+      if (issue === null || this.#mayBeStale(reportedTask)) return [];
+      const content = { reportedTask, pcNameOf: nameOf };
+      const newTrackedIssue = {
         repository,
         issue: issue.number,
-        desired,
+        content,
         cache: emptyReportCache,
-        tasks: 0,
-        isBusy: false,
+        taskCount: 0,
+        isUpdating: false,
         cancelTimer() {},
       };
-      const tracked = this.#trackedIssues.get(key) ?? initial;
-      const count = tasksByKey.get(key)?.length ?? 0;
-      // A new task resets the cache: another PC may have commented on it, and a deletion applied only to the earlier
-      // task.
-      if (count > tracked.tasks) tracked.cache = { ...emptyReportCache, writtenAt: tracked.cache.writtenAt };
-      if (count < tracked.tasks) tracked.cache = { ...tracked.cache, comments: null };
-      tracked.tasks = count;
-      tracked.desired = desired;
-      setBounded(this.#trackedIssues, key, tracked, maxTrackedIssues)?.[1].cancelTimer();
-      return tracked;
+      const trackedIssue = this.#trackedIssues.get(key) ?? newTrackedIssue;
+      const taskCount = tasksByKey.get(key)?.length ?? 0;
+      // Reset the cache for a new task. Another PC may have written its comment, and a comment that a user deleted for
+      // an earlier task must be created again.
+      if (taskCount > trackedIssue.taskCount)
+        trackedIssue.cache = { ...emptyReportCache, lastWriteAt: trackedIssue.cache.lastWriteAt };
+      if (taskCount < trackedIssue.taskCount) trackedIssue.cache = { ...trackedIssue.cache, comments: null };
+      trackedIssue.taskCount = taskCount;
+      trackedIssue.content = content;
+      setBounded(this.#trackedIssues, key, trackedIssue, maxTrackedIssues)?.[1].cancelTimer();
+      return trackedIssue;
     });
-    const uncached = trackedIssues.filter((tracked) => !tracked.isBusy && this.#plan(tracked).type === 'read');
-    if (uncached.length > maxSingleReads && !(await this.#readAll(repository, uncached))) return;
+    const uncachedIssues = trackedIssues.filter(
+      (trackedIssue) => !trackedIssue.isUpdating && this.#plan(trackedIssue).type === 'read',
+    );
+    if (uncachedIssues.length > maxSingleReads && !(await this.#fetchCommentsInBulk(repository, uncachedIssues)))
+      return;
     // Update sequentially: GitHub throttles clients that write many comments at once.
-    for (const tracked of trackedIssues) await this.#update(tracked);
+    for (const trackedIssue of trackedIssues) await this.#update(trackedIssue);
   }
 
   /** Makes the next report refetch the comments, because another PC may have changed them. */
   invalidateCache(): void {
-    for (const tracked of this.#trackedIssues.values()) tracked.cache = { ...tracked.cache, comments: null };
+    for (const trackedIssue of this.#trackedIssues.values())
+      trackedIssue.cache = { ...trackedIssue.cache, comments: null };
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const tracked of this.#trackedIssues.values()) tracked.cancelTimer();
+    for (const trackedIssue of this.#trackedIssues.values()) trackedIssue.cancelTimer();
   }
 
   #shouldReport(repository: WatchedRepository, { task, pull, base }: ReportedTask): boolean {
     if (parseIssueKey(task.key)?.repository !== watchKeyOf(repository)) return false;
     const createdAt = Date.parse(task.createdAt);
-    // Include manually submitted tasks once the watch exists: a submit can race with the label, and both yield the same
-    // task.
+    // Skip manually submitted tasks that predate the watch. Include later ones: a manual submit can race with the
+    // label, and both yield the same task.
     if (task.trigger === null && createdAt < repository.since) return false;
     const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
     // A merge into a non-default branch leaves the issue open, so its comment needs a final update.
@@ -150,99 +157,117 @@ export class ProgressComments {
     return Date.parse(task.createdAt) < this.#startedAt && this.#clock.now() < this.#startedAt + catchUpMs;
   }
 
-  #plan({ repository: name, desired, cache }: TrackedIssue): ReportStep {
+  #plan({ repository: name, content, cache }: TrackedIssue): ReportStep {
     const now = this.#clock.now();
     const repository = this.#repositories.get(watchKeyOf(name)) ?? null;
-    return planReportStep({ ...desired, repository, isQuotaLow: this.#quotaFreeAt() > now }, cache, now);
+    return planReportStep({ ...content, repository, isQuotaLow: this.#quotaAvailableAt() > now }, cache, now);
   }
 
-  /** Runs planned steps until none is left. A concurrent `report` call changes the next step. */
-  async #update(tracked: TrackedIssue): Promise<void> {
-    if (tracked.isBusy) return;
-    tracked.cancelTimer();
-    tracked.isBusy = true;
+  /**
+   * Plans and runs steps until the comment is up to date. Each step is planned afresh, so it reflects any concurrent
+   * `report` call.
+   */
+  async #update(trackedIssue: TrackedIssue): Promise<void> {
+    if (trackedIssue.isUpdating) return;
+    trackedIssue.cancelTimer();
+    trackedIssue.isUpdating = true;
     try {
-      for (let step = this.#plan(tracked); step.type !== 'rest' && !this.#isClosed; step = this.#plan(tracked)) {
+      for (
+        let step = this.#plan(trackedIssue);
+        step.type !== 'rest' && !this.#isClosed;
+        step = this.#plan(trackedIssue)
+      ) {
         if (step.type === 'wait') {
-          tracked.cancelTimer = this.#clock.after(step.ms, () => this.#update(tracked));
+          trackedIssue.cancelTimer = this.#clock.after(step.ms, () => this.#update(trackedIssue));
           return;
         }
-        await this.#perform(tracked, step);
+        await this.#perform(trackedIssue, step);
       }
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
-      tracked.cache = afterFailure(tracked.cache, !isTransient(error) && error.code !== 'unauthorized');
+      trackedIssue.cache = cacheAfterFailure(trackedIssue.cache, !isTransient(error) && error.code !== 'unauthorized');
     } finally {
-      tracked.isBusy = false;
+      trackedIssue.isUpdating = false;
     }
   }
 
-  async #perform(tracked: TrackedIssue, action: ReportAction): Promise<void> {
-    const { repository, issue } = tracked;
+  async #perform(trackedIssue: TrackedIssue, action: ReportAction): Promise<void> {
+    const { repository, issue } = trackedIssue;
     const issues = new IssueClient(this.#github.octokit, repository);
     switch (action.type) {
       case 'read-repository': {
-        const { private: isPrivate, default_branch: defaultBranch } = await this.#github.repository(repository);
+        const { private: isPrivate, default_branch: defaultBranch } = await this.#github.fetchRepository(repository);
         this.#repositories.set(watchKeyOf(repository), { isPrivate, defaultBranch, at: this.#clock.now() });
         return;
       }
       case 'read': {
         const comments = await this.#filterOwnComments(
-          await issues.comments(issue),
-          new Writers(this.#github.octokit, repository),
+          await issues.listComments(issue),
+          new WriteAccessChecker(this.#github.octokit, repository),
         );
-        tracked.cache = afterRead(tracked.cache, comments);
+        trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
         return;
       }
       case 'create': {
-        const id = await issues.comment(issue, action.body);
-        tracked.cache = afterCreate(tracked.cache, { id, body: action.body, editedAt: this.#clock.now() });
+        const id = await issues.postComment(issue, action.body);
+        trackedIssue.cache = cacheAfterCreate(trackedIssue.cache, {
+          id,
+          body: action.body,
+          editedAt: this.#clock.now(),
+        });
         return;
       }
       case 'edit':
-        await issues.edit(action.id, action.body);
-        tracked.cache = afterEdit(tracked.cache, { id: action.id, body: action.body, editedAt: this.#clock.now() });
+        await issues.editComment(action.id, action.body);
+        trackedIssue.cache = cacheAfterEdit(trackedIssue.cache, {
+          id: action.id,
+          body: action.body,
+          editedAt: this.#clock.now(),
+        });
         return;
       case 'remove':
-        await nullIfNotFound(issues.remove(action.id));
-        tracked.cache = afterRemove(tracked.cache, action.id);
+        await nullIfNotFound(issues.deleteComment(action.id));
+        trackedIssue.cache = cacheAfterRemove(trackedIssue.cache, action.id);
     }
   }
 
   /**
-   * Fetches the comments of many issues in bulk. Issues without a match stay uncached. Returns false on a transient
-   * GitHub error.
+   * Fetches the comments of many issues in bulk. An issue stays uncached if no progress comment is found for it.
+   * Returns false on a transient GitHub error.
    */
-  async #readAll(repository: RepositoryName, uncached: readonly TrackedIssue[]): Promise<boolean> {
-    const since = Math.min(...uncached.map(({ desired }) => Date.parse(desired.reported.task.createdAt)));
-    const writers = new Writers(this.#github.octokit, repository);
-    for (const tracked of uncached) tracked.isBusy = true;
+  async #fetchCommentsInBulk(repository: RepositoryName, uncachedIssues: readonly TrackedIssue[]): Promise<boolean> {
+    const since = Math.min(...uncachedIssues.map(({ content }) => Date.parse(content.reportedTask.task.createdAt)));
+    const writers = new WriteAccessChecker(this.#github.octokit, repository);
+    for (const trackedIssue of uncachedIssues) trackedIssue.isUpdating = true;
     try {
-      const commentsByIssue = await new IssueClient(this.#github.octokit, repository).commentsSince(
+      const commentsByIssue = await new IssueClient(this.#github.octokit, repository).listCommentsSince(
         since,
-        uncached.length,
+        uncachedIssues.length,
       );
-      for (const tracked of uncached) {
-        const comments = await this.#filterOwnComments(commentsByIssue.get(tracked.issue) ?? [], writers);
-        if (comments.length > 0) tracked.cache = afterRead(tracked.cache, comments);
+      for (const trackedIssue of uncachedIssues) {
+        const comments = await this.#filterOwnComments(commentsByIssue.get(trackedIssue.issue) ?? [], writers);
+        if (comments.length > 0) trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
       }
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
       return !isTransient(error);
     } finally {
-      for (const tracked of uncached) tracked.isBusy = false;
+      for (const trackedIssue of uncachedIssues) trackedIssue.isUpdating = false;
     }
   }
 
   /** Returns the mesh's own progress comments, oldest first. */
-  async #filterOwnComments(comments: readonly Comment[], writers: Writers): Promise<readonly PostedComment[]> {
+  async #filterOwnComments(
+    comments: readonly Comment[],
+    writers: WriteAccessChecker,
+  ): Promise<readonly PostedComment[]> {
     const ownComments: PostedComment[] = [];
     for (const { id, body, user, author_association, updated_at } of comments) {
       if (!isProgressComment(body)) continue;
-      this.#login ??= await this.#github.login();
+      this.#login ??= await this.#github.fetchLoginName();
       const isTrustedAuthor =
-        user?.login === this.#login || (await writers.has(user?.login ?? null, author_association));
+        user?.login === this.#login || (await writers.hasWriteAccess(user?.login ?? null, author_association));
       if (isTrustedAuthor) ownComments.push({ id, body: body ?? '', editedAt: Date.parse(updated_at) });
     }
     return ownComments.sort((a, b) => a.id - b.id);
@@ -250,17 +275,17 @@ export class ProgressComments {
 }
 
 /**
- * Returns the latest round of each issue, ignoring tasks marked as duplicates. If both sides of a network partition
- * ended the same round, the task in state `done` wins.
+ * Returns the latest task (highest `round`) of each issue, ignoring duplicates. A network partition can produce two
+ * tasks with the same round. In that case, the task in state `done` wins.
  */
 function latestRounds(tasks: readonly ReportedTask[]): readonly ReportedTask[] {
-  const latest = new Map<string, ReportedTask>();
-  for (const reported of tasks) {
-    const { key, round, duplicateOf } = reported.task;
-    const current = latest.get(key)?.task;
+  const latestByKey = new Map<string, ReportedTask>();
+  for (const reportedTask of tasks) {
+    const { key, round, duplicateOf } = reportedTask.task;
+    const current = latestByKey.get(key)?.task;
     const isLater = current === undefined || current.round < round;
     if (duplicateOf === null && (isLater || (current.round === round && current.state !== 'done')))
-      latest.set(key, reported);
+      latestByKey.set(key, reportedTask);
   }
-  return [...latest.values()];
+  return [...latestByKey.values()];
 }

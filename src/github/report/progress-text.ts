@@ -8,12 +8,11 @@ import { sanitizeSummary } from '../text/summary.ts';
 
 /** The data that a progress comment shows. */
 export interface ReportedTask {
-  /** Excludes the task's live progress, which changes every second. */
+  /** The task, without its live progress, which changes every second. */
   readonly task: TaskJson;
   /** State of the task's pull request. Null if there is none, or if no peer has fetched it yet. */
   readonly pull: Pick<PullRequestStatus, 'state' | 'isStopped'> | null;
-  /** Follow-up tasks of the pull request that failed. */
-  readonly failed: readonly TaskJson[];
+  readonly failedFollowUps: readonly TaskJson[];
   /** Base branch of the pull request. Absent or null means the default branch. */
   readonly base?: string | null;
 }
@@ -22,19 +21,19 @@ export interface ReportedTask {
 export type WorkerNameLookup = ((peer: string) => string) | null;
 
 /** Formats the progress comment as Markdown. The text changes only when the task's state changes. Pure. */
-export function formatProgress(reported: ReportedTask, nameOf: WorkerNameLookup, defaultBranch?: string): string {
-  const { id, attempt, costUsd, result } = reported.task;
-  const models = modelsText(reported.task);
+export function formatProgress(reportedTask: ReportedTask, nameOf: WorkerNameLookup, defaultBranch?: string): string {
+  const { id, attempt, costUsd, result } = reportedTask.task;
+  const models = modelsText(reportedTask.task);
   const details = [
     `task \`${id.slice(0, 8)}\``,
     ...(attempt > 1 ? [`${attempt} attempts`] : []),
     ...(models === null ? [] : [sanitizeLine(models)]),
     ...(costUsd ? [formatUsd(costUsd)] : []),
   ];
-  const failures = reported.failed.map(
+  const failures = reportedTask.failedFollowUps.map(
     (task) => `\n\n**issue-mesh** ${formatFollowUpFailure(task, result?.branch ?? '')}`,
   );
-  return `**issue-mesh** ${formatState(reported, nameOf)}${formatLeftOpenNotice(reported, defaultBranch)}\n\n<sub>${details.join(', ')}</sub>${failures.join('')}`;
+  return `**issue-mesh** ${formatState(reportedTask, nameOf)}${formatLeftOpenNotice(reportedTask, defaultBranch)}\n\n<sub>${details.join(', ')}</sub>${failures.join('')}`;
 }
 
 function formatLeftOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
@@ -86,18 +85,18 @@ function formatWorkingSince({ attempts, history }: TaskJson): string {
 function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): string {
   const detailsHint = `\`peer task ${id.slice(0, 8)}\` says why`;
   if (waiting.type === 'unreachable') return `waits until more PCs are on: ${detailsHint}.`;
-  const reasons = waiting.declined.map(({ why }) => why);
-  const unmetRequirement = reasons.find((why) => why.code === 'requires');
+  const declineReasons = waiting.declined.map(({ why: reason }) => reason);
+  const unmetRequirement = declineReasons.find((reason) => reason.code === 'requires');
   const requirementText = unmetRequirement === undefined ? '' : ` that offers ${unmetRequirement.missing.join(', ')}`;
-  // A peer declines for any other reason only if it has all required specialties.
-  const qualifiedPeerReasons = reasons.filter(({ code }) => code !== 'requires' && code !== 'no-capacity');
+  // Any reason other than `requires` and `no-capacity` comes from a peer that meets the task's requirements.
+  const qualifiedPeerReasons = declineReasons.filter(({ code }) => code !== 'requires' && code !== 'no-capacity');
   if (qualifiedPeerReasons.length === 0 && unmetRequirement !== undefined) return `waits for a PC${requirementText}.`;
   if (qualifiedPeerReasons.length > 0 && qualifiedPeerReasons.every(({ code }) => code === 'busy'))
     return `waits for a free PC${requirementText}.`;
   return `waits, because no PC can take it now: ${detailsHint}.`;
 }
 
-const followUpGoals: Readonly<Record<PullEvent['need'], string>> = {
+const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {
   review: 'answer the review of',
   checks: 'fix the checks of',
   conflict: 'resolve the conflicts of',
@@ -111,8 +110,8 @@ function formatFollowUpFailure({ id, key, question, reason }: TaskJson, branch: 
   const shortId = id.slice(0, 8);
   if (question !== null)
     return `asks about #${number}: ${sanitizeLine(question)}\n\nTo answer, run \`peer answer ${shortId} TEXT\`.`;
-  const manualAlternative = event.need === 'review' ? 'write another review' : `push your own commit to \`${branch}\``;
-  return `could not ${followUpGoals[event.need]} #${number}: ${sanitizeLine(reason ?? '')}\n\nTo try again, run \`peer retry ${shortId}\`. Or ${manualAlternative}.`;
+  const manualAlternative = event.kind === 'review' ? 'write another review' : `push your own commit to \`${branch}\``;
+  return `could not ${followUpGoals[event.kind]} #${number}: ${sanitizeLine(reason ?? '')}\n\nTo try again, run \`peer retry ${shortId}\`. Or ${manualAlternative}.`;
 }
 
 /** Sanitizes text into a single line without mentions, links or markup. */

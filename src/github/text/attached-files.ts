@@ -1,6 +1,6 @@
 /**
- * Matches the URL in a link to an attached file, such as a log. URLs from before 2024 contain the repository:
- * `https://github.com/acme/widgets/files/1/crash.log`.
+ * Matches the URL in a link to an attached file, such as a log. Also matches GitHub's format from before 2024, which
+ * contains the repository name: `https://github.com/acme/widgets/files/1/crash.log`.
  */
 const fileUrlPattern =
   /(?<=\]\(|<)https?:\/\/[^\s()<>/]+\/(?:user-attachments|[\w.-]+\/[\w.-]+)\/files\/\d+\/[^\s()<>/]+(?=[)>])/g;

@@ -1,4 +1,6 @@
-/** `fix: …`, `feat(parser)!: …`: https://www.conventionalcommits.org */
+/**
+ * Matches a Conventional Commits title, such as `fix: …` or `feat(parser)!: …`. See https://www.conventionalcommits.org
+ */
 const conventionalPattern =
   /^(?:build|chore|ci|docs|feat|fix|perf|refactor|revert|style|test)(?:\([^()]{1,50}\))?!?: \S/;
 
@@ -26,7 +28,7 @@ export function toConventionalTitle(title: string, labels: readonly string[]): s
 }
 
 function inferCommitType(text: string, labels: readonly string[]): string {
-  const [byLabel] = commitTypes.find(([, label]) => labels.some((name) => label.test(name))) ?? [];
-  const [byTitle] = commitTypes.find(([, , start]) => start.test(text)) ?? [];
-  return byLabel ?? byTitle ?? 'fix';
+  const [typeFromLabel] = commitTypes.find(([, labelPattern]) => labels.some((name) => labelPattern.test(name))) ?? [];
+  const [typeFromTitle] = commitTypes.find(([, , titlePattern]) => titlePattern.test(text)) ?? [];
+  return typeFromLabel ?? typeFromTitle ?? 'fix';
 }

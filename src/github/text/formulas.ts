@@ -21,8 +21,8 @@ const safeCommands = new Set(
 const maxFormulaLength = 5_000;
 
 /**
- * Replaces each `$…$` and `$$…$$` formula that may contain text that GitHub does not render. `text` may contain
- * placeholders; `expandPlaceholders` resolves them in a substring.
+ * Replaces each `$…$` and `$$…$$` formula that could hide text when GitHub renders it. The caller may have replaced
+ * parts of `text` with placeholders. `expandPlaceholders` restores them, so that each formula is checked in full.
  */
 export function replaceUnsafeFormulas(
   text: string,
@@ -30,17 +30,17 @@ export function replaceUnsafeFormulas(
   expandPlaceholders: (part: string) => string,
 ): string {
   let output = '';
-  let from = 0;
+  let copyFromIndex = 0;
   const closingIndexes = { $: pairDelimiters(text, '$'), $$: pairDelimiters(text, '$$') };
   // Treat every `$` as a possible opener, even if it seems to close a formula: GitHub may pair the delimiters
   // differently.
-  for (let index = text.indexOf('$'); index >= 0; index = text.indexOf('$', Math.max(index + 1, from))) {
+  for (let index = text.indexOf('$'); index >= 0; index = text.indexOf('$', Math.max(index + 1, copyFromIndex))) {
     const end = findFormulaEnd(text, index, closingIndexes);
     if (end === null || !canHideText(expandPlaceholders(text.slice(index, end)))) continue;
-    output += text.slice(from, index) + replacement;
-    from = end;
+    output += text.slice(copyFromIndex, index) + replacement;
+    copyFromIndex = end;
   }
-  return output + text.slice(from);
+  return output + text.slice(copyFromIndex);
 }
 
 /** Whether the formula can hide text in a comment (`%`), an HTML entity, or a command that is not in `safeCommands`. */
@@ -54,35 +54,40 @@ const canHideText = (formula: string): boolean =>
  */
 function findFormulaEnd(text: string, start: number, closingIndexes: ClosingIndexes): number | null {
   const delimiter = text.startsWith('$$', start) ? '$$' : '$';
-  const from = start + delimiter.length;
+  const contentStart = start + delimiter.length;
   // `$5 or $6` is not a formula, because there is a space before the second `$`.
   const isSpace = (index: number): boolean => delimiter === '$' && /^\s*$/.test(text.charAt(index));
-  if (isSpace(from)) return null;
+  if (isSpace(contentStart)) return null;
   const index = closingIndexes[delimiter].get(start) ?? Number.POSITIVE_INFINITY;
-  if (index < from + maxFormulaLength) return isSpace(index - 1) ? null : index + delimiter.length;
+  if (index < contentStart + maxFormulaLength) return isSpace(index - 1) ? null : index + delimiter.length;
   // The braces are unbalanced, so ignore them.
-  const end = text.indexOf(delimiter, from);
+  const end = text.indexOf(delimiter, contentStart);
   return end < 0 ? null : end + delimiter.length;
 }
 
 /** Maps the index of each delimiter to the index of the next delimiter that is not nested in deeper braces. */
 type ClosingIndexes = Readonly<Record<'$' | '$$', ReadonlyMap<number, number>>>;
 
-/** Pairs the delimiters in a single pass, because hostile text may be full of `${`. */
+/**
+ * Maps each delimiter to its closing delimiter. Uses a single pass, so that hostile text full of `${` cannot cause
+ * quadratic time.
+ */
 function pairDelimiters(text: string, delimiter: string): ReadonlyMap<number, number> {
   const closingIndexes = new Map<number, number>();
-  /** Stack of unclosed delimiters with their brace depth. The depth never decreases towards the top. */
-  const unclosed: { readonly start: number; readonly depth: number }[] = [];
+  /**
+   * Stack of the delimiters that are still open, with their brace depth. The most deeply nested delimiter is on top.
+   */
+  const openDelimiters: { readonly start: number; readonly depth: number }[] = [];
   let depth = 0;
   for (let index = 0; index < text.length; index += 1) {
     const start = index - delimiter.length;
-    if (start >= 0 && text.startsWith(delimiter, start)) unclosed.push({ start, depth });
+    if (start >= 0 && text.startsWith(delimiter, start)) openDelimiters.push({ start, depth });
     if (text[index] === '{') depth += 1;
     else if (text[index] === '}') depth -= 1;
     else if (text.startsWith(delimiter, index)) {
-      for (let top = unclosed.at(-1); top !== undefined && top.depth >= depth; top = unclosed.at(-1)) {
+      for (let top = openDelimiters.at(-1); top !== undefined && top.depth >= depth; top = openDelimiters.at(-1)) {
         closingIndexes.set(top.start, index);
-        unclosed.pop();
+        openDelimiters.pop();
       }
     }
   }

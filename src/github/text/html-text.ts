@@ -23,12 +23,12 @@ const hiddenElements = new Set([
   'rp',
 ]);
 /** Elements that hide all following content in a browser if their closing tag is missing. */
-const hidingWhenUnclosed = new Set(['audio', 'video', 'object', 'template']);
+const elementsHidingIfUnclosed = new Set(['audio', 'video', 'object', 'template']);
 
 /** GitHub renders these tags as text. See "Disallowed Raw HTML" in the GitHub Flavored Markdown specification. */
 const literalTagPattern = /<\/?(?:title|style|xmp|iframe|noembed|noframes|script|plaintext)(?=[ \t\n\v\f\r]|\/?>)/iy;
 
-/** The construct that hides the text at the current position. */
+/** An HTML construct whose content is invisible and that has not ended yet. */
 type HiddenRegion =
   | { readonly type: 'comment' }
   | { readonly type: 'element'; readonly name: string }
@@ -54,14 +54,14 @@ export class HtmlTextExtractor {
     return this.#hiddenRegion !== null;
   }
 
-  read(html: string): string {
+  extractText(html: string): string {
     let visibleText = '';
     let index = this.#skipHidden(html, 0);
     while (index < html.length) {
-      const next = html.indexOf('<', index);
-      if (next < 0) return visibleText + html.slice(index);
-      const [text, end] = this.#readMarkup(html, next);
-      visibleText += html.slice(index, next) + text;
+      const markupIndex = html.indexOf('<', index);
+      if (markupIndex < 0) return visibleText + html.slice(index);
+      const [text, end] = this.#readMarkup(html, markupIndex);
+      visibleText += html.slice(index, markupIndex) + text;
       index = this.#skipHidden(html, end);
     }
     return visibleText;
@@ -78,20 +78,20 @@ export class HtmlTextExtractor {
   }
 
   #readMarkup(html: string, index: number): readonly [text: string, end: number] {
-    const [start] = matchMarkupStart(html, index);
+    const [markupStart] = matchMarkupStart(html, index);
     literalTagPattern.lastIndex = index;
-    if (start === undefined || literalTagPattern.test(html)) return ['<', index + 1];
-    if (start === '<!--') {
+    if (markupStart === undefined || literalTagPattern.test(html)) return ['<', index + 1];
+    if (markupStart === '<!--') {
       const [emptyComment = ''] = /^<!---?>/.exec(html.slice(index, index + 5)) ?? [];
       if (emptyComment === '') this.#hiddenRegion = { type: 'comment' };
-      return ['', index + (emptyComment.length || start.length)];
+      return ['', index + (emptyComment.length || markupStart.length)];
     }
-    const end = this.#findTagEnd(html, index + start.length);
-    const name = start.slice(1).toLowerCase();
+    const end = this.#findTagEnd(html, index + markupStart.length);
+    const name = markupStart.slice(1).toLowerCase();
     if (hiddenElements.has(name)) {
       // A lone unclosed tag, as in `the <select> is empty`, only mentions the element. Keep it as text.
       const isWholeFragment = index === 0 && end === html.length;
-      if (isWholeFragment && !this.#closedElements.has(name) && !hidingWhenUnclosed.has(name))
+      if (isWholeFragment && !this.#closedElements.has(name) && !elementsHidingIfUnclosed.has(name))
         return [`<${name}>`, end];
       this.#hiddenRegion ??= { type: 'element', name };
     }
@@ -110,12 +110,12 @@ export class HtmlTextExtractor {
       const character = html[index] ?? '';
       if (character === '>') return index + 1;
       if (character !== '"' && character !== "'") continue;
-      const quote = html.indexOf(character, index + 1);
-      if (quote < 0) {
+      const closingQuoteIndex = html.indexOf(character, index + 1);
+      if (closingQuoteIndex < 0) {
         this.#hiddenRegion = { type: 'value', quote: character };
         return html.length;
       }
-      index = quote;
+      index = closingQuoteIndex;
     }
     return html.length;
   }
@@ -128,9 +128,9 @@ function parseSrcAttribute(tag: string): string {
 
 /** Matches `<!--`, `<div`, `</div`, `<!doctype` or `<?xml`. Returns an empty array if the `<` is plain text. */
 function matchMarkupStart(html: string, index: number): readonly string[] {
-  const start = /<(?:!--|\/?[a-z][^\s/>]*|[!?/])/iy;
-  start.lastIndex = index;
-  return start.exec(html) ?? [];
+  const pattern = /<(?:!--|\/?[a-z][^\s/>]*|[!?/])/iy;
+  pattern.lastIndex = index;
+  return pattern.exec(html) ?? [];
 }
 
 /** Returns the index at which the hidden region ends, or null if it continues past this fragment. */

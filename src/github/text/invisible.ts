@@ -1,6 +1,6 @@
 /**
- * Characters that users cannot see but software still reads: zero-width and bidirectional characters, tags, variation
- * selectors, all other default-ignorable code points, and control characters.
+ * Characters that users cannot see but software still reads: control characters and all default-ignorable code points,
+ * such as zero-width and bidirectional characters, Unicode tags and variation selectors.
  */
 const invisibleCharacter = String.raw`[\p{Default_Ignorable_Code_Point}\uFFF9-\uFFFB]|[\p{Cc}--[\n\t]]`;
 
@@ -13,13 +13,13 @@ const joinableLetter = String.raw`[[\p{L}\p{M}]--[\p{Script_Extensions=Latin}\p{
 const allowedSequence = String.raw`\p{RGI_Emoji}|(?<=${joinableLetter})\p{Join_Control}(?=${joinableLetter})`;
 
 /** Compiled lazily: compiling takes 20 ms, which would slow down `peer submit`. */
-let pattern: RegExp | null = null;
+let invisiblePattern: RegExp | null = null;
 
 /** Fast path: printable ASCII contains no invisible characters. */
 const printableAscii = /^[\n\t -~]*$/;
 
 export function stripInvisible(text: string): string {
   if (printableAscii.test(text)) return text;
-  pattern ??= new RegExp(`(${allowedSequence})|${invisibleCharacter}`, 'gv');
-  return text.replaceAll(pattern, (_, allowed: string = '') => allowed);
+  invisiblePattern ??= new RegExp(`(${allowedSequence})|${invisibleCharacter}`, 'gv');
+  return text.replaceAll(invisiblePattern, (_, allowedMatch: string = '') => allowedMatch);
 }

@@ -10,21 +10,21 @@ const replyHeaderPattern = /^REPLY[ \t]+#?(\d+):?[ \t]*/;
 
 export interface ReviewReply {
   /** Id of the first comment of the review thread to reply to. Null to reply in the pull request's conversation. */
-  readonly comment: number | null;
+  readonly threadId: number | null;
   readonly body: string;
   /** Hidden marker in `body`, used to detect that this reply has already been posted. */
   readonly marker: string;
 }
 
 /** Prompt text that tells an agent how to answer review comments in its final message. */
-export const replyFormat = [
+export const replyFormatPrompt = [
   'Answer every comment: say what you changed, or why you did not. End your last message with one block for each comment,',
   'a line `REPLY <number of the comment>` and your answer below it.',
 ].join(' ');
 
-/** Like `replyFormat`, for a comment that arrived while the agent was working. */
-export const replyInstructionFor = (comment: number): string =>
-  `end your last message with a line \`REPLY ${comment}\` and your answer below it.`;
+/** Like `replyFormatPrompt`, for a comment that arrived while the agent was working. */
+export const replyInstructionFor = (commentId: number): string =>
+  `end your last message with a line \`REPLY ${commentId}\` and your answer below it.`;
 
 /** Splits the agent's final message into a summary and its replies, keyed by comment id. */
 export function splitReplies(finalMessage: string | null): {
@@ -32,16 +32,16 @@ export function splitReplies(finalMessage: string | null): {
   readonly replies: ReadonlyMap<number, string>;
 } {
   const replies = new Map<number, string>();
-  const summary: string[] = [];
+  const summaryLines: string[] = [];
   let currentCommentId: number | null = null;
   for (const line of (finalMessage ?? '').split('\n')) {
-    const number = replyHeaderPattern.exec(line)?.[1];
-    if (number !== undefined) currentCommentId = Number(number);
-    const text = number === undefined ? line : line.replace(replyHeaderPattern, '');
-    if (currentCommentId === null) summary.push(text);
+    const headerCommentId = replyHeaderPattern.exec(line)?.[1];
+    if (headerCommentId !== undefined) currentCommentId = Number(headerCommentId);
+    const text = headerCommentId === undefined ? line : line.replace(replyHeaderPattern, '');
+    if (currentCommentId === null) summaryLines.push(text);
     else replies.set(currentCommentId, `${replies.get(currentCommentId) ?? ''}${text}\n`);
   }
-  return { summary: summary.join('\n').trim() || null, replies };
+  return { summary: summaryLines.join('\n').trim() || null, replies };
 }
 
 /** What the agent actually changed, regardless of what it claims. `files` is null if unknown. */
@@ -58,19 +58,20 @@ function formatFallbackReply({ commit, files }: ChangeSummary): string {
   if (files === null) return `An agent worked on this in ${shortCommit}. It did not say more.`;
   if (files.length === 0) return 'An agent worked on this and changed nothing. It did not say more.';
   const names = files.slice(0, maxFiles).map((path) => `\`${oneLine(path, 200).replaceAll('`', "'")}\``);
-  const overflow = files.length > maxFiles ? [`${files.length - maxFiles} more`] : [];
-  const list = [...names, ...overflow].join(', ').replace(/, ([^,]*)$/, ' and $1');
+  const overflowText = files.length > maxFiles ? [`${files.length - maxFiles} more`] : [];
+  const list = [...names, ...overflowText].join(', ').replace(/, ([^,]*)$/, ' and $1');
   return `An agent worked on this and changed ${list} in ${shortCommit}. It did not say more.`;
 }
 
 /**
- * Builds one reply per review thread, plus one conversation reply per requesting comment and per review that has a
- * body. The markers contain the event, so two tasks that handle the same event reply only once.
+ * Builds the replies of a follow-up: one in each review thread, and one in the conversation for each comment or review
+ * body that requested work. `eventId` identifies what triggered the follow-up. It goes into each reply's hidden marker,
+ * so that two tasks for the same event reply only once.
  */
 export function buildReplies(
   source: Pick<PullSource, 'threads' | 'reviews' | 'comments' | 'onIssue' | 'url'>,
   { summary, replies }: ReturnType<typeof splitReplies>,
-  event: string,
+  eventId: string,
   changes: ChangeSummary,
 ): readonly ReviewReply[] {
   const { threads, reviews = [], comments = [], onIssue, url } = source;
@@ -78,36 +79,33 @@ export function buildReplies(
     onIssue?.comments.includes(id) ? url.replace(/pull\/\d+$/, `issues/${onIssue.number}`) : url;
   const replyTextFor = (id: number): string =>
     sanitizeSummary(clip(replies.get(id)?.trim() || summary || formatFallbackReply(changes), maxReplyLength));
-  const threadReplies = threads.map((comment) => {
-    const marker = eventMarker(event);
-    return { comment, marker, body: `${replyTextFor(comment)}\n\n${marker}` };
+  const threadReplies = threads.map((threadId) => {
+    const marker = eventMarker(eventId);
+    return { threadId, marker, body: `${replyTextFor(threadId)}\n\n${marker}` };
   });
   const requests = [
     ...reviews.map((id) => ({ id, what: 'review', anchor: 'pullrequestreview' })),
     ...comments.map((id) => ({ id, what: 'comment', anchor: 'issuecomment' })),
   ];
   const conversationReplies = requests.map(({ id, what, anchor }) => {
-    const marker = eventMarker(`${event} ${what} ${id}`);
+    const marker = eventMarker(`${eventId} ${what} ${id}`);
     const intro = `About [this ${what}](${pageUrlOf(id)}#${anchor}-${id}):`;
-    return { comment: null, marker, body: `${intro}\n\n${replyTextFor(id)}\n\n${marker}` };
+    return { threadId: null, marker, body: `${intro}\n\n${replyTextFor(id)}\n\n${marker}` };
   });
   return [...threadReplies, ...conversationReplies];
 }
 
-/**
- * Returns a marker that GitHub does not render. It identifies a comment as the mesh's own, regardless of which login
- * wrote it.
- */
-const eventMarker = (event: string): string => `<!-- issue-mesh: event ${event} -->`;
+/** Returns a hidden HTML comment that identifies a comment as the mesh's own, regardless of which account posted it. */
+const eventMarker = (eventId: string): string => `<!-- issue-mesh: event ${eventId} -->`;
 export const isOwnComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
 
 /**
  * Converts a thread reply into a conversation reply. This is the fallback if GitHub rejects the reply in its thread.
  */
-export function toConversationReply({ comment, marker, body }: ReviewReply): ReviewReply {
-  const threadMarker = marker.replace(/ -->$/, ` thread ${comment} -->`);
-  const intro = `About [this comment](#discussion_r${comment}):`;
-  return { comment: null, marker: threadMarker, body: `${intro}\n\n${body.replace(marker, threadMarker)}` };
+export function toConversationReply({ threadId, marker, body }: ReviewReply): ReviewReply {
+  const threadMarker = marker.replace(/ -->$/, ` thread ${threadId} -->`);
+  const intro = `About [this comment](#discussion_r${threadId}):`;
+  return { threadId: null, marker: threadMarker, body: `${intro}\n\n${body.replace(marker, threadMarker)}` };
 }
 
 /** Returns the thread id in a reply made by `toConversationReply`, or null for any other comment. */

@@ -5,12 +5,12 @@ import { HtmlTextExtractor } from './html-text.ts';
 
 /** Callbacks that render each kind of visible Markdown content. */
 export interface RewriteRules {
-  readonly text: (text: string) => string;
-  readonly code: (code: string) => string;
+  readonly renderText: (text: string) => string;
+  readonly renderCode: (code: string) => string;
   /** `text` has already been rendered with these rules. */
-  readonly link: (text: string, url: string) => string;
-  readonly heading: (text: string, level: number) => string;
-  readonly image: (url: string) => string;
+  readonly renderLink: (text: string, url: string) => string;
+  readonly renderHeading: (text: string, level: number) => string;
+  readonly renderImage: (url: string) => string;
   /** Replacement for a code block or formula that GitHub renders as a graphic. Null keeps the source. */
   readonly graphicPlaceholder: string | null;
 }
@@ -18,10 +18,13 @@ export interface RewriteRules {
 /** Code block languages that GitHub renders as a graphic, which may hide parts of the source. */
 const graphicLanguages = new Set(['mermaid', 'math', 'geojson', 'topojson', 'stl']);
 
-/** Lists and quotes that are nested deeper are dropped, because every level adds a prefix to every line. */
-const limits = { maxNesting: 20 };
+/**
+ * Lists and quotes nested deeper than `maxNesting` are dropped, to bound the output: every level adds a prefix to every
+ * line.
+ */
+const parserLimits = { maxNesting: 20 };
 /** GitHub supports footnotes, but not inline footnotes such as `^[a note]`. */
-const parser = new MarkdownIt({ html: true, ...limits }).use(footnotes).disable('footnote_inline');
+const parser = new MarkdownIt({ html: true, ...parserLimits }).use(footnotes).disable('footnote_inline');
 
 /**
  * Re-renders Markdown from an allowlist of visible constructs. Drops everything that GitHub hides, such as comments,
@@ -33,7 +36,7 @@ export const rewriteMarkdown = (markdown: string, rules: RewriteRules): string =
 class MarkdownWriter {
   readonly #tokens: readonly Token[];
   readonly #rules: RewriteRules;
-  readonly #html: HtmlTextExtractor;
+  readonly #htmlExtractor: HtmlTextExtractor;
   /**
    * Code spans of the current paragraph. In the text, each span is replaced by its index between two
    * `placeholderMark`s.
@@ -44,17 +47,17 @@ class MarkdownWriter {
   constructor(markdown: string, rules: RewriteRules) {
     this.#tokens = parser.parse(markdown, {});
     this.#rules = rules;
-    this.#html = new HtmlTextExtractor(markdown, rules.image);
+    this.#htmlExtractor = new HtmlTextExtractor(markdown, rules.renderImage);
   }
 
   /** Renders the blocks up to the end of the current container. */
   renderBlocks(): readonly string[] {
-    const rendered: string[] = [];
+    const renderedBlocks: string[] = [];
     for (let token = this.#nextToken(); token !== undefined && token.nesting >= 0; token = this.#nextToken()) {
       const text = this.#renderBlock(token);
-      if (text.trim() !== '') rendered.push(text);
+      if (text.trim() !== '') renderedBlocks.push(text);
     }
-    return rendered;
+    return renderedBlocks;
   }
 
   #nextToken(): Token | undefined {
@@ -68,12 +71,12 @@ class MarkdownWriter {
       case 'inline':
         return this.#renderInline(token.children ?? []);
       case 'heading_open':
-        return this.#rules.heading(this.renderBlocks().join(' '), Number(token.tag.slice(1)));
+        return this.#rules.renderHeading(this.renderBlocks().join(' '), Number(token.tag.slice(1)));
       case 'fence':
       case 'code_block':
-        return this.#html.isHidden ? '' : this.#renderCodeBlock(content, token.info);
+        return this.#htmlExtractor.isHidden ? '' : this.#renderCodeBlock(content, token.info);
       case 'html_block':
-        return this.#replaceUnsafeFormulas(this.#rules.text(this.#html.read(content).trim()));
+        return this.#replaceUnsafeFormulas(this.#rules.renderText(this.#htmlExtractor.extractText(content).trim()));
       case 'hr':
         return '---';
       case 'blockquote_open':
@@ -108,7 +111,7 @@ class MarkdownWriter {
     const isGraphic = graphicLanguages.has(language.toLowerCase());
     if (isGraphic && this.#rules.graphicPlaceholder !== null) return this.#rules.graphicPlaceholder;
     // Keep an empty block distinct from a block with one empty line: an empty `suggestion` deletes lines.
-    const lines = content === '' ? '' : `${this.#rules.code(content.replace(/\n$/, ''))}\n`;
+    const lines = content === '' ? '' : `${this.#rules.renderCode(content.replace(/\n$/, ''))}\n`;
     return `${fence}${isGraphic ? '' : language}\n${lines}${fence}`;
   }
 
@@ -131,23 +134,26 @@ class MarkdownWriter {
 
   #renderInline(tokens: readonly Token[]): string {
     /** A stack: the text of the paragraph, then the text of each open link. */
-    const texts = [''];
-    const urls: string[] = [];
-    const append = (text: string): void => void texts.push((texts.pop() ?? '') + text);
+    const textStack = [''];
+    const urlStack: string[] = [];
+    const append = (text: string): void => void textStack.push((textStack.pop() ?? '') + text);
     for (const token of tokens) {
       if (token.type === 'link_open') {
-        urls.push(String(token.attrGet('href') ?? ''));
-        texts.push('');
+        urlStack.push(String(token.attrGet('href') ?? ''));
+        textStack.push('');
       } else if (token.type === 'link_close') {
-        const text = texts.pop() ?? '';
-        const url = urls.pop() ?? '';
-        if (text.trim() !== '') append(this.#rules.link(text, url));
+        const text = textStack.pop() ?? '';
+        const url = urlStack.pop() ?? '';
+        if (text.trim() !== '') append(this.#rules.renderLink(text, url));
       } else append(this.#renderSpan(token));
     }
-    return this.#replaceUnsafeFormulas(texts.join(''));
+    return this.#replaceUnsafeFormulas(textStack.join(''));
   }
 
-  /** Also restores the code spans. They are placeholders until now, because a `$` in code does not start a formula. */
+  /**
+   * Replaces the formulas that could hide text, then restores the code spans. Code spans stay placeholders during the
+   * replacement, because a `$` in code does not start a formula.
+   */
   #replaceUnsafeFormulas(text: string): string {
     const codeSpans = this.#codeSpans.splice(0);
     const restoreCodeSpans = (part: string): string =>
@@ -162,28 +168,28 @@ class MarkdownWriter {
   }
 
   #renderSpan(token: Token): string {
-    if (token.type === 'html_inline') return this.#rules.text(this.#html.read(token.content));
-    if (this.#html.isHidden) return '';
+    if (token.type === 'html_inline') return this.#rules.renderText(this.#htmlExtractor.extractText(token.content));
+    if (this.#htmlExtractor.isHidden) return '';
     switch (token.type) {
       case 'text':
-        return this.#rules.text(token.content);
+        return this.#rules.renderText(token.content);
       case 'code_inline':
-        return `${placeholderMark}${this.#codeSpans.push(toCodeSpan(this.#rules.code(token.content))) - 1}${placeholderMark}`;
+        return `${placeholderMark}${this.#codeSpans.push(toCodeSpan(this.#rules.renderCode(token.content))) - 1}${placeholderMark}`;
       case 'softbreak':
       case 'hardbreak':
         return '\n';
       case 'image':
-        return this.#rules.text(this.#rules.image(String(token.attrGet('src') ?? '')));
+        return this.#rules.renderText(this.#rules.renderImage(String(token.attrGet('src') ?? '')));
       case 'footnote_ref':
         return `[^${footnoteNumberOf(token)}]`;
       default:
-        // `*`, `**` and `~~`
+        // Keep the emphasis delimiters `*`, `**` and `~~`.
         return token.nesting === 0 ? '' : token.markup;
     }
   }
 }
 
-/** NUL cannot occur in the text, because the parser replaces it. */
+/** Delimits a code span's placeholder. NUL cannot occur in the text, because the parser replaces it. */
 const placeholderMark = '\0';
 
 const footnoteNumberOf = ({ meta }: Token): number => 1 + Number((meta as { readonly id: number }).id);

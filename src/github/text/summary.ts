@@ -7,9 +7,10 @@ import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
 const maxLength = 20_000;
 
 /**
- * Sanitizes an agent's summary or reply for a pull request. A hostile issue may have dictated the text. The result
- * mentions no users, closes or links no issues, loads no images and has no external links. Headings become bold text,
- * because only the mesh writes headings.
+ * Sanitizes an agent's summary or reply for a pull request. The text is untrusted, because a hostile issue may have
+ * dictated it.
+ * The result has no mentions, issue references, images or external links. Headings become bold text, so that they
+ * cannot imitate the mesh's own headings.
  */
 export function sanitizeSummary(summary: string): string {
   const text = rewriteMarkdown(clip(summary, maxLength), sanitizingRules);
@@ -17,19 +18,19 @@ export function sanitizeSummary(summary: string): string {
 }
 
 const sanitizingRules: RewriteRules = {
-  text: (text) =>
+  renderText: (text) =>
     sanitizeForForge(stripInvisible(text))
       .split(autolinkPattern)
       // The parts at odd indexes are URLs. Wrap them in code spans, which GitHub does not autolink.
       .map((part, i) => (i % 2 === 0 ? escapeMarkdown(part) : `\`${part.replaceAll('`', '%60')}\``))
       .join(''),
-  code: (code) => sanitizeCodeForForge(stripInvisible(code)),
-  link: (text, url) => {
+  renderCode: (code) => sanitizeCodeForForge(stripInvisible(code)),
+  renderLink: (text, url) => {
     const isExternal = /^[a-z][a-z0-9+.-]*:|^\/\//i.test(url);
     return !isExternal || text.includes(url) ? text : `${text} (\`${url.replaceAll('`', '%60')}\`)`;
   },
-  heading: (text) => `**${text.replaceAll('**', '')}**`,
-  image: () => '[image]',
+  renderHeading: (text) => `**${text.replaceAll('**', '')}**`,
+  renderImage: () => '[image]',
   graphicPlaceholder: null,
 };
 

@@ -5,13 +5,14 @@ import { hasEndedBefore, type IssueRound, type TriggerEvent } from './triggers.t
 const maxCommentAgeMs = 24 * 3_600_000;
 
 /**
- * Returns the reply to a comment that the mesh cannot act on. Returns null if the comment is actionable, already
- * handled or too old. `rounds` holds all tasks of the issue. Pure.
+ * Returns the reply to a `/peer` comment that the mesh cannot act on. Returns null if the comment is actionable,
+ * already handled or too old. `rounds` holds all tasks of the comment's issue.
  */
 export function replyToUnactionable(trigger: TriggerEvent, rounds: readonly IssueRound[], now: WallMs): string | null {
   const { type, event, issue, comment, isVague, at } = trigger;
-  // An older version, which did not ask for clarification, may already have started a task for this comment.
-  const isHandled = rounds.some(({ askedAt }) => askedAt === at);
+  // A task that was requested at the time of the comment was started by the comment, possibly by a PC on an older
+  // version.
+  const isHandled = rounds.some(({ requestedAt }) => requestedAt === at);
   if (event !== 'comment' || isHandled || at + maxCommentAgeMs < now) return null;
   const intro = `About [this comment](#issuecomment-${comment}):`;
   if (isVague)
@@ -25,7 +26,7 @@ export function replyToUnactionable(trigger: TriggerEvent, rounds: readonly Issu
       ].join('\n'),
     ].join('\n\n');
   const hasEndedWithoutPull = (round: IssueRound): boolean => hasEndedBefore(at, round) && round.pull === null;
-  // A stop also dismisses a failure. If this comment did or will do that, it has an effect and needs no reply.
+  // A stop command also dismisses a failed task. A comment that has dismissed a task, or will, needs no reply.
   const hasNothingToDismiss = ({ needsPerson, dismissedAt = wallMs(0) }: IssueRound): boolean =>
     needsPerson !== true && dismissedAt < at;
   const isIdle = rounds.every((round) => hasEndedWithoutPull(round) && hasNothingToDismiss(round));

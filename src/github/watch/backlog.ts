@@ -9,11 +9,10 @@ import { findRefusalReason } from '../authorization.ts';
 import { fromListedEvent, type IssueEvent, listedEventSchema } from './events.ts';
 import { type TriggerEvent, toTrigger } from './triggers.ts';
 
-/**
- * An open issue with the watch label, and either the event that added the label or the reason for rejecting that event.
- */
+/** An open issue that has the watch's label. */
 export interface LabelledIssue {
   readonly issue: number;
+  /** The event that added the label, or the reason why the event may not start work. */
   readonly trigger: TriggerEvent | { readonly refused: string };
 }
 
@@ -24,12 +23,12 @@ const issueSchema = z.object({ number: z.int().positive(), pull_request: z.unkno
  * because issue forms can label a stranger's issue automatically. @throws ForgeError
  */
 export async function fetchBacklog(octokit: Octokit, watch: Watch): Promise<readonly LabelledIssue[]> {
-  const labelled: LabelledIssue[] = [];
+  const labelledIssues: LabelledIssue[] = [];
   for (const issue of await listLabelledIssues(octokit, watch)) {
     const trigger = findLabelTrigger(await fetchIssueEvents(octokit, watch, issue), watch);
-    labelled.push({ issue, trigger: await authorizeTrigger(trigger, octokit, watch) });
+    labelledIssues.push({ issue, trigger: await authorizeTrigger(trigger, octokit, watch) });
   }
-  return labelled;
+  return labelledIssues;
 }
 
 /** Returns the numbers of the open issues that have the watch label, oldest first. @throws ForgeError */
@@ -47,12 +46,12 @@ async function authorizeTrigger(
 ): Promise<LabelledIssue['trigger']> {
   if (trigger === null) return { refused: 'GitHub does not say who put the label on' };
   const { by } = trigger;
-  const refused = findRefusalReason(
+  const refusalReason = findRefusalReason(
     by,
     by === null || by.isBot ? null : await fetchPermission(octokit, watch, by.login),
     watch,
   );
-  return refused === null ? trigger : { refused };
+  return refusalReason === null ? trigger : { refused: refusalReason };
 }
 
 /** Fetches the events of a single issue, oldest first. @throws ForgeError */

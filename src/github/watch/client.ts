@@ -12,7 +12,7 @@ import { type Quota, quotasOf, type RateLimit } from '../api/quota.ts';
 import { nullIfNotFound, parseResponse } from '../api/responses.ts';
 import type { GitHubSettings } from '../api/settings.ts';
 import { fetchPermission, type Permission, requireWriteAccess } from '../api/writers.ts';
-import { BlockedClient } from '../blocked/client.ts';
+import { BlockedIssueClient } from '../blocked/client.ts';
 import { PullClient } from '../follow-up/client.ts';
 import { answerMarker } from '../report/marker.ts';
 import { fetchIssueEvents } from './backlog.ts';
@@ -32,9 +32,9 @@ export class WatchClient {
   readonly #octokit: Octokit;
   readonly #quota: Quota;
   readonly #now: () => WallMs;
-  /** `pulls` and `blocked` share this client's rate limit. */
+  /** Clients for pull requests and for blocked issues. Both share this client's rate limit. */
   readonly pulls: PullClient;
-  readonly blocked: BlockedClient;
+  readonly blockedIssues: BlockedIssueClient;
 
   constructor(settings: GitHubSettings, now: () => WallMs, signal?: AbortSignal) {
     this.#now = now;
@@ -42,28 +42,28 @@ export class WatchClient {
     // Do not retry failed requests: the next poll follows soon.
     this.#octokit = createOctokit(settings, { retryDelaysMs: [], signal, now });
     this.pulls = new PullClient(this.#octokit, now, quotasOf(settings.login).graphql);
-    this.blocked = new BlockedClient(this.#octokit, now);
+    this.blockedIssues = new BlockedIssueClient(this.#octokit, now);
     this.#octokit.hook.before('request', () => this.requireQuota());
     installEtagCache(this.#octokit);
   }
 
   get rateLimit(): RateLimit | null {
-    return this.#quota.latest;
+    return this.#quota.latestStatus;
   }
 
-  /** @throws ForgeError if the rate limit is exhausted or its remainder is reserved for the user. */
+  /** @throws ForgeError if the rate limit is exhausted, or if the remaining requests are reserved for the user. */
   requireQuota(): void {
     const now = this.#now();
-    const until = this.#quota.nextPollAt(now);
-    if (until <= now) return;
-    const isBlocked = this.#quota.blockedUntil >= until;
-    const message = isBlocked
+    const nextPollAt = this.#quota.nextPollAt(now);
+    if (nextPollAt <= now) return;
+    const isExhausted = this.#quota.blockedUntil >= nextPollAt;
+    const message = isExhausted
       ? "GitHub's rate limit is used up"
       : 'the rest of the GitHub rate limit is reserved for you';
     throw new ForgeError(
       'rate-limited',
       message,
-      `watching continues at ${formatLocalTime(new Date(until).toISOString())}`,
+      `watching continues at ${formatLocalTime(new Date(nextPollAt).toISOString())}`,
       null,
     );
   }
@@ -74,7 +74,8 @@ export class WatchClient {
   }
 
   /**
-   * Looks up the repository, even after a rename. Checks that this login can read it and can see who has write access.
+   * Looks up the repository, even after a rename. Also checks that this PC's GitHub login has write access, which
+   * GitHub requires for reading other users' permissions.
    */
   async resolveRepository({ id, ...name }: Pick<Watch, 'owner' | 'name' | 'id'>): Promise<ResolvedRepository> {
     const byName = await this.#fetchRepository(`GET /repos/${name.owner}/${name.name}`, name);
@@ -83,7 +84,7 @@ export class WatchClient {
     return repository;
   }
 
-  /** Looks up the watched repository by id, for when another repository has taken over its name. */
+  /** Looks up the watched repository by id. Used when another repository has taken over its name. */
   async #fetchById(name: RepositoryName, id: number): Promise<ResolvedRepository> {
     const repository = await nullIfNotFound(this.#fetchRepository(`GET /repositories/${id}`, name));
     if (repository !== null) return repository;
@@ -92,7 +93,7 @@ export class WatchClient {
     throw new ForgeError('not-found', message, `to watch the new one, run \`peer watch --repo ${slug}\``, 404);
   }
 
-  /** `about` selects the login for the request. */
+  /** Fetches a repository. `about` is the request option that selects which GitHub login sends the request. */
   async #fetchRepository(route: string, about: RepositoryName): Promise<ResolvedRepository> {
     const repository = parseResponse(
       repositorySchema,
@@ -108,7 +109,7 @@ export class WatchClient {
   issueEventSource({ owner, name }: RepositoryName): FeedSource<ListedEvent> {
     const list = this.#octokit.rest.issues.listEventsForRepo;
     return {
-      page: (page, etag) =>
+      fetchPage: (page, etag) =>
         parsePage(listedEventSchema, list({ owner, repo: name, page, per_page: pageSize, headers: ifNoneMatch(etag) })),
       timeOf: (event) => event.created_at,
       idOf: ({ id }) => `${id}`,
@@ -124,13 +125,14 @@ export class WatchClient {
     const list = this.#octokit.rest.issues.listCommentsForRepo;
     const order = { sort: 'updated', direction: 'desc', per_page: pageSize } as const;
     return {
-      page: (page, etag) =>
+      fetchPage: (page, etag) =>
         parsePage(commentSchema, list({ owner, repo: name, ...order, page, headers: ifNoneMatch(etag) })),
       timeOf: (comment) => comment.updated_at,
       idOf: ({ id, updated_at }) => `${id} ${updated_at}`,
     };
   }
 
+  /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
   isSolved(repository: RepositoryName, issue: number, pulls: readonly number[]): Promise<boolean> {
     return isSolved(this.#octokit, repository, issue, pulls);
   }
@@ -146,7 +148,9 @@ export class WatchClient {
     text: string,
   ): Promise<void> {
     const marker = answerMarker(target.comment ?? target.issue);
-    await new IssueClient(this.#octokit, name).commentOnce(target.issue, [{ marker, body: `${marker}\n${text}` }]);
+    await new IssueClient(this.#octokit, name).postMissingComments(target.issue, [
+      { marker, body: `${marker}\n${text}` },
+    ]);
   }
 
   /** Adds a reaction to the comment, or to the issue if `comment` is null. Idempotent per login. */

@@ -1,15 +1,17 @@
 /** The intent of the text after `/peer`. */
 export interface CommandIntent {
   readonly type: 'start' | 'stop';
-  /** True if `type` is only a guess. A wrong guess costs money or work, so the mesh asks the user to clarify. */
+  /**
+   * True if `type` is only a guess. A wrong guess wastes money or discards work, so the mesh asks the user to clarify.
+   */
   readonly isVague: boolean;
   /** True if the text starts or resumes work without any instructions. */
-  readonly isPlain: boolean;
+  readonly isBareCommand: boolean;
 }
 
 /**
- * Stop commands, including other languages and common typos. Matches whole words only, so not `AbortError` or
- * `stopwatch`.
+ * Matches a word that means "stop", including other languages and common typos. Does not match longer words such as
+ * `AbortError` or `stopwatch`.
  */
 const stopPattern = new RegExp(
   `^(?:${[
@@ -40,33 +42,35 @@ const meshWords = toWordSet('task tasks work working job jobs run runs running a
 /** Words that ask for status information. */
 const statusWords = toWordSet('log logs status cost costs');
 
-/** Only this many characters are classified. A longer line describes work, whatever follows. */
+/** Only this many characters are classified, which is enough to tell a command from a description of work. */
 const maxClassifiedLength = 500;
 
 /**
- * Classifies the text after `/peer`. Text that begins like a stop command or a remark counts as a work description only
- * if it has enough content words: `stop the page from jumping` does, `stop it` does not. Any other text describes work,
- * unless it is a question or refers only to the mesh itself, such as `delete the task` or `show logs`. Pure.
+ * Classifies the text after `/peer` as a start or a stop.
+ *
+ * Text that starts with a stop word or a remark describes work only if it has enough content words: `stop the page from
+ * jumping` describes work, but `stop it` is a stop. Any other text describes work, unless it is a question or refers
+ * only to the mesh, such as `show logs`.
  */
 export function classifyIntent(line: string): CommandIntent {
   const text = line.slice(0, maxClassifiedLength);
   const words = tokenize(text);
   const [firstWord] = words;
   if (firstWord === undefined)
-    return { type: 'start', isVague: /[?\p{Extended_Pictographic}]/u.test(text), isPlain: true };
+    return { type: 'start', isVague: /[?\p{Extended_Pictographic}]/u.test(text), isBareCommand: true };
   const startsWithStop = stopPattern.test(firstWord);
   if (startsWithStop || remarkPattern.test(firstWord)) {
     const clauses = text.split(/[.,;:!?](?:\s|$)|\bbecause\b/i).map(tokenize);
     const [firstClause = []] = clauses.filter(({ length }) => length > 0);
     const isStop = startsWithStop && firstClause.every((word) => stopPattern.test(word) || meshWords.has(word));
     const isWork = !isStop && words.filter((word) => !meshWords.has(word)).length >= 4;
-    return { type: startsWithStop && !isWork ? 'stop' : 'start', isVague: !isStop && !isWork, isPlain: false };
+    return { type: startsWithStop && !isWork ? 'stop' : 'start', isVague: !isStop && !isWork, isBareCommand: false };
   }
   const isPlain = startPattern.test(firstWord) && words.slice(1).every((word) => meshWords.has(word));
   const contentWords = words.filter((word) => !meshWords.has(word) && !statusWords.has(word) && !/^\d+$/.test(word));
   const describesWork = startPattern.test(firstWord) || contentWords.length > 1;
   const isQuestion = /\?[\s*_!?]*$/.test(text) && !/^\W*(?:can|could|would|will)\b/i.test(text);
-  return { type: 'start', isVague: !isPlain && (!describesWork || isQuestion), isPlain };
+  return { type: 'start', isVague: !isPlain && (!describesWork || isQuestion), isBareCommand: isPlain };
 }
 
 const segmenter = new Intl.Segmenter('en', { granularity: 'word' });

@@ -25,13 +25,14 @@ export type IssueEvent =
   | (BaseEvent & { readonly type: 'closed' })
   | (BaseEvent & {
       readonly type: 'comment';
+      /** The comment's id. */
       readonly comment: number;
       readonly body: string;
       /**
-       * The body before an edit. Null for a new comment, and for a polled comment, because the API omits the previous
-       * body.
+       * The comment's body before an edit. Null for a new comment. Also null for a polled comment, because the REST API
+       * does not return the previous body.
        */
-      readonly before: string | null;
+      readonly previousBody: string | null;
     });
 
 const accountSchema = z.object({ login: z.string(), id: z.int(), type: z.string() });
@@ -80,9 +81,10 @@ export function fromListedEvent({ id, event, actor, created_at: at, label, issue
 }
 
 /**
- * Converts a polled comment. Returns null if its URL has an unknown format. A poll does not show what an edit changed,
- * so the event gets the comment's creation time. An edit therefore starts no work if the issue has had a task since
- * that time.
+ * Converts a polled comment to an event. Returns null if the comment's URL has an unknown format.
+ *
+ * A poll does not show what an edit changed, so the event gets the comment's creation time. As a result, editing a
+ * comment starts no work if the issue has had a task since the comment was created.
  */
 export function fromComment(comment: WatchedComment): IssueEvent | null {
   const [, kind, number] = /\/(issues|pull)\/(\d+)#[^/]*$/.exec(comment.html_url) ?? [];
@@ -95,7 +97,7 @@ const toCommentEvent = (
   { id, user, body, updated_at }: WatchedComment,
   issue: number,
   at: WallMs,
-  before: string | null,
+  previousBody: string | null,
 ): IssueEvent => ({
   type: 'comment',
   id: `comment ${id} ${updated_at}`,
@@ -104,7 +106,7 @@ const toCommentEvent = (
   at,
   comment: id,
   body: body ?? '',
-  before,
+  previousBody,
 });
 
 const repositorySchema = z.object({ id: z.int(), name: z.string(), owner: z.object({ login: z.string() }) });
@@ -133,6 +135,7 @@ const payloadSchema = z.union([
   }),
 ]);
 
+/** A parsed webhook: the repository that it concerns, and its event. */
 export interface WebhookDelivery {
   readonly owner: string;
   readonly name: string;

@@ -9,8 +9,11 @@ export interface Page<Item> {
 
 /** Access to a paginated list that GitHub sorts by time. */
 export interface FeedSource<Item> {
-  /** Returns null if the page still has this ETag. A 304 response does not count against the rate limit. */
-  readonly page: (pageNumber: number, etag: string | null) => Promise<Page<Item> | null>;
+  /**
+   * Fetches a page. Returns null if the page still has this ETag. Such a 304 response does not count against the rate
+   * limit.
+   */
+  readonly fetchPage: (pageNumber: number, etag: string | null) => Promise<Page<Item> | null>;
   readonly timeOf: (item: Item) => WallMs;
   /** Returns an id that is stable until the item changes. */
   readonly idOf: (item: Item) => string;
@@ -19,7 +22,9 @@ export interface FeedSource<Item> {
 /** Each read overlaps the previous read by this duration, because GitHub may list items out of order. */
 const overlapMs = 5 * 60_000;
 
-/** Incrementally reads the new items of a paginated list. */
+/**
+ * Incrementally reads the new items of a paginated list. The caller commits each read after it has handled the items.
+ */
 export class Feed<Item> {
   readonly #source: FeedSource<Item>;
   #etag: string | null = null;
@@ -32,24 +37,24 @@ export class Feed<Item> {
   }
 
   /**
-   * Returns the items since the last `commit`, but none older than `start`. Later reads return the same items again
-   * until the caller calls `commit`. `isUnchanged` is true if GitHub answered 304.
+   * Returns the items that are not committed yet and not older than `notBefore`. Later reads return the same items
+   * again until the caller calls `commit`. `isUnchanged` is true if GitHub answered 304.
    */
   async read(
-    start: WallMs,
+    notBefore: WallMs,
   ): Promise<{ readonly items: readonly Item[]; readonly isUnchanged: boolean; readonly commit: () => void }> {
-    const since = Math.max(start, this.#newestAt - overlapMs);
+    const since = Math.max(notBefore, this.#newestAt - overlapMs);
     const items: Item[] = [];
     let etag = this.#etag;
     let isUnchanged = true;
     for (let pageNumber = 1; ; pageNumber += 1) {
-      const page = await this.#source.page(pageNumber, pageNumber === 1 ? etag : null);
+      const page = await this.#source.fetchPage(pageNumber, pageNumber === 1 ? etag : null);
       if (page === null) break;
       isUnchanged = false;
       if (pageNumber === 1) etag = page.etag;
-      const recent = page.items.filter((item) => this.#source.timeOf(item) >= since);
-      items.push(...recent);
-      if (recent.length < page.items.length || !page.hasNext) break;
+      const recentItems = page.items.filter((item) => this.#source.timeOf(item) >= since);
+      items.push(...recentItems);
+      if (recentItems.length < page.items.length || !page.hasNext) break;
     }
     return {
       items: items.filter((item) => !this.#committedIds.has(this.#source.idOf(item))),
@@ -62,7 +67,7 @@ export class Feed<Item> {
     this.#etag = etag;
     if (items.length === 0) return;
     this.#newestAt = Math.max(this.#newestAt, ...items.map(this.#source.timeOf));
-    const recent = items.filter((item) => this.#source.timeOf(item) >= wallMs(this.#newestAt - overlapMs));
-    this.#committedIds = new Set(recent.map(this.#source.idOf));
+    const recentItems = items.filter((item) => this.#source.timeOf(item) >= wallMs(this.#newestAt - overlapMs));
+    this.#committedIds = new Set(recentItems.map(this.#source.idOf));
   }
 }

@@ -9,11 +9,11 @@ import type { IssueEvent } from './events.ts';
 import type { TriggerHistory } from './history.ts';
 import {
   clarifyIfAnswer,
+  findStoppedPull,
   type IssueRound,
-  isDuringWork,
+  isInstructionDuringWork,
   isUnhandled,
   latestPerIssue,
-  pullStoppedAt,
   relevantSince,
   type TriggerEvent,
   toTrigger,
@@ -27,8 +27,11 @@ export interface EventContext {
   isSpecialty(name: string): boolean;
   /** Returns all tasks of the issue. */
   rounds(issue: number): readonly IssueRound[];
-  permission(login: string): Promise<Permission>;
-  /** Whether other issues must be closed first. If so, also posts a comment about that on the issue. */
+  fetchPermission(login: string): Promise<Permission>;
+  /**
+   * Whether the issue must wait until other issues are closed. If so, also posts a comment on the issue that explains
+   * the wait.
+   */
   isBlocked(issue: number): Promise<boolean>;
   /** Whether the limit of open tasks has been reached. */
   isFull(): boolean;
@@ -36,18 +39,21 @@ export interface EventContext {
   postpone(issue: number): void;
   /** Starts work on the issue. Returns null on success, or the reason for the refusal. */
   start(trigger: TriggerEvent): Promise<string | null>;
-  /** Returns the follow-up tasks of a pull request, whose agents receive its comments. If absent, `rounds` is used. */
+  /**
+   * Returns the follow-up tasks of a pull request. Comments are forwarded to the agents of these tasks. Defaults to
+   * `rounds`.
+   */
   readonly followUps?: (pull: number) => readonly IssueRound[];
-  /** Sends the comment as a note to the running agent. If no agent is running, the comment starts other work later. */
+  /** Forwards the comment to the running agent. If no agent is running, the comment starts a new task later. */
   sendNote(trigger: TriggerEvent): Promise<void>;
   /** Cancels the issue's open task. */
   stop(trigger: TriggerEvent): Promise<void>;
   /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
   isSolved(issue: number): Promise<boolean>;
-  /** Whether the pull request was open at this time. */
+  /** Whether the pull request was open at the time `at`. */
   wasOpen(pull: number, at: WallMs): Promise<boolean>;
   /** Replies to the trigger's comment at most once. */
-  answer(trigger: TriggerEvent, text: string): Promise<void>;
+  reply(trigger: TriggerEvent, text: string): Promise<void>;
   /** Adds a reaction on GitHub that shows whether the trigger was accepted. Never throws. */
   react(trigger: TriggerEvent, isAccepted: boolean): Promise<void>;
   /** Notifies the owner of the mesh. `refusal` is null if the trigger was accepted. */
@@ -67,36 +73,42 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
   const triggers = events
     .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
     .map((trigger) => clarifyIfAnswer(trigger, context.rounds(trigger.issue)));
-  const issues = new Set(triggers.filter(needsAction).map(({ issue }) => issue));
-  const authorized: TriggerEvent[] = [];
-  // Include triggers that were already handled. For example, re-adding a label cancels its removal.
-  const relevant = triggers.filter(({ issue }) => issues.has(issue));
-  const allChecked = await tryEach(relevant, async (trigger) => {
+  const actionableIssues = new Set(triggers.filter(needsAction).map(({ issue }) => issue));
+  const authorizedTriggers: TriggerEvent[] = [];
+  // Include triggers that were already handled, because a later trigger overrides an earlier one: re-adding a label
+  // undoes its removal.
+  const relevantTriggers = triggers.filter(({ issue }) => actionableIssues.has(issue));
+  const allChecked = await tryEach(relevantTriggers, async (trigger) => {
     const { by, event, issue } = trigger;
     if (event === 'closed') {
-      // Anyone who may close an issue may also stop its work. Skip issues closed by the mesh's own merge: they may have
-      // other tasks.
-      if (!(await context.isSolved(issue))) authorized.push(trigger);
+      // Closing an issue stops its work and needs no permission check. Do not stop if the mesh's own merged pull
+      // request closed the issue, because the issue may have other tasks.
+      if (!(await context.isSolved(issue))) authorizedTriggers.push(trigger);
       return;
     }
-    const refusal = findRefusalReason(by, by === null || by.isBot ? null : await context.permission(by.login), watch);
-    if (refusal === null) authorized.push(trigger);
+    const refusal = findRefusalReason(
+      by,
+      by === null || by.isBot ? null : await context.fetchPermission(by.login),
+      watch,
+    );
+    if (refusal === null) authorizedTriggers.push(trigger);
     else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
   });
-  // The latest authorized trigger wins. Give up for now, because it may be one whose permission check failed.
+  // Apply nothing if a permission check failed. The latest authorized trigger wins, and the unchecked trigger may be
+  // the latest.
   if (!allChecked) return false;
-  const unambiguous = authorized.filter(({ isVague }) => !isVague);
-  for (const trigger of unambiguous) context.history.add(trigger);
-  const allApplied = await tryEach(latestPerIssue(unambiguous), (trigger) => applyTrigger(context, trigger));
-  const allAnswered = await tryEach(latestPerIssue(authorized), async (trigger) => {
+  const clearTriggers = authorizedTriggers.filter(({ isVague }) => !isVague);
+  for (const trigger of clearTriggers) context.history.add(trigger);
+  const allApplied = await tryEach(latestPerIssue(clearTriggers), (trigger) => applyTrigger(context, trigger));
+  const allAnswered = await tryEach(latestPerIssue(authorizedTriggers), async (trigger) => {
     const reply = replyFor(trigger);
-    if (reply !== null) await context.answer(trigger, reply);
+    if (reply !== null) await context.reply(trigger, reply);
   });
   const recipientsOf = context.followUps ?? context.rounds;
-  const noteTriggers = triggers.filter((trigger) => isDuringWork(trigger, recipientsOf(trigger.issue)));
+  const noteTriggers = triggers.filter((trigger) => isInstructionDuringWork(trigger, recipientsOf(trigger.issue)));
   const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
     const { by } = trigger;
-    const permission = by === null || by.isBot ? null : await context.permission(by.login);
+    const permission = by === null || by.isBot ? null : await context.fetchPermission(by.login);
     if (findRefusalReason(by, permission, watch) !== null) return;
     await context.sendNote(trigger);
     await context.react(trigger, true);
@@ -124,21 +136,21 @@ async function startOrStop(context: EventContext, trigger: TriggerEvent): Promis
     return null;
   }
   if (await resumesStoppedPull(context, trigger)) return null;
-  // `/peer` on a blocked issue overrides the block.
+  // Only a label waits for blocking issues. A `/peer` comment starts the work anyway.
   return trigger.event === 'label' && (await context.isBlocked(trigger.issue)) ? null : context.start(trigger);
 }
 
 /**
- * Whether the trigger only resumes stopped work on an open pull request. In that case no new task may start, because it
+ * Whether the trigger only resumes stopped work on an open pull request. Resuming must not start a new task, which
  * would open a second pull request.
  */
 async function resumesStoppedPull(
   { history, rounds, wasOpen }: EventContext,
-  { issue, at, isPlain }: TriggerEvent,
+  { issue, at, isBareCommand }: TriggerEvent,
 ): Promise<boolean> {
   const stoppedAt = history.stoppedAt(issue, at);
-  if (!isPlain || stoppedAt === null) return false;
-  const pull = pullStoppedAt(stoppedAt, rounds(issue));
+  if (!isBareCommand || stoppedAt === null) return false;
+  const pull = findStoppedPull(stoppedAt, rounds(issue));
   return pull !== null && wasOpen(pull, at);
 }
 

@@ -7,8 +7,8 @@ type PastTrigger = Pick<TriggerEvent, 'type' | 'at'>;
 const maxIssues = 5_000;
 
 /**
- * In-memory history of the authorized start and stop requests of each issue. It is not persisted: GitHub keeps the
- * events, and a PC refetches them when it starts polling.
+ * In-memory history of the authorized triggers (start and stop requests) of each issue. The history is not persisted:
+ * GitHub keeps the events, and a PC refetches them when it starts polling.
  */
 export class TriggerHistory {
   /** Keyed by issue number, oldest first. */
@@ -22,9 +22,9 @@ export class TriggerHistory {
     setBounded(this.#triggersByIssue, issue, sorted, maxIssues);
   }
 
-  /** Returns the time of the last trigger before `until` if that trigger was a stop, otherwise null. */
-  stoppedAt(issue: number, until = Number.POSITIVE_INFINITY): WallMs | null {
-    const latest = this.#triggersByIssue.get(issue)?.findLast(({ at }) => at < until);
+  /** Returns the time of the last trigger before `before` if that trigger was a stop, otherwise null. */
+  stoppedAt(issue: number, before = Number.POSITIVE_INFINITY): WallMs | null {
+    const latest = this.#triggersByIssue.get(issue)?.findLast(({ at }) => at < before);
     return latest?.type === 'stop' ? latest.at : null;
   }
 
@@ -34,7 +34,7 @@ export class TriggerHistory {
   }
 
   /** Returns the time at which a user last resumed the issue's work after a stop. */
-  continuedAt(issue: number): WallMs | null {
+  resumedAt(issue: number): WallMs | null {
     const triggers = this.#triggersByIssue.get(issue) ?? [];
     return triggers.findLast(({ type }, index) => type === 'start' && triggers[index - 1]?.type === 'stop')?.at ?? null;
   }

@@ -8,8 +8,11 @@ import { runGraphql } from '../api/graphql.ts';
 import { IssueClient } from '../api/issue-client.ts';
 import { nullIfNotFound } from '../api/responses.ts';
 
-/** Uses GraphQL because the REST API reports only the commit that closed an issue, not the pull request. */
-const query = `query Closer($owner: String!, $name: String!, $number: Int!) {
+/**
+ * Queries what closed an issue. Uses GraphQL because the REST API reports only the closing commit, not the pull
+ * request.
+ */
+const closerQueryText = `query Closer($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) {
     issue(number: $number) {
       timelineItems(itemTypes: [CLOSED_EVENT], last: 1) {
@@ -19,10 +22,10 @@ const query = `query Closer($owner: String!, $name: String!, $number: Int!) {
   }
 }`;
 
-/** All fields are absent if the closer is not a pull request. */
+/** The pull request that closed the issue. All fields are absent if something else, such as a commit, closed it. */
 const closerSchema = z.object({ number: z.int(), headRefName: z.string(), isCrossRepository: z.boolean() }).partial();
 const nodeSchema = z.object({ closer: closerSchema.nullish() }).nullable();
-const schema = z
+const closerResponseSchema = z
   .object({
     repository: z.object({
       issue: z.object({ timelineItems: z.object({ nodes: z.array(nodeSchema).nullable() }) }),
@@ -31,8 +34,8 @@ const schema = z
   .transform(({ repository }) => repository.issue.timelineItems.nodes?.at(-1)?.closer ?? null);
 
 const closerQuery = {
-  query,
-  schema,
+  query: closerQueryText,
+  schema: closerResponseSchema,
   problem: 'GitHub does not say what closed the issue',
   fix: 'let the token read issues and pull requests',
 };

@@ -8,18 +8,18 @@ export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'ba
 
 /** The mesh operations that the watcher depends on. */
 export interface WatcherMesh extends PullMesh {
-  /**
-   * Lists all watches. `isOurs`: this PC is the poller. `isLeft`: an unreachable partition of the mesh polls the
-   * repository and handles its issues.
-   */
+  /** Lists all watched repositories. */
   watches(): readonly {
     readonly key: WatchKey;
     readonly watch: Watch;
+    /** Whether this PC polls the repository. */
     readonly isOurs: boolean;
+    /** Set if polling is left to a peer on a newer release that shares no protocol version with this peer. */
     readonly isLeft?: true;
   }[];
   /** Advertises which watched repositories this PC can currently poll. */
   advertisePollable(keys: readonly WatchKey[]): Promise<void>;
+  /** Returns all tasks with this key. */
   rounds(key: TaskKey): readonly IssueRound[];
   /** Returns the issues of a repository that have an open task. */
   openIssues(repository: RepositoryName): readonly number[];

@@ -18,25 +18,28 @@ const codeSpanPattern = /^ {0,3}`(\/peer[^`]*)`[ \t]*$/i;
 const markdown = new MarkdownIt('commonmark');
 
 /**
- * Parses the first line of a comment that starts with `/peer`. Ignores code blocks, quotes, lists and HTML comments,
- * because users paste and quote text from others.
+ * Parses the first `/peer` line of a comment. Ignores code blocks, quotes, lists and HTML comments, because users paste
+ * and quote text from others.
  *
  * - `/peer` starts work.
- * - `/peer backend: use the new client` starts work on a PC with this specialty. Agents read the whole comment.
+ * - `/peer backend: use the new client` starts work on a PC with the specialty `backend`.
  * - `/peer stop` cancels the work.
- * - `/peer stpo the last one` is vague.
- * - `/peer` in backticks is vague. So is `/peer` directly below a quote or list, which GitHub renders as part of that
- *   block.
+ *
+ * These lines are ambiguous, and set `isVague`:
+ *
+ * - `/peer stpo the last one`
+ * - `/peer` in backticks
+ * - `/peer` directly below a quote or list, which GitHub renders as part of the quote or list
  */
 export function parsePeerCommand(comment: string, isSpecialty: (name: string) => boolean): PeerCommand | null {
   // Chat apps add invisible characters, and Chinese and Japanese keyboards type a full-width slash.
   const text = stripInvisible(comment).replaceAll(/\uFF0F(?=peer)/gi, '/');
   if (!/^ {0,3}[`*_]{0,3}\/peer/im.test(text)) return null;
-  for (const { line, isClear } of findCandidateLines(text)) {
+  for (const { line, isUnambiguous } of findCandidateLines(text)) {
     const command = commandPattern.test(line)
       ? parseCommandArguments(line.replace(commandPattern, ''), isSpecialty)
       : parseNearMiss(line);
-    if (command !== null) return isClear ? command : { ...command, isVague: true };
+    if (command !== null) return isUnambiguous ? command : { ...command, isVague: true };
   }
   return null;
 }
@@ -49,12 +52,13 @@ function parseNearMiss(line: string): PeerCommand | null {
   if (!nearMissPattern.test(line)) return null;
   const intent = classifyIntent(line.replace(nearMissPattern, ''));
   if (intent.type === 'stop') return intent.isVague ? null : { ...intent, specialties: [] };
-  return intent.isPlain ? { ...intent, isVague: true, specialties: [] } : null;
+  return intent.isBareCommand ? { ...intent, isVague: true, specialties: [] } : null;
 }
 
 interface CandidateLine {
   readonly line: string;
-  readonly isClear: boolean;
+  /** False if the line is in backticks or continues a quote or list, so the user may not mean it as a command. */
+  readonly isUnambiguous: boolean;
 }
 
 /**
@@ -70,23 +74,28 @@ function findCandidateLines(comment: string): readonly CandidateLine[] {
     if (level === 1)
       return content.split('\n').map((line) => {
         const [, code] = codeSpanPattern.exec(line) ?? [];
-        return { line: code ?? line, isClear: code === undefined };
+        return { line: code ?? line, isUnambiguous: code === undefined };
       });
-    // The paragraph is inside a quote or list. Only its lazy continuation lines have no marker or indentation.
+    // The paragraph is inside a quote or list. Keep only its lines without a marker or indentation, which CommonMark
+    // calls lazy continuation lines.
     const continuationLines = source.slice(...(map ?? [0, 0])).filter((line) => /^\/peer/i.test(line));
-    return continuationLines.map((line) => ({ line, isClear: false }));
+    return continuationLines.map((line) => ({ line, isUnambiguous: false }));
   });
 }
 
 function parseCommandArguments(text: string, isSpecialty: (name: string) => boolean): PeerCommand {
   const argumentText = text.replace(/^\s*:/, '').trim();
   const [prefix = ''] = argumentText.split(':', 1);
-  // Treat the prefix as specialties only if all names are known: `note: …` must not wait for a PC with the specialty
-  // `note`.
+  // Treat the text before the colon as specialties only if every name is a known specialty. Otherwise `/peer note: …`
+  // would wait for a PC with the specialty `note`.
   const names = prefix
     .toLowerCase()
     .split(',')
     .map((name) => name.trim());
   if (!names.every(isSpecialty)) return { ...classifyIntent(argumentText), specialties: [] };
-  return { ...classifyIntent(argumentText.slice(prefix.length)), isPlain: false, specialties: [...new Set(names)] };
+  return {
+    ...classifyIntent(argumentText.slice(prefix.length)),
+    isBareCommand: false,
+    specialties: [...new Set(names)],
+  };
 }

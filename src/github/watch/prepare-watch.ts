@@ -6,7 +6,7 @@ import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { nullIfNotFound, parseResponse } from '../api/responses.ts';
 import { requireWriteAccess } from '../api/writers.ts';
-import { autoMergeProblem } from '../follow-up/auto-merge.ts';
+import { findAutoMergeProblem } from '../follow-up/auto-merge.ts';
 import { listLabelledIssues } from './backlog.ts';
 
 export const defaultLabel = 'peer';
@@ -17,6 +17,7 @@ export interface WatchOptions extends RepositoryName {
   /** Logins of the bots that may start work. */
   readonly bots?: readonly string[];
   readonly budgetUsd?: number;
+  /** Base branch for pull requests. */
   readonly base?: string;
   readonly autoMerge?: boolean;
   /** Whether to also submit the issues that already have the label. */
@@ -34,8 +35,8 @@ const repositorySchema = z.object({
 const accountSchema = z.object({ login: z.string(), id: z.int(), type: z.string() });
 
 /**
- * Checks that this PC's login can watch the repository, and creates the label if it is missing. `currentWatch` is the
- * existing watch with that name, if any. @throws ForgeError
+ * Validates a watch request, and returns the watch and notices for the user. Creates the label on GitHub if it is
+ * missing. `currentWatch` is the existing watch of a repository with the same name, if any. @throws ForgeError
  */
 export async function prepareWatch(
   octokit: Octokit,
@@ -46,43 +47,43 @@ export async function prepareWatch(
   const { data, headers } = await rest.repos.get({ owner, repo });
   const repository = parseResponse(repositorySchema, data);
   // Ignore the existing watch if another repository has taken over its name.
-  const existing = currentWatch?.id === undefined || currentWatch.id === repository.id ? currentWatch : null;
+  const existingWatch = currentWatch?.id === undefined || currentWatch.id === repository.id ? currentWatch : null;
   const canonicalName = { owner: repository.owner.login, name: repository.name };
   const repoParams = { owner: canonicalName.owner, repo: canonicalName.name };
   const slug = `${canonicalName.owner}/${canonicalName.name}`;
   if (repository.archived === true) throw invalidError(`${slug} is archived`, 'nobody can change it');
   if (repository.has_issues === false) throw invalidError(`${slug} has no issues`, 'enable them in its settings');
   await requireWriteAccess(octokit, canonicalName);
-  const effectiveLabel = label || existing?.label || defaultLabel;
+  const effectiveLabel = label || existingWatch?.label || defaultLabel;
   const allowedBots =
     bots === undefined
-      ? (existing?.bots ?? [])
+      ? (existingWatch?.bots ?? [])
       : await Promise.all(bots.map((login) => resolveBot(rest, login, canonicalName)));
-  const isSameLabel = existing !== null && existing.label.toLowerCase() === effectiveLabel.toLowerCase();
+  const isSameLabel = existingWatch !== null && existingWatch.label.toLowerCase() === effectiveLabel.toLowerCase();
   if (base !== undefined && (await nullIfNotFound(rest.git.getRef({ ...repoParams, ref: `heads/${base}` }))) === null)
     throw invalidError(`${slug} has no branch ${base}`, 'check --base');
   const watch = {
-    // Preserve fields that a newer version has added.
-    ...existing,
+    // Preserve unknown fields, which a newer version of issue-mesh may have written.
+    ...existingWatch,
     ...(base !== undefined && { base }),
     ...(autoMerge !== undefined && { autoMerge }),
     ...canonicalName,
     id: repository.id,
     label: effectiveLabel,
     bots: allowedBots,
-    budgetUsd: budgetUsd ?? existing?.budgetUsd ?? null,
-    // If the label changed, earlier events were not meant to start work.
-    since: isSameLabel ? existing.since : serverTimeOf(headers),
+    budgetUsd: budgetUsd ?? existingWatch?.budgetUsd ?? null,
+    // If the label changed, ignore earlier events: nobody added the new label in order to start work.
+    since: isSameLabel ? existingWatch.since : serverTimeOf(headers),
   };
-  // These steps follow all validation, because `ensureLabel` may create the label.
-  const mergeProblem = autoMerge === true ? autoMergeProblem(data) : null;
+  // Keep all validation above this point, because `ensureLabel` may change the repository.
+  const mergeProblem = autoMerge === true ? findAutoMergeProblem(data) : null;
   const notes = await ensureLabel(rest, repoParams, effectiveLabel);
   const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(octokit, watch);
-  if (backlogIssues.length > 0) notes.push(formatBacklogNote(backlogIssues.length));
+  if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
   return { watch, notes: mergeProblem === null ? notes : [...notes, mergeProblem] };
 }
 
-function formatBacklogNote(count: number): string {
+function formatBacklogNotice(count: number): string {
   const [subject, pronoun] = count === 1 ? ['an open issue has', 'it'] : [`${count} open issues have`, 'them'];
   return `${subject} the label already: the same command with --backlog starts work on ${pronoun}`;
 }
@@ -91,9 +92,9 @@ type RestApi = Octokit['rest'];
 type RepoParams = { readonly owner: string; readonly repo: string };
 
 /**
- * Resolves a bot name to its account. `@renovate` means `renovate[bot]`, the login of the app "renovate". GitHub does
- * not let an app take the name of someone else's account, so both names have the same owner. `about` selects the login
- * for the request.
+ * Resolves a bot name to its account. `@renovate` also matches `renovate[bot]`, the login of the GitHub App. This is
+ * safe, because GitHub does not let an app take the name of someone else's account. `about` is the request option that
+ * selects which GitHub login sends the request.
  */
 async function resolveBot(rest: RestApi, input: string, about: RepositoryName): Promise<Watch['bots'][number]> {
   const login = input.replace(/^@/, '');
@@ -108,6 +109,7 @@ async function resolveBot(rest: RestApi, input: string, about: RepositoryName): 
   );
 }
 
+/** Creates the label if it is missing. Returns notices for the user. */
 async function ensureLabel(rest: RestApi, repoParams: RepoParams, label: string): Promise<string[]> {
   try {
     await rest.issues.getLabel({ ...repoParams, name: label });

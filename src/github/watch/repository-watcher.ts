@@ -45,19 +45,19 @@ export class RepositoryWatcher {
   readonly #mesh: WatcherMesh;
   readonly #now: () => WallMs;
   readonly #onTrigger: TriggerListener;
-  readonly #permissions = new Map<string, { readonly permission: Permission; readonly until: number }>();
-  readonly #follower: Follower;
+  readonly #permissionCache = new Map<string, { readonly permission: Permission; readonly expiresAt: number }>();
+  readonly #pullFollower: Follower;
   readonly #history = new TriggerHistory();
-  readonly #blocked: BlockedIssues;
-  readonly #pulls: PullCommands;
+  readonly #blockedIssues: BlockedIssues;
+  readonly #pullCommands: PullCommands;
   #refusals: readonly RejectedTrigger[] = [];
-  /** All events of the issues that could not start because too many tasks are open. The next poll retries them. */
+  /** Events of the issues that could not start because too many tasks are open. The next poll retries these events. */
   #postponedEvents: readonly IssueEvent[] = [];
   readonly #postponedIssues = new Set<number>();
-  readonly #events: Feed<ListedEvent>;
-  readonly #comments: Feed<WatchedComment>;
+  readonly #issueEventFeed: Feed<ListedEvent>;
+  readonly #commentFeed: Feed<WatchedComment>;
   watch: Watch;
-  lastLookAt: WallMs | null = null;
+  lastPollAt: WallMs | null = null;
 
   constructor(watch: Watch, client: WatchClient, baseMesh: WatcherMesh, now: () => WallMs, onTrigger: TriggerListener) {
     const mesh = watch.formerly === undefined ? baseMesh : withFormerName(baseMesh, watch.formerly);
@@ -68,35 +68,35 @@ export class RepositoryWatcher {
     this.#onTrigger = onTrigger;
     const isAuthorized = async (login: string): Promise<boolean> =>
       !login.endsWith('[bot]') && hasWriteAccess(await this.#permissionOf(login));
-    const parseClearCommand = (body: string): PeerCommand | null => {
+    const parseUnambiguousCommand = (body: string): PeerCommand | null => {
       const command = isOwnComment(body) ? null : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
       return command?.isVague ? null : command;
     };
-    const describesWork = ({ type, isPlain }: PeerCommand): boolean => type === 'start' && !isPlain;
-    this.#follower = new Follower({
+    const describesWork = ({ type, isBareCommand }: PeerCommand): boolean => type === 'start' && !isBareCommand;
+    this.#pullFollower = new Follower({
       client: client.pulls,
       mesh,
       now,
       canRequestWork: isAuthorized,
-      isRequest: (body) => {
-        const command = parseClearCommand(body);
+      isWorkRequest: (body) => {
+        const command = parseUnambiguousCommand(body);
         return command !== null && describesWork(command);
       },
       handleCommand: async (issue, { by, body, at }, isReply) => {
-        const command = parseClearCommand(body);
+        const command = parseUnambiguousCommand(body);
         if (command === null || describesWork(command)) return false;
         const isRecent = at >= relevantSince(this.watch, this.#now());
         if (isRecent && (await isAuthorized(by))) this.#history.add({ issue, type: command.type, at });
         return command.type === 'stop' || (!isReply && !body.trim().includes('\n'));
       },
-      adopted: (repository) => this.#pulls.adopted(repository),
-      continuedAt: (issue) => this.#history.continuedAt(issue),
+      listAdoptedPulls: (repository) => this.#pullCommands.listAdoptedPulls(repository),
+      lastResumedAt: (issue) => this.#history.resumedAt(issue),
       isStopped: ({ number, askedAt }) => (this.#history.stoppedAt(number) ?? 0) > askedAt,
     });
-    this.#pulls = new PullCommands({ client: client.pulls, mesh, history: this.#history, now });
-    this.#blocked = new BlockedIssues({ client: client.blocked, rounds: (key) => mesh.rounds(key) });
-    this.#events = new Feed(client.issueEventSource(watch));
-    this.#comments = new Feed(client.commentSource(watch));
+    this.#pullCommands = new PullCommands({ client: client.pulls, mesh, history: this.#history, now });
+    this.#blockedIssues = new BlockedIssues({ client: client.blockedIssues, roundsOf: (key) => mesh.rounds(key) });
+    this.#issueEventFeed = new Feed(client.issueEventSource(watch));
+    this.#commentFeed = new Feed(client.commentSource(watch));
   }
 
   /** Recently rejected triggers, newest first. */
@@ -106,15 +106,15 @@ export class RepositoryWatcher {
 
   /** Why auto-merge does not work for the mesh's pull requests although it was requested, or null. */
   get mergeProblem(): string | null {
-    return this.#follower.mergeProblem;
+    return this.#pullFollower.autoMergeProblem;
   }
 
   /** Returns the watch with the repository's current name. @throws ForgeError if this PC cannot poll the repository. */
   async checkAccess(): Promise<Watch> {
     const { watch } = this;
     const resolved = await this.#client.resolveRepository(watch);
-    const formerly = watchKeyOf(resolved) === watchKeyOf(watch) ? {} : { formerly: watchKeyOf(watch) };
-    return { ...watch, ...resolved, ...formerly };
+    const formerNameField = watchKeyOf(resolved) === watchKeyOf(watch) ? {} : { formerly: watchKeyOf(watch) };
+    return { ...watch, ...resolved, ...formerNameField };
   }
 
   /**
@@ -123,27 +123,27 @@ export class RepositoryWatcher {
    */
   async poll(): Promise<Watch> {
     const since = relevantSince(this.watch, this.#now());
-    const issueEvents = await this.#events.read(since);
-    const comments = await this.#comments.read(since);
-    // Verify the repository's identity: another repository may have taken over the name and produced these events.
+    const issueEvents = await this.#issueEventFeed.read(since);
+    const comments = await this.#commentFeed.read(since);
+    // Verify the repository's id: the new events may come from another repository that has taken over the name.
     const currentWatch = issueEvents.isUnchanged && comments.isUnchanged ? this.watch : await this.checkAccess();
     if (!this.#isWatchedRepository(currentWatch)) return currentWatch;
-    await this.#blocked.sync(this.watch, this.watch, comments.items);
+    await this.#blockedIssues.sync(this.watch, this.watch, comments.items);
     const newEvents = [...issueEvents.items.map(fromListedEvent), ...comments.items.map(fromComment)];
     // GitHub lists the newest first. Handle the oldest first, so that the later of two events in the same second wins.
     const events = [...this.#postponedEvents, ...newEvents.filter((event) => event !== null).reverse()];
     this.#postponedIssues.clear();
-    const isDone = await this.handle(events);
-    this.lastLookAt = this.#now();
-    if (!isDone) return currentWatch;
+    const areAllHandled = await this.handleEvents(events);
+    this.lastPollAt = this.#now();
+    if (!areAllHandled) return currentWatch;
     this.#postponedEvents = events.filter(({ issue }) => this.#postponedIssues.has(issue));
     issueEvents.commit();
     comments.commit();
     if (!(await this.#stopRemovedIssues())) return this.checkAccess();
     // Poll the pull requests first, because a merge may unblock an issue.
-    await this.#follower.poll(this.watch);
-    const unblocked = this.#mesh.isFull() ? [] : await this.#blocked.findUnblocked(this.watch);
-    for (const issue of unblocked) await this.#startUnblocked(issue);
+    await this.#pullFollower.poll(this.watch);
+    const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.findUnblocked(this.watch);
+    for (const issue of unblockedIssues) await this.#startUnblocked(issue);
     return currentWatch;
   }
 
@@ -165,13 +165,13 @@ export class RepositoryWatcher {
     return true;
   }
 
-  /** Starts an issue that is no longer blocked. Its label event applies regardless of age. */
+  /** Starts work on an issue that is no longer blocked. The event that added the label counts however old it is. */
   async #startUnblocked(issue: number): Promise<void> {
     const events = await this.#client.fetchIssueEvents(this.watch, issue);
     const lastTrigger = events.findLast(
       (event) => toTrigger(event, { ...this.watch, since: wallMs(0) }, () => false) !== null,
     );
-    const context = this.#context();
+    const context = this.#createEventContext();
     if (lastTrigger?.type === 'labeled') {
       const watch = { ...this.watch, since: lastTrigger.at };
       if (
@@ -181,37 +181,39 @@ export class RepositoryWatcher {
         return;
     }
     if (context.rounds(issue).every(({ isBlocked, endedAt }) => isBlocked === true || endedAt !== null))
-      await this.#blocked.stopWaiting(this.watch, issue);
+      await this.#blockedIssues.stopWaiting(this.watch, issue);
   }
 
-  /** Returns false if the events must be retried. @throws ForgeError */
-  async handle(events: readonly IssueEvent[]): Promise<boolean> {
-    const context = this.#context();
+  /** Starts and stops work as the events request. Returns false if the events must be retried. @throws ForgeError */
+  async handleEvents(events: readonly IssueEvent[]): Promise<boolean> {
+    const context = this.#createEventContext();
     const issueEvents = events.filter(({ isPull }) => !isPull);
     const pullEvents = events.filter(({ isPull }) => isPull);
-    const isDone = await handleEvents(issueEvents, context);
-    return (pullEvents.length === 0 || (await handleEvents(pullEvents, this.#pullContext(context)))) && isDone;
+    const areAllHandled = await handleEvents(issueEvents, context);
+    return (
+      (pullEvents.length === 0 || (await handleEvents(pullEvents, this.#createPullContext(context)))) && areAllHandled
+    );
   }
 
-  #pullContext(context: EventContext): EventContext {
-    const name = this.watch;
+  #createPullContext(context: EventContext): EventContext {
+    const repository = this.watch;
     const mesh = this.#mesh;
     return {
-      ...this.#pulls.eventContextFor(context, name),
-      followUps: (pull) => mesh.followUps(pullKeyPrefix(name, pull)).flatMap(({ key }) => mesh.rounds(key)),
-      sendNote: (trigger) => mesh.sendNote(pullKeyPrefix(name, trigger.issue), trigger),
+      ...this.#pullCommands.eventContextFor(context, repository),
+      followUps: (pull) => mesh.listFollowUps(pullKeyPrefix(repository, pull)).flatMap(({ key }) => mesh.rounds(key)),
+      sendNote: (trigger) => mesh.sendNote(pullKeyPrefix(repository, trigger.issue), trigger),
     };
   }
 
   /** Whether handling the event requires earlier events, which only `poll` fetches. */
   needsHistory({ type, issue }: IssueEvent): boolean {
     // Closing an issue may unblock other issues.
-    if (type === 'closed' || this.#blocked.has(issue)) return true;
+    if (type === 'closed' || this.#blockedIssues.has(issue)) return true;
     return this.#mesh.rounds(issueKey(this.watch, issue)).some(({ pull }) => pull !== null);
   }
 
-  #context(): EventContext {
-    const name = this.watch;
+  #createEventContext(): EventContext {
+    const repository = this.watch;
     const mesh = this.#mesh;
     return {
       watch: this.watch,
@@ -219,43 +221,53 @@ export class RepositoryWatcher {
       now: this.#now,
       isSpecialty: (word) => mesh.isSpecialty(word),
       rounds: (issue) => [
-        ...mesh.rounds(issueKey(name, issue)),
-        ...(this.#blocked.has(issue) ? [{ askedAt: wallMs(0), endedAt: null, pull: null, isBlocked: true }] : []),
+        ...mesh.rounds(issueKey(repository, issue)),
+        ...(this.#blockedIssues.has(issue)
+          ? [{ requestedAt: wallMs(0), endedAt: null, pull: null, isBlocked: true }]
+          : []),
       ],
-      isBlocked: (issue) => this.#blocked.checkBlocked(name, issue),
-      permission: (login) => this.#permissionOf(login),
+      isBlocked: (issue) => this.#blockedIssues.checkBlocked(repository, issue),
+      fetchPermission: (login) => this.#permissionOf(login),
       isFull: () => mesh.isFull(),
       postpone: (issue) => this.#postponedIssues.add(issue),
-      start: (trigger) => mesh.start(name, trigger),
-      sendNote: (trigger) => mesh.sendNote(issueKey(name, trigger.issue), trigger),
+      start: (trigger) => mesh.start(repository, trigger),
+      sendNote: (trigger) => mesh.sendNote(issueKey(repository, trigger.issue), trigger),
       stop: async (trigger) => {
-        await this.#blocked.stopWaiting(name, trigger.issue);
-        await mesh.stop(issueKey(name, trigger.issue), trigger);
+        await this.#blockedIssues.stopWaiting(repository, trigger.issue);
+        await mesh.stop(issueKey(repository, trigger.issue), trigger);
       },
       isSolved: async (issue) => {
-        const rounds = mesh.rounds(issueKey(name, issue));
-        // Nothing is left to stop. After a restart, this shortcut saves one query per recently solved issue.
+        const rounds = mesh.rounds(issueKey(repository, issue));
+        // Skip the GitHub query if every task of the issue is known to be merged. After a restart, this saves one query
+        // per recently solved issue.
         if (rounds.length > 0 && rounds.every(({ merged }) => merged !== undefined)) return true;
         const pulls = rounds.flatMap(({ pull }) => pull ?? []);
-        return rounds.length > 0 && (await this.#client.isSolved(name, issue, pulls));
+        return rounds.length > 0 && (await this.#client.isSolved(repository, issue, pulls));
       },
-      wasOpen: (pull, at) => this.#client.pulls.wasOpen(name, pull, at),
-      answer: (trigger, text) => this.#answer(trigger, text),
+      wasOpen: (pull, at) => this.#client.pulls.wasOpenAt(repository, pull, at),
+      reply: (trigger, text) => this.#reply(trigger, text),
       react: (trigger, isAccepted) => this.#react(trigger, isAccepted),
       notify: (trigger, reason) => this.#recordTrigger(trigger, reason),
     };
   }
 
   async #permissionOf(login: string): Promise<Permission> {
-    const cached = this.#permissions.get(login);
-    if (cached !== undefined && cached.until > this.#now()) return cached.permission;
+    const cached = this.#permissionCache.get(login);
+    if (cached !== undefined && cached.expiresAt > this.#now()) return cached.permission;
     const permission = await this.#client.fetchPermission(this.watch, login);
-    setBounded(this.#permissions, login, { permission, until: this.#now() + permissionTtlMs }, maxCachedPermissions);
+    setBounded(
+      this.#permissionCache,
+      login,
+      { permission, expiresAt: this.#now() + permissionTtlMs },
+      maxCachedPermissions,
+    );
     return permission;
   }
 
-  /** Ignores permanent errors: the issue may be locked, or the token may be read-only. */
-  async #answer(trigger: TriggerEvent, text: string): Promise<void> {
+  /**
+   * Replies to the trigger's comment. Ignores permanent errors: the issue may be locked, or the token may be read-only.
+   */
+  async #reply(trigger: TriggerEvent, text: string): Promise<void> {
     try {
       await this.#client.replyOnce(this.watch, trigger, text);
     } catch (error) {
@@ -263,7 +275,7 @@ export class RepositoryWatcher {
     }
   }
 
-  /** Best effort: the issue may be locked, or the token may be read-only. */
+  /** Adds a reaction to the trigger. Ignores GitHub errors: the issue may be locked, or the token may be read-only. */
   async #react(trigger: TriggerEvent, isAccepted: boolean): Promise<void> {
     try {
       await this.#client.react(this.watch, trigger, isAccepted ? 'eyes' : 'confused');

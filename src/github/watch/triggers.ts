@@ -9,6 +9,7 @@ import { parsePeerCommand } from './peer-command.ts';
 export interface TriggerEvent {
   readonly type: 'start' | 'stop';
   readonly issue: number;
+  /** What happened on GitHub: the label was added or removed, a comment was written, or the issue was closed. */
   readonly event: 'label' | 'comment' | 'closed';
   readonly by: Account | null;
   readonly at: WallMs;
@@ -18,15 +19,15 @@ export interface TriggerEvent {
   readonly text: string;
   /** Specialties that a PC must have to take the task. */
   readonly specialties: readonly string[];
-  /** True for a label or a bare `/peer`, which carry no instructions. */
-  readonly isPlain: boolean;
+  /** True if the trigger carries no instructions, like a label or `/peer` alone. */
+  readonly isBareCommand: boolean;
   /** True if `type` is only a guess, so the mesh must ask the user to clarify. */
   readonly isVague: boolean;
 }
 
 /**
- * Older events are ignored, even if they were never handled. Long enough for a mesh that was off for a few days to
- * catch up. Must stay below the retention time of tasks.
+ * Events older than this are ignored, even if they were never handled. The limit lets a mesh catch up after a few days
+ * offline. It must stay below the retention time of tasks.
  */
 export const maxEventAgeMs = 14 * 24 * 3_600_000;
 
@@ -43,38 +44,38 @@ export function toTrigger(
   const common = { issue, by, at };
   if (at < watch.since) return null;
   if (event.type !== 'comment') {
-    const plainTrigger = { ...common, comment: null, text: '', specialties: [], isPlain: true, isVague: false };
-    if (event.type === 'closed') return { ...plainTrigger, type: 'stop', event: 'closed' };
+    const bareTrigger = { ...common, comment: null, text: '', specialties: [], isBareCommand: true, isVague: false };
+    if (event.type === 'closed') return { ...bareTrigger, type: 'stop', event: 'closed' };
     if (event.label.toLowerCase() !== watch.label.toLowerCase()) return null;
-    return { ...plainTrigger, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
+    return { ...bareTrigger, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
   }
   // The mesh's own comments may quote a `/peer` line.
   if (isMeshComment(event.body) || isOwnComment(event.body)) return null;
   const command = parsePeerCommand(event.body, isSpecialty);
-  const previousCommand = event.before === null ? null : parsePeerCommand(event.before, isSpecialty);
+  const previousCommand = event.previousBody === null ? null : parsePeerCommand(event.previousBody, isSpecialty);
   if (command === null || (previousCommand?.type === command.type && previousCommand.isVague === command.isVague))
     return null;
   return { ...common, ...command, event: 'comment', comment: event.comment, text: event.body };
 }
 
-/** One task of an issue. */
+/** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
 export interface IssueRound {
   /** When the task was requested. */
-  readonly askedAt: WallMs;
+  readonly requestedAt: WallMs;
   /** Null while the task is open. */
   readonly endedAt: WallMs | null;
   /** Number of the pull request that the task opened. */
   readonly pull: number | null;
   /**
-   * Where the pull request was merged. `named-base` is a base branch that the task specified. Absent if no merge is
-   * known.
+   * The branch into which the pull request was merged. `named-base` means a base branch that the task specified. Absent
+   * if no merge is known.
    */
   readonly merged?: 'default-branch' | 'named-base';
   /** True if the task cannot start until other issues are closed. */
   readonly isBlocked?: boolean;
   /** True if the task ended with a question to the user. */
   readonly hasAsked?: boolean;
-  /** True if the task's failure or question still needs a user's attention. */
+  /** True if the task failed or asked a question, and no user has responded yet. */
   readonly needsPerson?: boolean;
   /** When a user dismissed the failure or question. */
   readonly dismissedAt?: WallMs;
@@ -83,50 +84,51 @@ export interface IssueRound {
 export const hasEndedBefore = (at: WallMs, { endedAt }: IssueRound): boolean => endedAt !== null && endedAt < at;
 
 /**
- * Clears `isVague` on a start trigger that follows an agent's question: any text, even a single word, is the answer.
+ * Clears `isVague` on a start trigger if the last round ended with a question. Any text, even a single word, then
+ * counts as the answer.
  */
 export function clarifyIfAnswer(trigger: TriggerEvent, rounds: readonly IssueRound[]): TriggerEvent {
   const endedRounds = rounds.filter((round) => hasEndedBefore(trigger.at, round));
-  const lastRound = endedRounds.toSorted((a, b) => a.askedAt - b.askedAt).at(-1);
+  const lastRound = endedRounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
   return lastRound?.hasAsked === true && trigger.type === 'start' ? { ...trigger, isVague: false } : trigger;
 }
 
 /**
- * Whether the trigger still needs handling. Several peers see the same event, also after restarts, so a start from
- * before or during a round belongs to that round and starts no new round. A stop also ends the work on an earlier
- * round's pull request and dismisses its failure, which is idempotent. A vague trigger has no effect.
+ * Whether the trigger still needs handling. Several peers see the same event, and see it again after a restart.
+ *
+ * - A start needs handling only if every round ended before it or is still blocked.
+ * - A stop needs handling if an earlier round is open, has a pull request, or has a failure to dismiss. Repeating a
+ *   stop is harmless.
+ * - A vague trigger never needs handling.
  */
 export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonly IssueRound[]): boolean {
   if (isVague) return false;
   if (type === 'start') return rounds.every((round) => round.isBlocked === true || hasEndedBefore(at, round));
   const canStop = ({ endedAt, pull, needsPerson }: IssueRound): boolean =>
     endedAt === null || pull !== null || needsPerson === true;
-  return rounds.some((round) => canStop(round) && round.askedAt < at);
+  return rounds.some((round) => canStop(round) && round.requestedAt < at);
 }
 
-/**
- * Whether the trigger is a comment with instructions that was written while a task was open. The reply goes to that
- * task's pull request.
- */
-export const isDuringWork = (
-  { type, event, at, isPlain, isVague }: TriggerEvent,
+/** Whether the trigger is a comment with instructions that was written while a task was open. */
+export const isInstructionDuringWork = (
+  { type, event, at, isBareCommand, isVague }: TriggerEvent,
   rounds: readonly IssueRound[],
 ): boolean =>
   type === 'start' &&
   event === 'comment' &&
-  !isPlain &&
+  !isBareCommand &&
   !isVague &&
-  rounds.some(({ askedAt, endedAt }) => askedAt < at && (endedAt === null || at <= endedAt));
+  rounds.some(({ requestedAt, endedAt }) => requestedAt < at && (endedAt === null || at <= endedAt));
 
 /**
- * Returns the newest pull request that a stop at this time applied to. Returns null if there was none, or if the stop
- * cancelled a task.
+ * Returns the newest pull request whose work was stopped by a stop trigger at the time `at`. Returns null if the issue
+ * had no pull request, or if the trigger cancelled an open task.
  */
-export function pullStoppedAt(at: WallMs, rounds: readonly IssueRound[]): number | null {
-  const isOver = ({ askedAt, endedAt, pull }: IssueRound): boolean =>
-    pull === null ? endedAt !== null && endedAt < at : askedAt < at;
+export function findStoppedPull(at: WallMs, rounds: readonly IssueRound[]): number | null {
+  const wasOverBeforeStop = ({ requestedAt, endedAt, pull }: IssueRound): boolean =>
+    pull === null ? endedAt !== null && endedAt < at : requestedAt < at;
   const pulls = rounds.flatMap(({ pull }) => pull ?? []);
-  return pulls.length > 0 && rounds.every(isOver) ? Math.max(...pulls) : null;
+  return pulls.length > 0 && rounds.every(wasOverBeforeStop) ? Math.max(...pulls) : null;
 }
 
 /**

@@ -28,17 +28,20 @@ export interface WatcherOptions {
   readonly clock: Clock;
   readonly onTrigger: TriggerListener;
   /**
-   * Updates a watch with the repository's current name and id. Returns false if the mesh cannot watch it under that
-   * name.
+   * Updates a watch with the repository's current name and id. Returns false if the mesh cannot watch the repository
+   * under its new name.
    */
   readonly updateWatch: (key: WatchKey, currentWatch: Watch) => Promise<boolean>;
-  /** Notifies the owner that this PC stopped polling, or resumed if `problem` is null. */
+  /**
+   * Notifies the owner that this PC has stopped polling the repository. A null `problem` means that polling has
+   * resumed.
+   */
   readonly warn: (repository: WatchKey, problem: string | null) => void;
 }
 
 /** This PC's polling status for one repository. */
 export interface PollStatus {
-  readonly lastLookAt: WallMs | null;
+  readonly lastPollAt: WallMs | null;
   /** Why this PC cannot poll the repository, or null if it can. */
   readonly problem: string | null;
   readonly refusals: readonly RejectedTrigger[];
@@ -47,21 +50,23 @@ export interface PollStatus {
 }
 
 interface WatchState {
-  readonly repository: RepositoryWatcher;
-  isOurs: boolean;
+  readonly repositoryWatcher: RepositoryWatcher;
+  isPoller: boolean;
   canPoll: boolean;
+  /** When access to the repository was last confirmed. */
   checkedAt: number;
   problem: string | null;
+  /** Number of consecutive failed cycles. */
   failures: number;
-  isBusy: boolean;
+  isCycleRunning: boolean;
   /** Set by a webhook. This PC then polls once, even if another PC is the poller. */
-  isAsked: boolean;
-  cancel: () => void;
+  isPollRequested: boolean;
+  cancelTimer: () => void;
 }
 
 /**
  * Polls the watched repositories that this PC is responsible for. If this PC cannot reach a repository, it stops
- * advertising it, and another PC takes over.
+ * advertising the repository as pollable, and another PC takes over.
  */
 export class Watcher {
   readonly #options: WatcherOptions;
@@ -74,47 +79,47 @@ export class Watcher {
     this.refresh();
   }
 
-  /** Call this whenever the watches or their pollers change. */
+  /** Reloads the list of watches from the mesh. Call this whenever the watches or their pollers change. */
   refresh(): void {
     const { client, mesh, clock, onTrigger } = this.#options;
     if (client === null || this.#isClosed) return;
     const watches = mesh.watches();
     for (const [key, state] of this.#states) {
-      const { formerly } = state.repository.watch;
+      const { formerly } = state.repositoryWatcher.watch;
       if (watches.some((entry) => entry.key === key && entry.watch.formerly === formerly)) continue;
-      state.cancel();
+      state.cancelTimer();
       this.#states.delete(key);
     }
     for (const { key, watch, isOurs } of watches) {
-      const existing = this.#states.get(key);
-      if (existing === undefined) {
+      const existingState = this.#states.get(key);
+      if (existingState === undefined) {
         const repository = new RepositoryWatcher(watch, client, mesh, () => clock.now(), onTrigger);
         const initialState = {
           canPoll: false,
           checkedAt: 0,
           problem: null,
           failures: 0,
-          isBusy: false,
-          isAsked: false,
-          cancel: () => {},
+          isCycleRunning: false,
+          isPollRequested: false,
+          cancelTimer: () => {},
         };
-        const state: WatchState = { ...initialState, repository, isOurs };
+        const state: WatchState = { ...initialState, repositoryWatcher: repository, isPoller: isOurs };
         this.#states.set(key, state);
         this.#schedule(key, state, 0);
         continue;
       }
-      existing.repository.watch = watch;
-      const becamePoller = isOurs && !existing.isOurs;
-      existing.isOurs = isOurs;
-      if (becamePoller) this.#schedule(key, existing, 0);
+      existingState.repositoryWatcher.watch = watch;
+      const becamePoller = isOurs && !existingState.isPoller;
+      existingState.isPoller = isOurs;
+      if (becamePoller) this.#schedule(key, existingState, 0);
     }
   }
 
   status(key: WatchKey): PollStatus | null {
     const state = this.#states.get(key);
     if (state === undefined) return null;
-    const { lastLookAt, refusals, mergeProblem } = state.repository;
-    return { lastLookAt, refusals, mergeProblem, problem: state.problem };
+    const { lastPollAt, refusals, mergeProblem } = state.repositoryWatcher;
+    return { lastPollAt, refusals, mergeProblem, problem: state.problem };
   }
 
   get rateLimit(): RateLimit | null {
@@ -122,8 +127,8 @@ export class Watcher {
   }
 
   /**
-   * Handles a webhook. If that fails, the next poll picks up the event. Returns false if this PC does not watch the
-   * repository.
+   * Handles a webhook. Returns false if this PC does not watch the repository. If handling fails, the next poll picks
+   * up the event.
    */
   async handleWebhook({ event, id, ...name }: WebhookDelivery): Promise<boolean> {
     const matchesDelivery = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
@@ -133,12 +138,12 @@ export class Watcher {
     const state = this.#states.get(entry.key);
     if (state === undefined) return false;
     const isRenamed = entry.key !== watchKeyOf(name);
-    if (event === null || isRenamed || state.repository.needsHistory(event)) {
+    if (event === null || isRenamed || state.repositoryWatcher.needsHistory(event)) {
       this.#pollSoon(entry.key, state);
       return true;
     }
     try {
-      await state.repository.handle([event]);
+      await state.repositoryWatcher.handleEvents([event]);
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
     }
@@ -147,33 +152,35 @@ export class Watcher {
 
   close(): void {
     this.#isClosed = true;
-    for (const { cancel } of this.#states.values()) cancel();
+    for (const { cancelTimer } of this.#states.values()) cancelTimer();
   }
 
   /**
-   * Schedules an extra poll. This is safe even if another PC is the poller, because both would submit the same task
-   * keys.
+   * Schedules an extra poll. Polling is safe even if another PC is the poller, because both PCs submit the same task
+   * keys and duplicates are ignored.
    */
   #pollSoon(key: WatchKey, state: WatchState): void {
-    if (state.isAsked) return;
-    state.isAsked = true;
-    if (!state.isBusy) this.#schedule(key, state, webhookDebounceMs);
+    if (state.isPollRequested) return;
+    state.isPollRequested = true;
+    if (!state.isCycleRunning) this.#schedule(key, state, webhookDebounceMs);
   }
 
   #schedule(key: WatchKey, state: WatchState, afterMs: number): void {
-    state.cancel();
-    state.cancel = this.#options.clock.after(afterMs, () => this.#runCycle(key, state));
+    state.cancelTimer();
+    state.cancelTimer = this.#options.clock.after(afterMs, () => this.#runCycle(key, state));
   }
 
+  /** Checks access to the repository, polls it if needed, and schedules the next cycle. */
   async #runCycle(key: WatchKey, state: WatchState): Promise<void> {
     // The running cycle will schedule the next cycle.
-    if (state.isBusy) return;
-    state.isBusy = true;
-    const { isOurs, isAsked } = state;
-    state.isAsked = false;
+    if (state.isCycleRunning) return;
+    state.isCycleRunning = true;
+    const { isPoller, isPollRequested } = state;
+    state.isPollRequested = false;
     try {
       let currentWatch = await this.#checkAccessIfDue(state);
-      if (watchKeyOf(currentWatch) === key && (isOurs || isAsked)) currentWatch = await state.repository.poll();
+      if (watchKeyOf(currentWatch) === key && (isPoller || isPollRequested))
+        currentWatch = await state.repositoryWatcher.poll();
       await this.#updateWatch(key, state, currentWatch);
       // The last request may have exhausted the quota. Throwing here hands polling to another PC and warns the user.
       this.#options.client?.requireQuota();
@@ -181,24 +188,24 @@ export class Watcher {
     } catch (error) {
       this.#recordFailure(key, state, error);
     }
-    state.isBusy = false;
+    state.isCycleRunning = false;
     if (this.#isClosed || this.#states.get(key) !== state) return;
-    const becamePoller = state.isOurs && !isOurs;
-    this.#schedule(key, state, becamePoller ? 0 : state.isAsked ? webhookDebounceMs : this.#nextDelayMs(state));
-    // Advertise last: it may make this PC the poller of a repository, which schedules a cycle immediately.
+    const becamePoller = state.isPoller && !isPoller;
+    this.#schedule(key, state, becamePoller ? 0 : state.isPollRequested ? webhookDebounceMs : this.#nextDelayMs(state));
+    // Advertise last: advertising may make this PC the poller of a repository, which schedules a cycle immediately.
     await this.#advertisePollable();
   }
 
-  async #checkAccessIfDue({ repository, canPoll, checkedAt }: WatchState): Promise<Watch> {
+  async #checkAccessIfDue({ repositoryWatcher, canPoll, checkedAt }: WatchState): Promise<Watch> {
     // Every successful cycle updates `checkedAt`, so an active poller needs no separate access check.
     const isRecent = this.#options.clock.now() - checkedAt < accessCheckIntervalMs;
-    return canPoll && isRecent ? repository.watch : repository.checkAccess();
+    return canPoll && isRecent ? repositoryWatcher.watch : repositoryWatcher.checkAccess();
   }
 
   /** Any PC that notices a rename reports it to the mesh. Only the poller adds a missing repository id. */
-  async #updateWatch(key: WatchKey, { repository, isOurs }: WatchState, currentWatch: Watch): Promise<void> {
+  async #updateWatch(key: WatchKey, { repositoryWatcher, isPoller }: WatchState, currentWatch: Watch): Promise<void> {
     const isRenamed = watchKeyOf(currentWatch) !== key;
-    if (!isRenamed && (!isOurs || currentWatch.id === repository.watch.id)) return;
+    if (!isRenamed && (!isPoller || currentWatch.id === repositoryWatcher.watch.id)) return;
     if ((await this.#options.updateWatch(key, currentWatch)) || !isRenamed) return;
     const name = `${currentWatch.owner}/${currentWatch.name}`;
     throw new ForgeError('invalid', `it is called ${name} now`, `run \`peer watch --repo ${name}\``, null);
@@ -219,10 +226,10 @@ export class Watcher {
     this.#options.warn(key, problem);
   }
 
-  #nextDelayMs({ failures, isOurs, canPoll }: WatchState): number {
+  #nextDelayMs({ failures, isPoller, canPoll }: WatchState): number {
     const { client, clock } = this.#options;
     const backoffMs = Math.min(pollIntervalMs * 2 ** Math.max(0, failures - 1), maxBackoffMs);
-    const delayMs = failures > 0 ? backoffMs : isOurs || !canPoll ? pollIntervalMs : accessCheckIntervalMs;
+    const delayMs = failures > 0 ? backoffMs : isPoller || !canPoll ? pollIntervalMs : accessCheckIntervalMs;
     return Math.max(delayMs, (client?.nextRequestAt() ?? 0) - clock.now());
   }
 

@@ -6,14 +6,15 @@ import { type BlobId, compareStrings, type TaskId } from '../../protocol/values/
 import { Limits } from '../../protocol/values/limits.ts';
 import { freeDiskBytes } from '../home/files.ts';
 
-/** Two are kept because a slow worker may still request the second newest. */
+/** Keep two checkpoints, because a slow worker may still request the second newest. */
 const maxCheckpointsPerTask = 2;
 
-/** Disk space reserved for the store: the peer exits if its store cannot write. */
+/** Free disk space that checkpoints must leave for the peer's database. The peer exits if the database cannot write. */
 const minFreeBytes = 1024 * 1024 * 1024;
 /** Free space is checked each time this many bytes of an incoming copy have been written. */
 const spaceCheckIntervalBytes = 64 * 1024 * 1024;
 
+/** `damaged`: the hash does not match. `nowhere`: no peer has the checkpoint. */
 export type CheckpointErrorCode = 'too-large' | 'damaged' | 'nowhere' | 'disk-full';
 
 export class CheckpointError extends Error {
@@ -30,12 +31,15 @@ export class CheckpointFolder {
   readonly #folder: string;
   readonly #maxBytes: number;
 
-  constructor(home: string, maxBytes: number = Limits.finishedWork) {
+  constructor(home: string, maxBytes: number = Limits.finishedCheckpoint) {
     this.#folder = join(home, 'checkpoints');
     this.#maxBytes = maxBytes;
   }
 
-  /** Moves the file into this folder. @throws CheckpointError `too-large`, `disk-full`. */
+  /**
+   * Moves the file into checkpoint storage, and returns its hash and size. @throws CheckpointError `too-large`,
+   * `disk-full`.
+   */
   async save(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
     const { size: bytes } = await stat(file);
     if (bytes > this.#maxBytes) throw tooLargeError(bytes);
@@ -46,15 +50,17 @@ export class CheckpointFolder {
     return { blob, bytes };
   }
 
-  /** Stores a copy from another peer after checking its hash, and returns its path. @throws CheckpointError. */
+  /**
+   * Stores a checkpoint that another peer sends, after verifying its hash. Returns its path. @throws CheckpointError.
+   */
   async receive(task: TaskId, blob: BlobId, chunks: AsyncIterable<Uint8Array>): Promise<string> {
     await this.#checkSpace();
-    const temporary = join(this.#folder, `.${randomUUID()}`);
+    const temporaryPath = join(this.#folder, `.${randomUUID()}`);
     try {
-      await writeVerified(temporary, blob, this.#enforceLimits(chunks));
-      return await this.#moveIntoPlace(task, blob, temporary);
+      await writeVerified(temporaryPath, blob, this.#enforceLimits(chunks));
+      return await this.#moveIntoPlace(task, blob, temporaryPath);
     } finally {
-      await rm(temporary, { force: true });
+      await rm(temporaryPath, { force: true });
     }
   }
 
@@ -72,13 +78,14 @@ export class CheckpointFolder {
     return null;
   }
 
-  async remove(task: TaskId, except: BlobId | null = null): Promise<void> {
+  /** Deletes all checkpoints of the task except `keptBlob`. */
+  async remove(task: TaskId, keptBlob: BlobId | null = null): Promise<void> {
     const folder = join(this.#folder, task);
     const names = await readdir(folder).catch(() => null);
     // Most tasks end without a checkpoint.
     if (names === null) return;
-    if (except === null || !names.includes(except)) return rm(folder, { recursive: true, force: true });
-    for (const name of names) if (name !== except) await rm(join(folder, name), { force: true });
+    if (keptBlob === null || !names.includes(keptBlob)) return rm(folder, { recursive: true, force: true });
+    for (const name of names) if (name !== keptBlob) await rm(join(folder, name), { force: true });
   }
 
   /** Removes partial copies that a killed peer left behind, and the folders of tasks that are no longer needed. */
@@ -110,8 +117,8 @@ export class CheckpointFolder {
   }
 
   /**
-   * Moves an fsynced file into place and fsyncs the folder. Content and name must be durable before the checkpoint is
-   * reported as stored.
+   * Moves an fsynced file into place and fsyncs the folder. Both the content and the directory entry must be durable
+   * before the checkpoint is reported as stored.
    */
   async #moveIntoPlace(task: TaskId, blob: BlobId, file: string): Promise<string> {
     const folder = join(this.#folder, task);
@@ -130,8 +137,10 @@ export class CheckpointFolder {
     const entries = await Promise.all(
       names.map(async (name) => ({ name, at: (await stat(join(folder, name))).ctimeMs })),
     );
-    const excess = entries.sort((a, b) => b.at - a.at || compareStrings(a.name, b.name)).slice(maxCheckpointsPerTask);
-    for (const { name } of excess) await rm(join(folder, name), { force: true });
+    const oldEntries = entries
+      .sort((a, b) => b.at - a.at || compareStrings(a.name, b.name))
+      .slice(maxCheckpointsPerTask);
+    for (const { name } of oldEntries) await rm(join(folder, name), { force: true });
   }
 }
 

@@ -24,28 +24,35 @@ export interface CheckpointTransfersDeps {
   readonly log: (event: string, fields: Readonly<Record<string, unknown>>) => void;
 }
 
-/** Delay before each attempt to share. An elector refuses a copy until it has received the task's record. */
-const shareDelaysMs = [0, 500, 2_000];
+/**
+ * Delay before each try to send a user's uploaded work to a peer. Retries are needed because a peer refuses the copy
+ * until it has received the task.
+ */
+const sendDelaysMs = [0, 500, 2_000];
 
-/** Replicates checkpoints to electors, fetches them from other peers, and stores the copies that other peers send. */
+/** Transfers checkpoints (an agent's saved work) between this peer and other peers. */
 export class CheckpointTransfers {
   readonly #deps: CheckpointTransfersDeps;
-  /** Transfers in flight, as `<task> <peer>`. Limits each peer, however slow, to one transfer per task at a time. */
-  readonly #sending = new Set<string>();
+  /**
+   * Keys of the outgoing transfers in progress, as `<task> <peer>`. Each task has at most one transfer to each peer at
+   * a time.
+   */
+  readonly #activeTransfers = new Set<string>();
 
   constructor(deps: CheckpointTransfersDeps) {
     this.#deps = deps;
   }
 
   async store(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
-    const saved = await this.#deps.folder.save(task, file);
+    const storedBlob = await this.#deps.folder.save(task, file);
     await this.#removeIfUnneeded(task);
-    return saved;
+    return storedBlob;
   }
 
   /**
-   * Returns the local path of the checkpoint. If it is missing here, downloads it from the first holder that has it.
-   * @throws CheckpointError `nowhere`, or the signal's reason when it aborts.
+   * Returns the local path of the checkpoint. If this PC lacks the checkpoint, downloads it from the first of `holders`
+   * that has it.
+   * @throws CheckpointError `nowhere` if no holder has it, or the signal's reason on abort.
    */
   async fetch(task: TaskId, blob: BlobId, holders: readonly PeerId[], signal: AbortSignal): Promise<string> {
     const { self, folder, network, log } = this.#deps;
@@ -53,7 +60,7 @@ export class CheckpointTransfers {
     if (localPath !== null) return localPath;
     for (const holder of holders.filter((peer) => peer !== self)) {
       try {
-        return await folder.receive(task, blob, abortable(signal, network.get(holder, formatName(task, blob))));
+        return await folder.receive(task, blob, abortable(signal, network.get(holder, formatTransferName(task, blob))));
       } catch (error) {
         signal.throwIfAborted();
         log('checkpoint-not-fetched', { task, blob, from: holder, reason: String(error) });
@@ -63,8 +70,8 @@ export class CheckpointTransfers {
   }
 
   /**
-   * Sends copies to all `targets` in parallel. Calls `onHolders` after each copy, and once at the end, with the targets
-   * that hold a copy, including this peer.
+   * Sends the checkpoint to all `targets` in parallel. Calls `onHolders` after each successful transfer and once at the
+   * end. The callback receives the targets that hold a copy so far, which may include this peer.
    */
   async replicate(
     task: TaskId,
@@ -88,15 +95,20 @@ export class CheckpointTransfers {
   }
 
   /**
-   * Stores work that a user hands over, and copies it to `targets`. Returns the other peers that received it.
+   * Stores a file of work that a user uploads, and sends it to `targets`. Returns the other peers that received it.
    * @throws CheckpointError if the file's hash is not `blob`, or the disk is full.
    */
-  async share(task: TaskId, blob: BlobId, file: string, targets: readonly PeerId[]): Promise<readonly PeerId[]> {
+  async storeAndReplicate(
+    task: TaskId,
+    blob: BlobId,
+    file: string,
+    targets: readonly PeerId[],
+  ): Promise<readonly PeerId[]> {
     const path = await this.#deps.folder.receive(task, blob, readChunks(file));
     const transfers = targets
       .filter((peer) => peer !== this.#deps.self)
       .map(async (peer) => {
-        for (const delayMs of shareDelaysMs) {
+        for (const delayMs of sendDelaysMs) {
           await delay(delayMs);
           if (await this.#sendCopy(peer, task, blob, path)) return [peer];
         }
@@ -108,24 +120,28 @@ export class CheckpointTransfers {
   /** Receives a copy from another peer. Returns immediately if the copy already exists, so that the sender can stop. */
   async onPut(from: PeerId, name: string, chunks: Chunks): Promise<void> {
     const { folder, shouldAccept } = this.#deps;
-    const parsed = parseName(name);
+    const parsed = parseTransferName(name);
     if (parsed === null || !(await shouldAccept(parsed.task, parsed.blob, from))) throw new Error('not wanted here');
     if ((await folder.find(parsed.task, parsed.blob)) !== null) return;
     await folder.receive(parsed.task, parsed.blob, chunks);
     await this.#removeIfUnneeded(parsed.task);
   }
 
+  /** Serves a checkpoint to another peer. Returns null if this PC does not have it. */
   async onGet(name: string): Promise<Chunks | null> {
-    const parsed = parseName(name);
+    const parsed = parseTransferName(name);
     const path = parsed && (await this.#deps.folder.find(parsed.task, parsed.blob));
     return path === null ? null : readChunks(path);
   }
 
-  /** Deletes the task's checkpoints, except `except`. Failures are only logged: the next start removes leftovers. */
-  async remove(task: TaskId, except: BlobId | null = null): Promise<void> {
+  /**
+   * Deletes all checkpoints of the task except `keptBlob`. Failures are only logged, because the peer removes leftovers
+   * when it next starts.
+   */
+  async remove(task: TaskId, keptBlob: BlobId | null = null): Promise<void> {
     const { folder, log } = this.#deps;
     await folder
-      .remove(task, except)
+      .remove(task, keptBlob)
       .catch((error: unknown) => log('checkpoint-not-removed', { task, reason: String(error) }));
   }
 
@@ -137,23 +153,23 @@ export class CheckpointTransfers {
   async #sendCopy(peer: PeerId, task: TaskId, blob: BlobId, path: string): Promise<boolean> {
     const { network, log } = this.#deps;
     const transferKey = `${task} ${peer}`;
-    if (this.#sending.has(transferKey)) return false;
-    this.#sending.add(transferKey);
+    if (this.#activeTransfers.has(transferKey)) return false;
+    this.#activeTransfers.add(transferKey);
     try {
-      await network.put(peer, formatName(task, blob), readChunks(path));
+      await network.put(peer, formatTransferName(task, blob), readChunks(path));
       return true;
     } catch (error) {
       log('checkpoint-not-copied', { task, blob, to: peer, reason: String(error) });
       return false;
     } finally {
-      this.#sending.delete(transferKey);
+      this.#activeTransfers.delete(transferKey);
     }
   }
 }
 
-const formatName = (task: TaskId, blob: BlobId): string => `${task}/${blob}`;
+const formatTransferName = (task: TaskId, blob: BlobId): string => `${task}/${blob}`;
 
-function parseName(name: string): { readonly task: TaskId; readonly blob: BlobId } | null {
+function parseTransferName(name: string): { readonly task: TaskId; readonly blob: BlobId } | null {
   const [taskPart, blobPart, ...extra] = name.split('/');
   const task = taskIdSchema.safeParse(taskPart);
   const blob = blobIdSchema.safeParse(blobPart);

@@ -7,7 +7,7 @@ import { isTerminal } from '../../protocol/state.ts';
 import { type TaskId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
-import { isoTime } from '../../view/cause-text.ts';
+import { toIsoTime } from '../../view/cause-text.ts';
 import { allCosts, type CostRow, type CostsJson, costsQuerySchema } from '../../view/costs.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { TaskView } from '../core/step/io.ts';
@@ -18,7 +18,7 @@ import { createEventStreamHandler } from './events.ts';
 import { foundTaskJson, nodeJson, peersJson, statusJson, tasksJson } from './json.ts';
 import {
   describeCandidates,
-  describeMissing,
+  describeMissingTask,
   type FoundTask,
   findTask,
   findTaskToCancel,
@@ -28,12 +28,12 @@ import { formatMetrics, metricsContentType } from './metrics.ts';
 import {
   type ErrorJson,
   logQuerySchema,
-  pauseSchema,
-  retrySchema,
+  pauseRequestSchema,
+  retryRequestSchema,
   type TaskRequest,
   taskRequestSchema,
 } from './shapes.ts';
-import { type NoteSentReply, submissionSchema, submittedResponse, withLocalHost } from './submission.ts';
+import { createSubmitResponse, type NoteSentReply, submissionSchema, withLocalHost } from './submission.ts';
 import { addWatchRoutes, stubWatchService, type WatchService } from './watches.ts';
 import { addWorkRoutes } from './work.ts';
 
@@ -59,39 +59,46 @@ export const HttpStatusByCode = {
 export interface ControlAppDeps {
   readonly log: Log;
   /** Registers additional routes. */
-  readonly extend: (app: Hono) => void;
+  readonly addExtraRoutes: (app: Hono) => void;
   /**
    * Turns a user's request into a task draft, with notices to show to the user.
    * @throws ControlError
    */
-  readonly draft: (request: TaskRequest) => Promise<{ readonly draft: Draft; readonly notes: readonly string[] }>;
-  readonly watching: WatchService;
-  /** Returns the agent costs that this PC has recorded. If null, costs are derived from the known tasks. */
-  readonly costs: (() => readonly CostRow[]) | null;
+  readonly createDraft: (
+    request: TaskRequest,
+  ) => Promise<{ readonly createDraft: Draft; readonly notes: readonly string[] }>;
+  readonly watchService: WatchService;
+  /**
+   * Returns the agent costs that this PC has recorded. If this function is null, costs are derived from the known
+   * tasks.
+   */
+  readonly readCosts: (() => readonly CostRow[]) | null;
   /** Persists whether and until when a user has paused this PC, so that the pause survives a restart. */
   readonly persistPause: (isPaused: boolean, until?: WallMs) => Promise<void>;
 }
 
-/** Stub dependencies for the temporary client that a command starts if no peer runs on this PC. */
+/**
+ * Stub dependencies for a temporary client: the short-lived peer that a CLI command starts if no peer runs on this PC.
+ */
 export const stubControlDeps: ControlAppDeps = {
   log: () => {},
-  extend: () => {},
-  draft: async () => {
+  addExtraRoutes: () => {},
+  createDraft: async () => {
     throw new ControlError('bad-request', 'only a running peer accepts issues and prompts: run `peer start`');
   },
-  watching: stubWatchService,
-  costs: null,
+  watchService: stubWatchService,
+  readCosts: null,
   persistPause: async () => {},
 };
 
 /** Called for each stop request, and must not block. If `shouldRestart` is true, the peer restarts after stopping. */
 export type OnStop = (shouldRestart: boolean) => void;
 
-/** Creates the control API. shapes.ts describes its responses. */
+/** Creates the control API, through which CLI commands query and control the peer. */
 export function createControlApp(
   service: PeerService,
   onStop: OnStop,
-  { log, extend, draft, watching, costs, persistPause }: ControlAppDeps = stubControlDeps,
+  { log, addExtraRoutes, createDraft, watchService, readCosts, persistPause }: ControlAppDeps = stubControlDeps,
 ): Hono {
   const app = new Hono();
   let isStopping = false;
@@ -108,8 +115,8 @@ export function createControlApp(
   app.notFound((c) => errorResponse(c, 'not-found', `there is no ${c.req.method} ${c.req.path}`));
 
   app.get('/health', (c) => c.json({ status: isStopping ? 'stopping' : 'ok', peer: service.self }));
-  app.get('/api/cluster/status', (c) => c.json(statusJson(service, watching)));
-  app.get('/api/peers', (c) => c.json(peersJson(service, watching)));
+  app.get('/api/cluster/status', (c) => c.json(statusJson(service, watchService)));
+  app.get('/api/peers', (c) => c.json(peersJson(service, watchService)));
   app.get('/api/node/info', (c) => c.json(nodeJson(service)));
   app.get('/api/tasks', (c) => c.json(tasksJson(service.view())));
   app.get('/api/tasks/:id', (c) => withTask(c, service, (task) => c.json(foundTaskJson(service.view(), task))));
@@ -118,7 +125,7 @@ export function createControlApp(
     const query = costsQuerySchema.safeParse(c.req.query());
     if (!query.success) return errorResponse(c, 'bad-request', formatValidationError(query.error));
     const { from = '', to = '9' } = query.data;
-    const rows = costs?.() ?? allCosts(tasksJson(service.view()), Date.now());
+    const rows = readCosts?.() ?? allCosts(tasksJson(service.view()), Date.now());
     const { names } = peersJson(service);
     return c.json({ costs: rows.filter(({ day }) => day >= from && day <= to), names } satisfies CostsJson);
   });
@@ -140,35 +147,35 @@ export function createControlApp(
     }
     const request = taskRequestSchema.safeParse(body);
     if (!request.success) return errorResponse(c, 'bad-request', formatValidationError(request.error));
-    const { notes, ...drafted } = await draft(request.data);
+    const { notes, ...draftResult } = await createDraft(request.data);
     // This is the only place where user input is validated against the task limits.
-    const validated = localDraftSchema.safeParse(drafted.draft);
+    const validated = localDraftSchema.safeParse(draftResult.createDraft);
     if (!validated.success) return errorResponse(c, 'bad-request', formatValidationError(validated.error));
     return submit(c, service, { draft: validated.data, again: request.data.again, notes });
   });
   app.post('/api/tasks/:id/cancel', (c) => {
-    const cancel = async (found: FoundTask): Promise<Response> => {
-      const task = idOf(found);
-      const reply = await service.command({ type: 'cancel', task, reason: 'cancelled by a person' });
-      return c.json({ ...reply, task, title: titleOf(found) });
+    const cancel = async (foundTask: FoundTask): Promise<Response> => {
+      const task = idOf(foundTask);
+      const reply = await service.sendCommand({ type: 'cancel', task, reason: 'cancelled by a person' });
+      return c.json({ ...reply, task, title: titleOf(foundTask) });
     };
     return withTask(c, service, cancel, findTaskToCancel);
   });
   app.post('/api/tasks/:id/adopt', (c) =>
-    withTask(c, service, async (found) => {
-      const task = idOf(found);
-      const reply = await service.command({ type: 'adopt', task });
-      return c.json({ ...reply, task, title: titleOf(found) });
+    withTask(c, service, async (foundTask) => {
+      const task = idOf(foundTask);
+      const reply = await service.sendCommand({ type: 'adopt', task });
+      return c.json({ ...reply, task, title: titleOf(foundTask) });
     }),
   );
   app.post('/api/tasks/:id/dismiss', (c) => {
-    const dismiss = async (found: FoundTask): Promise<Response> => {
-      const refusal = findDismissRefusal(foundTaskJson(service.view(), found));
+    const dismiss = async (foundTask: FoundTask): Promise<Response> => {
+      const refusal = findDismissRefusal(foundTaskJson(service.view(), foundTask));
       if (refusal !== null) return errorResponse(c, 'conflict', refusal);
-      const task = idOf(found);
+      const task = idOf(foundTask);
       const resolution = { state: 'dismissed', at: wallMs(Date.now()), by: service.name } as const;
-      await service.command({ type: 'resolve', task, resolution });
-      return c.json({ type: 'dismissed', task, title: titleOf(found) });
+      await service.sendCommand({ type: 'resolve', task, resolution });
+      return c.json({ type: 'dismissed', task, title: titleOf(foundTask) });
     };
     return withTask(c, service, dismiss, findTaskToRetry);
   });
@@ -177,7 +184,7 @@ export function createControlApp(
    * user's text as a note instead.
    */
   app.post('/api/tasks/:id/retry', async (c) => {
-    const body = retrySchema.safeParse((await readJsonBody(c)) ?? {});
+    const body = retryRequestSchema.safeParse((await readJsonBody(c)) ?? {});
     if (!body.success) return errorResponse(c, 'bad-request', formatValidationError(body.error));
     const retry = async (task: FoundTask): Promise<Response> => {
       if (task.type === 'pruned')
@@ -187,37 +194,37 @@ export function createControlApp(
           'it ended too long ago, and its prompt is no longer stored: submit it with --again',
         );
       const { id } = task.view.task;
-      const { answer, words = answer, allowWorkflows, model, budgetUsd, timeoutMs } = body.data;
+      const { answer, words: userText = answer, allowWorkflows, model, budgetUsd, timeoutMs } = body.data;
       const openSuccessor = body.data.words === undefined ? null : findOpenSuccessor(service, task);
       const runningTaskId = isTerminal(task.view.state) ? openSuccessor : id;
       if (runningTaskId !== null) {
-        if (words === undefined || allowWorkflows || (model ?? budgetUsd ?? timeoutMs) !== undefined)
+        if (userText === undefined || allowWorkflows || (model ?? budgetUsd ?? timeoutMs) !== undefined)
           return errorResponse(c, 'conflict', 'the task has not ended: there is nothing to retry');
-        const reply = await sendNote(service, runningTaskId, words);
-        if (reply !== null) return submittedResponse(c, service, reply);
+        const reply = await sendNote(service, runningTaskId, userText);
+        if (reply !== null) return createSubmitResponse(c, service, reply);
       }
-      const reply = await service.command({ type: 'retry', task: id, ...body.data });
-      return submittedResponse(
+      const reply = await service.sendCommand({ type: 'retry', task: id, ...body.data });
+      return createSubmitResponse(
         c,
         service,
         reply,
-        reply.type === 'submitted' ? warnIfAlreadyPublished(task.view) : [],
+        reply.type === 'submitted' ? alreadyPublishedWarnings(task.view) : [],
         task,
       );
     };
     return withTask(c, service, retry, findTaskToRetry);
   });
   app.post('/api/pause', async (c) => {
-    const body = pauseSchema.safeParse((await readJsonBody(c)) ?? {});
+    const body = pauseRequestSchema.safeParse((await readJsonBody(c)) ?? {});
     if (!body.success) return errorResponse(c, 'bad-request', formatValidationError(body.error));
     const until = body.data.forMs === undefined ? undefined : wallMs(Date.now() + body.data.forMs);
-    const reply = await service.command({ type: 'pause', ...(until && { until }) });
+    const reply = await service.sendCommand({ type: 'pause', ...(until && { until }) });
     await persistPause(true, until);
-    return c.json({ ...reply, ...(until && { until: isoTime(until) }) });
+    return c.json({ ...reply, ...(until && { until: toIsoTime(until) }) });
   });
   app.post('/api/resume', async (c) => {
     await persistPause(false);
-    return c.json(await service.command({ type: 'resume' }));
+    return c.json(await service.sendCommand({ type: 'resume' }));
   });
   const stop = (c: Context, shouldRestart: boolean): Response => {
     isStopping = true;
@@ -233,13 +240,13 @@ export function createControlApp(
     log('debug', 'request-failed', { request, stack: error.stack });
     return errorResponse(c, 'internal', "internal error: see the peer's log");
   });
-  addWatchRoutes(app, service, watching);
+  addWatchRoutes(app, service, watchService);
   addWorkRoutes(app, service);
-  extend(app);
+  addExtraRoutes(app);
   return app;
 }
 
-/** Returns the task's successor round if it is still open, so that a user's note reaches the running agent. */
+/** Returns the id of the task that retried this task, or null if there is no retry or it has ended. */
 function findOpenSuccessor(service: PeerService, task: FoundTask): TaskId | null {
   const view = service.view();
   const successorId = foundTaskJson(view, task).retriedAs;
@@ -248,11 +255,11 @@ function findOpenSuccessor(service: PeerService, task: FoundTask): TaskId | null
 }
 
 /** Returns a warning if the task's work was already published, because retrying it may be a mistake. */
-function warnIfAlreadyPublished({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
+function alreadyPublishedWarnings({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
   if (resolution?.state === 'merged')
     return [`${pull === null ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`];
   const pullRequest = phase.name === 'done' ? phase.result.pullRequest : null;
-  // A retried follow-up reuses its pull request, so it needs no warning.
+  // Retrying a follow-up task (work on an existing pull request) opens no new pull request, so it needs no warning.
   if (pullRequest === null || resolution !== null || parsePullKey(task.body.key) !== null) return [];
   return [`pull request #${pullRequest.number} stays as it is, and this work opens another one`];
 }
@@ -290,7 +297,9 @@ function findDismissRefusal({ status, pruned, retriedAs, result, repository }: T
 
 interface SubmitOptions {
   readonly draft: Draft;
+  /** Whether to submit the task even if an earlier task with the same key has ended. */
   readonly again: boolean;
+  /** Notices to show to the user. */
   readonly notes?: readonly string[];
 }
 
@@ -299,8 +308,8 @@ async function submit(
   service: PeerService,
   { draft, again, notes = [] }: SubmitOptions,
 ): Promise<Response> {
-  const reply = await service.command({ type: 'submit', draft: withLocalHost(draft, service.self), again });
-  return submittedResponse(c, service, reply, notes);
+  const reply = await service.sendCommand({ type: 'submit', draft: withLocalHost(draft, service.self), again });
+  return createSubmitResponse(c, service, reply, notes);
 }
 
 export function errorResponse(
@@ -319,27 +328,28 @@ const idOf = (task: FoundTask): TaskId => (task.type === 'found' ? task.view.tas
 
 const titleOf = (task: FoundTask): string => (task.type === 'found' ? task.view.task.body.title : task.tombstone.title);
 
+/** Looks up the task that the route's `id` parameter names and calls `handler`, or responds with an error. */
 function withTask(
   c: Context,
   service: PeerService,
   handler: (task: FoundTask) => HandlerResult,
   find: typeof findTask = findTask,
 ): HandlerResult {
-  const text = c.req.param('id') ?? '';
-  const found = find(service.view(), text);
-  switch (found.type) {
+  const taskReference = c.req.param('id') ?? '';
+  const lookupResult = find(service.view(), taskReference);
+  switch (lookupResult.type) {
     case 'found':
     case 'pruned':
-      return handler(found);
+      return handler(lookupResult);
     case 'none':
-      return errorResponse(c, 'not-found', describeMissing(service.view(), text));
+      return errorResponse(c, 'not-found', describeMissingTask(service.view(), taskReference));
     case 'several': {
-      const candidateList = describeCandidates(service.view(), found.candidates, text);
+      const candidateList = describeCandidates(service.view(), lookupResult.candidates, taskReference);
       return errorResponse(
         c,
         'ambiguous',
-        `${text} matches several tasks: ${candidateList}: give one of these ids`,
-        found.candidates,
+        `${taskReference} matches several tasks: ${candidateList}: give one of these ids`,
+        lookupResult.candidates,
       );
     }
   }
@@ -348,7 +358,7 @@ function withTask(
 /** Sends a user's note to the task's agent. Returns null if the task has ended. */
 async function sendNote(service: PeerService, task: TaskId, text: string): Promise<NoteSentReply | null> {
   const note = { key: randomBytes(8).toString('hex'), by: null, at: wallMs(Date.now()), text };
-  const { type } = await service.command({ type: 'note', task, note });
+  const { type } = await service.sendCommand({ type: 'note', task, note });
   switch (type) {
     case 'noted':
     case 'note-pending':
@@ -372,7 +382,7 @@ async function serveLogChunk(c: Context, service: PeerService, task: TaskId): Pr
   const query = logQuerySchema.safeParse(c.req.query());
   if (!query.success) return errorResponse(c, 'bad-request', formatValidationError(query.error));
   const { attempt = null, offset } = query.data;
-  const chunk = await service.log({ task, attempt, offset, limitBytes: logChunkBytes });
-  const times = 'times' in chunk ? chunk.times?.map(({ line, at }) => ({ line, at: isoTime(at) })) : undefined;
+  const chunk = await service.readLog({ task, attempt, offset, limitBytes: logChunkBytes });
+  const times = 'times' in chunk ? chunk.times?.map(({ line, at }) => ({ line, at: toIsoTime(at) })) : undefined;
   return c.json({ ...chunk, times });
 }

@@ -19,7 +19,7 @@ import type {
   NodeJson,
   PageLink,
   PeersJson,
-  Retry,
+  RetryRequest,
   StatusJson,
   Submitted,
 } from './shapes.ts';
@@ -30,8 +30,8 @@ export { ControlError } from './errors.ts';
 export type { Submitted } from './shapes.ts';
 
 /**
- * Avoids `import`, which evaluates every export of node:http. One export loads Node's `fetch`, which costs a quarter of
- * the run time of `peer status`.
+ * Load node:http without `import`, which would evaluate all of its exports. One of them loads Node's `fetch`, and that
+ * takes a quarter of the run time of `peer status`.
  */
 const { request } = process.getBuiltinModule('node:http');
 
@@ -41,16 +41,17 @@ const loadTaskSchema = () => import('../../view/task-json.ts');
 const loadCostsSchema = () => import('../../view/costs.ts');
 const loadWatchSchemas = () => import('./watch-shapes.ts');
 
-/** Exceeds the peer's own timeout for a submit or cancel. */
+/** Must exceed the time that the peer itself waits for a submit or cancel to complete. */
 const requestTimeoutMs = 30_000;
 const backlogTimeoutMs = 15 * 60_000;
-/** Exceeds the keep-alive interval of the peer's event stream. */
+/** Must exceed the keep-alive interval of the peer's event stream. */
 const streamIdleTimeoutMs = 25_000;
 
 interface RequestOptions {
   readonly method?: 'GET' | 'POST';
   readonly body?: unknown;
-  readonly waitMs?: number;
+  readonly timeoutMs?: number;
+  /** Called once the request has been sent. */
   readonly onSent?: () => void;
 }
 
@@ -70,9 +71,9 @@ export class ControlClient {
     this.#socketPath = socketPath;
   }
 
-  async isPeerRunning(waitMs: number = requestTimeoutMs): Promise<boolean> {
+  async isPeerRunning(timeoutMs: number = requestTimeoutMs): Promise<boolean> {
     try {
-      await this.requestRaw('/health', { waitMs });
+      await this.requestRaw('/health', { timeoutMs });
       return true;
     } catch (error) {
       if (error instanceof ControlError && (error.code === 'no-peer' || error.code === 'broken')) return false;
@@ -88,7 +89,7 @@ export class ControlClient {
     return this.requestJson('/api/peers', (await loadSchemas()).peersJsonSchema);
   }
 
-  async node(): Promise<NodeJson> {
+  async nodeInfo(): Promise<NodeJson> {
     return this.requestJson('/api/node/info', (await loadSchemas()).nodeJsonSchema);
   }
 
@@ -102,12 +103,12 @@ export class ControlClient {
   }
 
   async submit(body: Submission): Promise<Submitted> {
-    return this.requestJson('/api/tasks', (await loadSchemas()).submittedSchema, { method: 'POST', body });
+    return this.requestJson('/api/tasks', (await loadSchemas()).submitReplySchema, { method: 'POST', body });
   }
 
   /** Starts the next round of an ended task. */
-  async retry(id: string, overrides: Retry = {}): Promise<Submitted> {
-    return this.requestJson(`${taskPath(id)}/retry`, (await loadSchemas()).submittedSchema, {
+  async retry(id: string, overrides: RetryRequest = {}): Promise<Submitted> {
+    return this.requestJson(`${taskPath(id)}/retry`, (await loadSchemas()).submitReplySchema, {
       method: 'POST',
       body: overrides,
     });
@@ -121,7 +122,7 @@ export class ControlClient {
     return this.requestJson(`${taskPath(id)}/dismiss`, (await loadSchemas()).dismissReplySchema, { method: 'POST' });
   }
 
-  /** Starts a new generation without the electors that are gone. */
+  /** Continues a task after most of its electors (the peers that store it) are permanently lost. */
   async adopt(id: string): Promise<AdoptReply> {
     return this.requestJson(`${taskPath(id)}/adopt`, (await loadSchemas()).adoptReplySchema, { method: 'POST' });
   }
@@ -141,7 +142,7 @@ export class ControlClient {
   }
 
   /** Creates a one-time link that signs a device in to the status page. */
-  async pageLink(): Promise<PageLink> {
+  async createPageLink(): Promise<PageLink> {
     return this.requestJson('/api/page-link', (await loadSchemas()).pageLinkSchema, { method: 'POST' });
   }
 
@@ -151,11 +152,11 @@ export class ControlClient {
 
   async watch(body: WatchRequest): Promise<WatchReply> {
     // Reading and submitting each issue of a backlog takes about a second.
-    const waitMs = body.backlog ? backlogTimeoutMs : requestTimeoutMs;
+    const timeoutMs = body.backlog ? backlogTimeoutMs : requestTimeoutMs;
     return this.requestJson('/api/watches', (await loadWatchSchemas()).watchReplySchema, {
       method: 'POST',
       body,
-      waitMs,
+      timeoutMs,
     });
   }
 
@@ -166,7 +167,10 @@ export class ControlClient {
     });
   }
 
-  /** Pauses or resumes this peer. A paused peer takes no new work. Resuming also clears its recorded usage limits. */
+  /**
+   * Pauses or resumes the peer. A paused peer takes no new work. Resuming also makes the peer forget which agents have
+   * hit a usage limit.
+   */
   async pauseOrResume(action: 'pause' | 'resume', forMs?: number): Promise<{ readonly until?: string | undefined }> {
     const body = forMs === undefined ? undefined : { forMs };
     return this.requestJson(`/api/${action}`, (await loadSchemas()).pauseReplySchema, { method: 'POST', body });
@@ -174,15 +178,18 @@ export class ControlClient {
 
   /** Asks the peer to hand over its work and stop. Resolves before the peer has stopped. */
   async stop(): Promise<{ readonly pid: number }> {
-    return this.requestJson('/api/stop', (await loadSchemas()).stoppingSchema, { method: 'POST' });
+    return this.requestJson('/api/stop', (await loadSchemas()).stopReplySchema, { method: 'POST' });
   }
 
   /** Like `stop`, but the peer then restarts in the same process. */
   async restart(): Promise<{ readonly pid: number }> {
-    return this.requestJson('/api/restart', (await loadSchemas()).stoppingSchema, { method: 'POST' });
+    return this.requestJson('/api/restart', (await loadSchemas()).stopReplySchema, { method: 'POST' });
   }
 
-  /** Streams the peer's events until the peer stops. No event is missed after the initial `hello`. */
+  /**
+   * Streams the peer's events until the peer stops. The stream starts with a `hello` event and contains every later
+   * event.
+   */
   async *events(): AsyncGenerator<ControlEvent, void> {
     const response = await this.#send('/api/events', {}, undefined);
     response.setTimeout(streamIdleTimeoutMs, () => response.destroy());
@@ -202,13 +209,13 @@ export class ControlClient {
   /** Sends a request and returns the JSON body without validation. The body may be an error response. */
   async requestRaw(path: string, options: RequestOptions = {}): Promise<unknown> {
     return parseJson(
-      await readBody(await this.#send(path, options, AbortSignal.timeout(options.waitMs ?? requestTimeoutMs))),
+      await readBody(await this.#send(path, options, AbortSignal.timeout(options.timeoutMs ?? requestTimeoutMs))),
     );
   }
 
   /**
-   * Sends a request and validates the response. Public, so that callers can use routes added by
-   * `ControlAppDeps.extend`.
+   * Sends a request and validates the response. Public, so that callers can use routes that have no method in this
+   * class.
    */
   async requestJson<T>(path: string, schema: z.ZodType<T>, options: RequestOptions = {}): Promise<T> {
     // Load the schemas while the peer processes the request.

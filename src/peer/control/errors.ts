@@ -10,18 +10,21 @@ export const ControlErrorCodes = [
   /** The response is invalid, because the peer runs a different version. */
   'malformed',
   'not-found',
-  /** The prefix matches several tasks. */
+  /** The id prefix or issue number matches several tasks. */
   'ambiguous',
   /** The request is not possible in the current state. */
   'conflict',
   'bad-request',
   'too-large',
-  /** HTTP API only: the token is missing, the request comes from a web page, or the rate limit is exceeded. */
+  /** Only over TCP: the token is missing or wrong. */
   'unauthorized',
+  /** Only over TCP: the request comes from a web page or names an unknown host. */
   'forbidden',
+  /** Only over TCP: the client sent too many requests. */
   'rate-limited',
   /** A request from the peer to GitHub failed. */
   'forge',
+  /** The peer is shutting down. */
   'stopping',
   /** A bug in the peer. */
   'internal',

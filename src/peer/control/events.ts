@@ -4,16 +4,16 @@ import { streamSSE } from 'hono/streaming';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { PeerEvent } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
-import { foundTaskJson, storyJson } from './json.ts';
+import { foundTaskJson, historyEntryJson } from './json.ts';
 import { findTaskById } from './lookup.ts';
 
 /** Enough for a client that was disconnected for a few minutes. */
 const maxBufferedEvents = 1_000;
-/** Interval of keep-alive comments. After a longer silence, a client may assume that the peer is dead. */
+/** Interval between SSE keep-alive comments. After a longer silence, a client may assume that the peer is dead. */
 const keepAliveIntervalMs = 10_000;
 
 interface NumberedEvent {
-  readonly number: number;
+  readonly sequence: number;
   readonly event: PeerEvent;
 }
 
@@ -22,7 +22,7 @@ interface NumberedEvent {
  * last event per task, because a client always receives the task's current state.
  */
 export class EventLog {
-  /** Ordered by sequence number. */
+  /** Keyed by task id for task events, and by sequence number for all other events. Ordered by sequence number. */
   readonly #buffer = new Map<string, NumberedEvent>();
   readonly #waiters = new Set<() => void>();
   #latestSequence = 0;
@@ -34,17 +34,19 @@ export class EventLog {
   }
 
   append(event: PeerEvent): void {
-    const number = ++this.#latestSequence;
-    const key = event.type === 'task' ? event.task : `${number}`;
-    const evicted = setBounded(this.#buffer, key, { number, event }, maxBufferedEvents);
-    if (evicted !== undefined) this.#lastEvictedSequence = evicted[1].number;
+    const sequence = ++this.#latestSequence;
+    const key = event.type === 'task' ? event.task : `${sequence}`;
+    const evicted = setBounded(this.#buffer, key, { sequence, event }, maxBufferedEvents);
+    if (evicted !== undefined) this.#lastEvictedSequence = evicted[1].sequence;
     for (const wake of this.#waiters) wake();
   }
 
   /** Returns the events after this sequence number, or null if some were evicted or the number is unknown. */
-  eventsAfter(number: number): readonly NumberedEvent[] | null {
-    if (number < this.#lastEvictedSequence || number > this.#latestSequence) return null;
-    return number === this.#latestSequence ? [] : [...this.#buffer.values()].filter((entry) => entry.number > number);
+  eventsAfter(sequence: number): readonly NumberedEvent[] | null {
+    if (sequence < this.#lastEvictedSequence || sequence > this.#latestSequence) return null;
+    return sequence === this.#latestSequence
+      ? []
+      : [...this.#buffer.values()].filter((entry) => entry.sequence > sequence);
   }
 
   /** Resolves at the next event, or after `timeoutMs`. */
@@ -61,39 +63,42 @@ export class EventLog {
 /** Creates the handler of `GET /api/events`. Buffering starts when the first client connects. */
 export function createEventStreamHandler(service: PeerService): (c: Context) => Response {
   const runId = randomBytes(4).toString('hex');
-  const log = new EventLog();
+  const eventLog = new EventLog();
   let isSubscribed = false;
 
-  /** Returns null for a new client, or for an id from before the peer restarted. */
+  /**
+   * Returns the sequence number in a `Last-Event-ID` header. Returns null if the header is absent or dates from before
+   * the peer restarted.
+   */
   const parseLastEventId = (id: string | undefined): number | null => {
-    const [eventRunId, number = ''] = id?.split('-') ?? [];
-    return eventRunId === runId && /^\d{1,15}$/.test(number) ? Number(number) : null;
+    const [eventRunId, sequence = ''] = id?.split('-') ?? [];
+    return eventRunId === runId && /^\d{1,15}$/.test(sequence) ? Number(sequence) : null;
   };
 
   return (c) => {
-    if (!isSubscribed) service.subscribe((event) => log.append(event));
+    if (!isSubscribed) service.subscribe((event) => eventLog.append(event));
     isSubscribed = true;
     return streamSSE(c, async (stream) => {
-      const write = (number: number, event: string, data: unknown): Promise<void> =>
-        stream.writeSSE({ id: `${runId}-${number}`, event, data: JSON.stringify(data) });
-      let lastSent = parseLastEventId(c.req.header('last-event-id'));
+      const write = (sequence: number, event: string, data: unknown): Promise<void> =>
+        stream.writeSSE({ id: `${runId}-${sequence}`, event, data: JSON.stringify(data) });
+      let lastSentSequence = parseLastEventId(c.req.header('last-event-id'));
       // Flush the headers now, because there may be no event for a while.
-      if (lastSent !== null) await stream.write(': resumed\n\n');
+      if (lastSentSequence !== null) await stream.write(': resumed\n\n');
       while (!stream.aborted) {
-        const missed = lastSent === null ? null : log.eventsAfter(lastSent);
-        if (missed === null) {
-          lastSent = log.latestSequence;
-          await write(lastSent, 'hello', { peer: service.self });
+        const unsentEvents = lastSentSequence === null ? null : eventLog.eventsAfter(lastSentSequence);
+        if (unsentEvents === null) {
+          lastSentSequence = eventLog.latestSequence;
+          await write(lastSentSequence, 'hello', { peer: service.self });
           continue;
         }
-        for (const { number, event } of missed) {
+        for (const { sequence, event } of unsentEvents) {
           const data = toEventJson(service, event);
-          if (data !== null) await write(number, event.type, data);
-          lastSent = number;
+          if (data !== null) await write(sequence, event.type, data);
+          lastSentSequence = sequence;
         }
-        if (missed.length > 0) continue;
-        await log.waitForEvent(keepAliveIntervalMs);
-        if (log.latestSequence === lastSent) await stream.write(': quiet\n\n');
+        if (unsentEvents.length > 0) continue;
+        await eventLog.waitForEvent(keepAliveIntervalMs);
+        if (eventLog.latestSequence === lastSentSequence) await stream.write(': quiet\n\n');
       }
     });
   };
@@ -106,8 +111,9 @@ export function toEventJson(service: PeerService, event: PeerEvent): unknown {
       const task = findTaskById(service.view(), event.task);
       return task && foundTaskJson(service.view(), task);
     }
+    /** A new entry in the task's history. */
     case 'story':
-      return { task: event.task, ...storyJson(event.story) };
+      return { task: event.task, ...historyEntryJson(event.story) };
     case 'peer-up':
     case 'peer-down':
     case 'renamed':

@@ -10,14 +10,14 @@ import {
   type TaskState,
   terminalPhaseOf,
 } from '../../protocol/state.ts';
-import type { RankedAnswer, StoryEvent } from '../../protocol/summary.ts';
+import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt-details.ts';
 import { compareStrings, type WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { knownOrNewer, Priorities, TriggerEvents } from '../../protocol/values/names.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
-import { causeText, isoTime, stallText, storyText } from '../../view/cause-text.ts';
+import { causeText, historyEventText, stallText, toIsoTime } from '../../view/cause-text.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { withStatus } from '../../view/status.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
@@ -34,7 +34,10 @@ import { stubWatchService, type WatchService, watchesJson, watchProblems } from 
 export type { StatusJson } from './shapes.ts';
 
 const dayMs = 24 * 3_600_000;
-/** A pull request's state is stale after this long. The poller reports it every 5 minutes. */
+/**
+ * A pull request's state counts as stale after this time. The peer that polls GitHub refreshes the state every 5
+ * minutes.
+ */
 const pullStaleAfterMs = 15 * 60_000;
 
 export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = noRoundLinks): TaskJson {
@@ -67,7 +70,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     leader: view.leader,
     worker: activePhase(view.state)?.worker ?? attempts.at(-1)?.worker ?? null,
     attempt: attemptsStarted,
-    electors: view.electors.map(namedPeerJson),
+    electors: view.electors.map(peerReachabilityJson),
     generation: { number: view.generation.number, forced: view.generation.forced },
     bids: view.answers.map(bidJson).sort(compareBids),
     attempts: attempts.map((attempt) => attemptJson(attempt, liveCostUsd, view.progress ?? {})),
@@ -86,12 +89,12 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     ...(retriedAs !== null && question !== null && { answered: question }),
     ...(isDismissed && { dismissed: true as const }),
     ...(resolution && { resolution: { ...resolution, at: toIso(resolution.at) } }),
-    stalled: view.stalled && stallText(view.stalled, isoTime),
+    stalled: view.stalled && stallText(view.stalled, toIsoTime),
     waiting: view.stalled && stallJson(view.stalled),
     cancelPending: view.cancelPending,
-    // After a retry, the later round shows the saved work instead.
-    keptWork: retriedAs === null ? keptWorkJson(view.keptWork) : null,
-    history: view.story.map(storyJson),
+    // The saved work of a retried task is shown on the retry instead.
+    keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
+    history: view.story.map(historyEntryJson),
   });
 }
 
@@ -101,18 +104,21 @@ function triggerJson(source: TaskSource): TaskJson['trigger'] {
   return { event: knownOrNewer(event, TriggerEvents), by, at: toIso(at) };
 }
 
-/** Converts all tasks to JSON, linking each to the other known rounds of its key. */
+/** Converts all tasks to JSON. Each task links to the task that it retries and to its own retry, if known. */
 export function tasksJson(view: Pick<View, 'tasks' | 'rounds' | 'peers'>): TaskJson[] {
   const peers = view.peers();
   return view
     .tasks()
-    .map((task) => taskJson({ ...task, stalled: refreshStall(task, peers) }, knownRoundsOf(view, task.task.body)));
+    .map((task) => taskJson({ ...task, stalled: refreshStall(task, peers) }, roundLinksOf(view, task.task.body)));
 }
 
-const knownRoundsOf = (view: Pick<View, 'rounds'>, { key, round }: Pick<Tombstone, 'key' | 'round'>): RoundLinks =>
+const roundLinksOf = (view: Pick<View, 'rounds'>, { key, round }: Pick<Tombstone, 'key' | 'round'>): RoundLinks =>
   findRoundLinks(round, view.rounds(key));
 
-/** Converts a pruned task to JSON. Only the outcome is known, so the details are empty. */
+/**
+ * Converts a tombstone (the summary that remains of a pruned task) to JSON. Only the outcome is known, so the details
+ * are empty.
+ */
 export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: RoundLinks = noRoundLinks): TaskJson {
   const { task, key, round, title, repository, priority, submitter, createdAt, attempts, spentUsd, end, endedAt } =
     tombstone;
@@ -161,9 +167,9 @@ export const foundTaskJson = (view: Pick<View, 'rounds' | 'peers'>, task: FoundT
   task.type === 'found'
     ? taskJson(
         { ...task.view, stalled: refreshStall(task.view, view.peers()) },
-        knownRoundsOf(view, task.view.task.body),
+        roundLinksOf(view, task.view.task.body),
       )
-    : tombstoneJson(task.tombstone, knownRoundsOf(view, task.tombstone));
+    : tombstoneJson(task.tombstone, roundLinksOf(view, task.tombstone));
 
 export function peerJson({ self, connected, lastSeenMs, advert, spentTodayUsd }: PeerView): PeerJson {
   const { peer, name, specialties, capacity, running, executor, sandbox, unavailable, noGitHub, version } = advert;
@@ -186,7 +192,9 @@ export function peerJson({ self, connected, lastSeenMs, advert, spentTodayUsd }:
   };
 }
 
-/** A PC with a single agent omits `agents` from its advert, so fall back to `executor`. */
+/**
+ * Returns the agents that a PC advertises. A PC with a single agent omits `agents` and names the agent in `executor`.
+ */
 const agentsOf = ({ agents, executor, unavailable }: Advert): NonNullable<Advert['agents']> =>
   agents ?? (executor === null ? [] : [{ name: executor, until: unavailable?.until ?? null }]);
 
@@ -196,16 +204,16 @@ const unavailableJson = ({ until, why }: NonNullable<Advert['unavailable']>): Pe
   why,
 });
 
-export const spendJson = ({ here, meshUsd, budgets }: SpendView): SpendJson => ({
-  day: new Date(here.day * dayMs).toISOString().slice(0, 10),
-  hereUsd: here.usd,
+export const spendJson = ({ here: localSpend, meshUsd, budgets }: SpendView): SpendJson => ({
+  day: new Date(localSpend.day * dayMs).toISOString().slice(0, 10),
+  hereUsd: localSpend.usd,
   meshUsd,
   dailyBudgetUsd: budgets.dailyUsd,
   meshDailyBudgetUsd: budgets.meshDailyUsd,
 });
 
 /** Returns the mesh status without the tasks. */
-export function peersJson(service: PeerService, watching: WatchService = stubWatchService): PeersJson {
+export function peersJson(service: PeerService, watchService: WatchService = stubWatchService): PeersJson {
   const view = service.view();
   return {
     peer: service.self,
@@ -217,17 +225,17 @@ export function peersJson(service: PeerService, watching: WatchService = stubWat
     versions: Object.fromEntries(view.versions()),
     spend: spendJson(view.spend()),
     lost: view.lostPeers().map(({ peer, name, lostAt }) => ({ peer, name, lostAt: toIso(lostAt) })),
-    refused: [...service.refused()],
+    refused: [...service.listRejections()],
     problems: [
       ...service.problems().map((problem) => ({ type: problem.type, text: formatProblem(problem) })),
-      ...watchProblems(service, watching),
+      ...watchProblems(service, watchService),
     ],
   };
 }
 
-export const statusJson = (service: PeerService, watching: WatchService = stubWatchService): StatusJson => ({
-  ...peersJson(service, watching),
-  ...watchesJson(service, watching),
+export const statusJson = (service: PeerService, watchService: WatchService = stubWatchService): StatusJson => ({
+  ...peersJson(service, watchService),
+  ...watchesJson(service, watchService),
   tasks: tasksJson(service.view()),
 });
 
@@ -248,10 +256,17 @@ export function nodeJson(service: PeerService): NodeJson {
   };
 }
 
-export const storyJson = ({ at, event, detail, declined, by, attempt }: StoryEvent): TaskJson['history'][number] => ({
+export const historyEntryJson = ({
+  at,
+  event,
+  detail,
+  declined,
+  by,
+  attempt,
+}: TaskHistoryEvent): TaskJson['history'][number] => ({
   at: toIso(at),
   event,
-  detail: storyText({ detail, declined }, null),
+  detail: historyEventText({ detail, declined }, null),
   by,
   attempt: attempt ?? null,
 });
@@ -265,8 +280,8 @@ function bidJson({ peer, answer }: RankedAnswer): BidJson {
   if (answer.type === 'bid')
     return { peer, score: answer.score, parts: { ...answer.parts }, declined: null, decline: null };
   const { why, until } = answer;
-  const declined = causeText(why, until, isoTime);
-  return { peer, score: 0, parts: {}, declined, decline: { why, until: toIsoOrNull(until) } };
+  const declineText = causeText(why, until, toIsoTime);
+  return { peer, score: 0, parts: {}, declined: declineText, decline: { why, until: toIsoOrNull(until) } };
 }
 
 /** Highest score first. Peers that declined come last. */
@@ -308,13 +323,13 @@ function reasonOf(outcome: Outcome): string | null {
   return outcome.type === 'done' ? null : outcome.reason;
 }
 
-const namedPeerJson = ({ peer, name, reachable }: TaskView['electors'][number]) => ({ peer, name, reachable });
+const peerReachabilityJson = ({ peer, name, reachable }: TaskView['electors'][number]) => ({ peer, name, reachable });
 
-/** Returns null once the saved work has expired, because the peers have deleted it by then. */
-const keptWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
+/** Converts a task's saved work to JSON. Returns null once the work has expired, because the peers then delete it. */
+const savedWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
   work === null || work.until <= Date.now()
     ? null
-    : { finished: work.finished, until: toIso(work.until), peers: work.peers.map(namedPeerJson) };
+    : { finished: work.finished, until: toIso(work.until), peers: work.peers.map(peerReachabilityJson) };
 
 /** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
 const resultJson = (
@@ -338,15 +353,15 @@ const resultJson = (
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });
 
-/** For a repository given as a local path: whether the user merged or deleted the result branch. */
+/** Reports whether the user merged or deleted the result branch. Applies only to a repository given as a local path. */
 function branchStateJson({ task, resolution }: TaskView): { readonly branchState?: 'merged' | 'deleted' } {
   if (task.body.repository.type !== 'path' || resolution === null) return {};
   return { branchState: resolution.state === 'merged' ? 'merged' : 'deleted' };
 }
 
 /**
- * Flags an open pull request whose state is stale. `seenAt` is when a peer last saw it on GitHub, or else when the task
- * ended.
+ * Returns `unknownSince` if an open pull request's state is stale. `seenAt` is when a peer last saw the pull request on
+ * GitHub, or the task's end time if no peer has seen it.
  */
 const stalenessJson = (state: PullRequestStatus['state'], seenAt: WallMs | null): { readonly unknownSince?: string } =>
   state === 'open' && seenAt !== null && Date.now() - seenAt > pullStaleAfterMs ? { unknownSince: toIso(seenAt) } : {};

@@ -17,56 +17,60 @@ export type LookupResult =
   | { readonly type: 'none' }
   | { readonly type: 'several'; readonly candidates: readonly TaskId[] };
 
-type TaskSource = Pick<View, 'tasks' | 'task' | 'tombstones' | 'tombstone'>;
+type TaskIndex = Pick<View, 'tasks' | 'task' | 'tombstones' | 'tombstone'>;
 
 const maxCandidates = 10;
 
 /**
- * Finds a task by its issue (`7`, `#7`, `shop#7`, `acme/shop#7`, a URL), its pull request, its id or an id prefix. The
- * newest round wins.
+ * Finds a task by its issue (`7`, `#7`, `shop#7`, `acme/shop#7`, a URL), its pull request, its id or an id prefix. If
+ * the task was retried, returns the newest round.
  */
-export const findTask = (view: TaskSource, text: string): LookupResult => find(view, text, [findPullOpeners]);
+export const findTask = (view: TaskIndex, text: string): LookupResult => findTaskWith(view, text, [findPullOpeners]);
 
 /**
- * Like `findTask`, but a pull request resolves to its newest failed follow-up first. Retrying the whole issue would
- * open a second pull request.
+ * Like `findTask`, but a pull request number first matches the newest failed follow-up task on that pull request.
+ * Retrying the task that opened the pull request would open a second pull request.
  */
-export const findTaskToRetry = (view: TaskSource, text: string): LookupResult =>
-  find(view, text, [
-    followUpFinder(({ phase }) => phase.name === 'failed'),
-    followUpFinder((state) => !isTerminal(state)),
+export const findTaskToRetry = (view: TaskIndex, text: string): LookupResult =>
+  findTaskWith(view, text, [
+    createFollowUpFinder(({ phase }) => phase.name === 'failed'),
+    createFollowUpFinder((state) => !isTerminal(state)),
     findPullOpeners,
   ]);
 
 /**
- * Like `findTask`, but a pull request resolves to its open follow-up first, because the task that opened it has ended.
+ * Like `findTask`, but a pull request number first matches an open follow-up task on that pull request. The task that
+ * opened the pull request has already ended.
  */
-export const findTaskToCancel = (view: TaskSource, text: string): LookupResult =>
-  find(view, text, [followUpFinder((state) => !isTerminal(state)), findPullOpeners]);
+export const findTaskToCancel = (view: TaskIndex, text: string): LookupResult =>
+  findTaskWith(view, text, [createFollowUpFinder((state) => !isTerminal(state)), findPullOpeners]);
 
 /** Finds tasks by issue or pull request number. */
-type TaskFinder = (view: TaskSource, reference: NumberReference) => readonly TaskId[];
+type TaskFinder = (view: TaskIndex, reference: NumberReference) => readonly TaskId[];
 
-/** `pullFinders` resolve a pull request number. They are tried in order, and the first non-empty result wins. */
-function find(view: TaskSource, text: string, pullFinders: readonly TaskFinder[]): LookupResult {
+/**
+ * Finds the task that `text` refers to. `pullFinders` resolve a pull request number: they are tried in order, and the
+ * first non-empty result wins.
+ */
+function findTaskWith(view: TaskIndex, text: string, pullFinders: readonly TaskFinder[]): LookupResult {
   const reference = parseNumberReference(text);
-  // Issues and pull requests share a number sequence within a repository, but other repositories reuse the numbers.
-  // Search both.
-  const byNumber =
+  // Search both issues and pull requests: the same number can be an issue in one repository and a pull request in
+  // another.
+  const idsByNumber =
     reference === null
       ? []
       : [
           ...findIssueTasks(view, reference),
           ...(pullFinders.map((finder) => finder(view, reference)).find(({ length }) => length > 0) ?? []),
         ];
-  const ids = byNumber.length > 0 ? byNumber : findIdsByPrefix(view, text);
+  const ids = idsByNumber.length > 0 ? idsByNumber : findIdsByPrefix(view, text);
   const [first, second] = ids;
   if (first === undefined) return { type: 'none' };
   if (second !== undefined) return { type: 'several', candidates: ids.slice(0, maxCandidates) };
   return findTaskById(view, first) ?? { type: 'none' };
 }
 
-export function findTaskById(view: TaskSource, id: TaskId): FoundTask | null {
+export function findTaskById(view: TaskIndex, id: TaskId): FoundTask | null {
   const task = view.task(id);
   if (task !== null) return { type: 'found', view: task };
   const tombstone = view.tombstone(id);
@@ -85,17 +89,17 @@ interface TaskEntry {
 }
 
 /** Lists all tasks, with pruned tasks last. */
-function listEntries(view: TaskSource): readonly TaskEntry[] {
+function listEntries(view: TaskIndex): readonly TaskEntry[] {
   const fullTasks = view
     .tasks()
-    .map(({ task: { id, body }, state }) => ({ id, ...pickNames(body), ...pickOutcome(state.phase) }));
-  const pruned = view
+    .map(({ task: { id, body }, state }) => ({ id, ...pickIdentifiers(body), ...pickOutcome(state.phase) }));
+  const prunedTasks = view
     .tombstones()
-    .map((tombstone) => ({ id: tombstone.task, ...pickNames(tombstone), ...pickOutcome(tombstone.end) }));
-  return [...fullTasks, ...pruned.sort((a, b) => compareStrings(a.id, b.id))];
+    .map((tombstone) => ({ id: tombstone.task, ...pickIdentifiers(tombstone), ...pickOutcome(tombstone.end) }));
+  return [...fullTasks, ...prunedTasks.sort((a, b) => compareStrings(a.id, b.id))];
 }
 
-const pickNames = ({ key, title, round }: Pick<Tombstone, 'key' | 'title' | 'round'>) => ({ key, title, round });
+const pickIdentifiers = ({ key, title, round }: Pick<Tombstone, 'key' | 'title' | 'round'>) => ({ key, title, round });
 
 const pickOutcome = (phase: TaskState['phase'] | Tombstone['end']): Pick<TaskEntry, 'isDuplicate' | 'pull'> => ({
   isDuplicate: phase.name === 'cancelled' && phase.duplicateOf !== null,
@@ -119,7 +123,7 @@ const matchesRepository = (repository: string, reference: NumberReference): bool
 
 /** Finds the newest round of each issue with the given number. */
 const findIssueTasks: TaskFinder = (view, reference) =>
-  newestOfEachKey(
+  newestRoundOfEachKey(
     listEntries(view).filter(({ key }) => {
       const issue = parseIssueKey(key);
       return issue?.number === reference.number && matchesRepository(issue.repository, reference);
@@ -128,11 +132,11 @@ const findIssueTasks: TaskFinder = (view, reference) =>
 
 /** Finds the tasks that opened a pull request with the given number. */
 const findPullOpeners: TaskFinder = (view, reference) =>
-  newestOfEachKey(
+  newestRoundOfEachKey(
     listEntries(view).filter(({ key, pull }) => {
       if (pull?.number !== reference.number || parsePullKey(key)?.number === pull.number) return false;
       const { owner, name } = parseReference(pull.url) ?? { owner: '', name: '' };
-      // The pull request's and the issue's repository names differ if the repository was renamed in between.
+      // Check both repository names, which differ if the repository was renamed after the task was submitted.
       return (
         matchesRepository(`${owner}/${name}`.toLowerCase(), reference) ||
         matchesRepository(parseIssueKey(key)?.repository ?? '', reference)
@@ -140,14 +144,17 @@ const findPullOpeners: TaskFinder = (view, reference) =>
     }),
   );
 
-/** Returns a finder for the newest follow-up that matches `predicate`, on each pull request with the given number. */
-function followUpFinder(predicate: (state: TaskState) => boolean): TaskFinder {
+/**
+ * Returns a finder that looks at each pull request with the given number and picks its newest follow-up task that
+ * matches `predicate`.
+ */
+function createFollowUpFinder(predicate: (state: TaskState) => boolean): TaskFinder {
   return (view, reference) => {
-    const latest = new Set(newestOfEachKey(listEntries(view)));
+    const newestRoundIds = new Set(newestRoundOfEachKey(listEntries(view)));
     const matches = view.tasks().flatMap(({ task: { id, body }, state }) => {
       const pull = parsePullKey(body.key);
       const isMatch = pull?.number === reference.number && matchesRepository(pull.repository, reference);
-      return isMatch && latest.has(id) && predicate(state) ? [{ id, createdAt: body.createdAt, pull }] : [];
+      return isMatch && newestRoundIds.has(id) && predicate(state) ? [{ id, createdAt: body.createdAt, pull }] : [];
     });
     const newestFirst = matches.sort((a, b) => b.createdAt - a.createdAt);
     return [...Map.groupBy(newestFirst, ({ pull }) => pull.repository).values()].flatMap(
@@ -156,32 +163,35 @@ function followUpFinder(predicate: (state: TaskState) => boolean): TaskFinder {
   };
 }
 
-function newestOfEachKey(tasks: readonly TaskEntry[]): readonly TaskId[] {
+function newestRoundOfEachKey(tasks: readonly TaskEntry[]): readonly TaskId[] {
   const byKey = Map.groupBy(tasks, ({ key }) => key);
   const newestFirst = (a: TaskEntry, b: TaskEntry): number =>
     b.round - a.round || Number(a.isDuplicate) - Number(b.isDuplicate);
   return [...byKey.values()].flatMap((rounds) => rounds.toSorted(newestFirst)[0]?.id ?? []);
 }
 
-/** A number of up to 7 digits means an issue or pull request, never an id: displayed ids have at least 8 characters. */
+/**
+ * Whether the text is an issue or pull request number. Up to 7 digits never count as an id prefix, because displayed
+ * ids have at least 8 characters.
+ */
 const isIssueNumber = (text: string): boolean => /^\d{1,7}$/.test(text);
 
-function findIdsByPrefix(view: TaskSource, text: string): readonly TaskId[] {
+function findIdsByPrefix(view: TaskIndex, text: string): readonly TaskId[] {
   const prefix = text.toLowerCase();
   if (!/^[0-9a-f]{1,64}$/.test(prefix) || isIssueNumber(prefix)) return [];
   if (prefix.length === 64) return [prefix as TaskId];
   return entriesWithIdPrefix(view, prefix).map(({ id }) => id);
 }
 
-const entriesWithIdPrefix = (view: TaskSource, prefix: string): readonly TaskEntry[] =>
+const entriesWithIdPrefix = (view: TaskIndex, prefix: string): readonly TaskEntry[] =>
   listEntries(view).filter(({ id }) => id.startsWith(prefix));
 
 /**
- * Formats the "no such task" message. If the number could be an all-digit id prefix, the message suggests the matching
- * ids. Inside a clone, the CLI has already expanded `8719` to `acme/shop#8719`. Numbers below 100 get no suggestions,
- * because too many ids start with them.
+ * Formats the "no such task" message. If the input ends in a number of at least 3 digits, suggests the tasks whose ids
+ * start with those digits. The input may be `acme/shop#8719` although the user typed the id prefix `8719`, because the
+ * CLI adds the current repository.
  */
-export function describeMissing(view: TaskSource, input: string): string {
+export function describeMissingTask(view: TaskIndex, input: string): string {
   const [, digits = null] = /(?:^|#)(\d{3,7})$/.exec(input) ?? [];
   const subject = isIssueNumber(input) ? `for an issue or pull request ${input}` : input.slice(0, 64);
   const suggestions = digits === null ? [] : entriesWithIdPrefix(view, digits).slice(0, maxCandidates);
@@ -193,9 +203,10 @@ export function describeMissing(view: TaskSource, input: string): string {
 }
 
 /**
- * Formats ambiguous matches as `3f9a01c2 (acme/app#9), 3f9a77b0 (a prompt)`, with enough of each id to tell them apart.
+ * Formats ambiguous matches as `3f9a01c2 (acme/app#9), 3f9a77b0 (a prompt)`. Each id is long enough to tell the matches
+ * apart.
  */
-export function describeCandidates(view: TaskSource, candidates: readonly TaskId[], input: string): string {
+export function describeCandidates(view: TaskIndex, candidates: readonly TaskId[], input: string): string {
   const keys = new Map(listEntries(view).map(({ id, key }) => [id, key]));
   return candidates
     .map((id) => {

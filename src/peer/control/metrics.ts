@@ -27,16 +27,16 @@ export function collectMetrics(service: PeerService, now: Date): readonly Metric
   const { advert, traffic, name, mesh } = nodeJson(service);
   const { peers, spend, problems } = peersJson(service);
   const tasks = service.view().tasks();
-  const startedAt = service.startedAt.getTime() / 1_000;
-  const connected = peers.filter((peer) => peer.connected).length;
+  const startedAtSeconds = service.startedAt.getTime() / 1_000;
+  const connectedCount = peers.filter((peer) => peer.connected).length;
   const infoLabels = { peer: service.self, name, mesh, version: advert?.version ?? '' };
   return [
     gauge('issue_mesh_info', 'This peer; always 1.', [{ labels: infoLabels, value: 1 }]),
-    gauge('process_start_time_seconds', 'When the peer started, in seconds since the Unix epoch.', startedAt),
-    gauge('issue_mesh_uptime_seconds', 'Seconds since the peer started.', now.getTime() / 1_000 - startedAt),
+    gauge('process_start_time_seconds', 'When the peer started, in seconds since the Unix epoch.', startedAtSeconds),
+    gauge('issue_mesh_uptime_seconds', 'Seconds since the peer started.', now.getTime() / 1_000 - startedAtSeconds),
     gauge('issue_mesh_peers', 'Peers that this one knows, itself included, by whether they are connected.', [
-      { labels: { connected: 'true' }, value: connected },
-      { labels: { connected: 'false' }, value: peers.length - connected },
+      { labels: { connected: 'true' }, value: connectedCount },
+      { labels: { connected: 'false' }, value: peers.length - connectedCount },
     ]),
     gauge(
       'issue_mesh_tasks',

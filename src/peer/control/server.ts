@@ -32,20 +32,20 @@ export async function serveControl(
   deps?: ControlAppDeps,
 ): Promise<ControlServer> {
   const app = createControlApp(service, onStop, deps);
-  const serve = async (): Promise<Server> => {
+  const startServer = async (): Promise<Server> => {
     const server = createAdaptorServer({ fetch: app.fetch }) as Server;
-    // Requests are local and only a few kilobytes, so a slower request is stuck.
+    // Requests are local and only a few kilobytes, so a request that takes longer than this is stuck.
     server.requestTimeout = 30_000;
     await listen(server, socketPath);
     return server;
   };
   await removeStaleSocket(socketPath);
-  const servers = [await serve()];
-  let pending: Promise<unknown> = Promise.resolve();
+  const servers = [await startServer()];
+  let pendingRestart: Promise<unknown> = Promise.resolve();
   const timer = setInterval(() => {
     if (lstatSync(socketPath, { throwIfNoEntry: false }) !== undefined) return;
-    // If the socket's folder is gone too, the next tick retries.
-    pending = serve().then(
+    // Ignore a failure, such as a missing parent folder. The next tick retries.
+    pendingRestart = startServer().then(
       (server) => servers.push(server),
       () => {},
     );
@@ -54,7 +54,7 @@ export async function serveControl(
     fetch: (request) => app.fetch(request),
     close: async () => {
       clearInterval(timer);
-      await pending;
+      await pendingRestart;
       await Promise.all(servers.map(closeServer));
       rmSync(socketPath, { force: true });
     },

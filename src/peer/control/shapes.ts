@@ -4,7 +4,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { budgetSchema, modelSchema, specialtySchema } from '../../protocol/values/schemas.ts';
 import { peerJsonSchema } from '../../view/peer-json.ts';
-import { costUsd, taskJsonSchema, time } from '../../view/task-json.ts';
+import { costUsdSchema, taskJsonSchema, timestampSchema } from '../../view/task-json.ts';
 import { ControlErrorCodes } from './errors.ts';
 import { watchesJsonSchema } from './watch-shapes.ts';
 
@@ -13,14 +13,15 @@ import { watchesJsonSchema } from './watch-shapes.ts';
  * them: fields may be added but never renamed. Times are ISO 8601, durations are in milliseconds, money is in US
  * dollars.
  */
-/** Spending on one UTC day. `hereUsd` is this PC's share. A budget is null if none is set. */
+/** Spending on one UTC day. A budget is null if none is set. */
 export const spendJsonSchema = z.object({
   day: z.iso.date(),
+  /** Spending of this PC. */
   hereUsd: z.number().nonnegative(),
   /** Total spending of the mesh, as far as this peer knows. */
   meshUsd: z.number().nonnegative(),
-  dailyBudgetUsd: costUsd,
-  meshDailyBudgetUsd: costUsd,
+  dailyBudgetUsd: costUsdSchema,
+  meshDailyBudgetUsd: costUsdSchema,
 });
 export type SpendJson = z.infer<typeof spendJsonSchema>;
 
@@ -38,7 +39,7 @@ export const peersJsonSchema = z.object({
   versions: z.record(z.string(), z.string()).default({}),
   spend: spendJsonSchema,
   /** Peers that recently disconnected without a goodbye message. */
-  lost: z.array(z.object({ peer: peerIdSchema, name: z.string(), lostAt: time })),
+  lost: z.array(z.object({ peer: peerIdSchema, name: z.string(), lostAt: timestampSchema })),
   /** Peers that were recently refused because of a different protocol version. */
   refused: z.array(z.object({ peer: peerIdSchema, reason: z.string() })),
   /** Problems that a user must fix before the PCs can work together. `text` is a single line that ends with the fix. */
@@ -57,10 +58,10 @@ export const nodeJsonSchema = z.object({
   name: z.string(),
   mesh: z.string(),
   pid: z.int(),
-  startedAt: time,
+  startedAt: timestampSchema,
   addresses: z.array(z.string()),
   traffic: z.object({ sentBytes: z.number(), receivedBytes: z.number() }),
-  /** What this peer gossips about itself. */
+  /** The description of itself that this peer advertises to other peers. */
   advert: peerJsonSchema.nullable(),
 });
 export type NodeJson = z.infer<typeof nodeJsonSchema>;
@@ -73,23 +74,32 @@ const boundedText = (maxLength: number) =>
     .max(maxLength)
     .regex(/^[^\0]*$/, 'contains a NUL character');
 
-/** The user-facing body of `POST /api/tasks`. The fields are named after the flags of `peer submit`. */
+/**
+ * The body of `POST /api/tasks` for scripts and other programs. The fields are named after the flags of `peer submit`.
+ */
 export const taskRequestSchema = z
   .strictObject({
     issue: z.union([z.int().positive(), boundedText(1_000)]).exactOptional(),
     prompt: boundedText(Limits.prompt).exactOptional(),
     repo: boundedText(1_000).exactOptional(),
+    /** Specialties that a PC must have to take the task. */
     requires: z.array(specialtySchema).min(1).max(Limits.specialties).exactOptional(),
     priority: z.enum(Priorities).default('normal'),
+    /** The branch to start from. */
     base: boundedText(250).exactOptional(),
+    /** The folder to work in, for monorepos. */
     path: boundedText(500).exactOptional(),
+    /** The command that tests the result. */
     verify: boundedText(2_000).exactOptional(),
+    /** Whether changes to CI workflows may be published. */
     allowWorkflows: z.boolean().exactOptional(),
     model: modelSchema.exactOptional(),
+    /** Whether the agent may also read comments by users without write access. */
     allComments: z.boolean().exactOptional(),
     labels: z.array(boundedText(Limits.label)).max(20).exactOptional(),
     budgetUsd: budgetSchema.exactOptional(),
     timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
+    /** Whether to submit an issue even if it is closed or its task has ended. */
     again: z.boolean().default(false),
   })
   .refine(({ issue, prompt }) => (issue === undefined) !== (prompt === undefined), 'give either "issue" or "prompt"')
@@ -103,48 +113,78 @@ export const logQuerySchema = z.object({
   offset: z.coerce.number().int().nonnegative().default(0),
 });
 
-/** The body of a retry: overrides for the next round. */
-export const retrySchema = z.strictObject({
+/** The body of `POST /api/tasks/{id}/retry`. The fields override the settings of the task that is retried. */
+export const retryRequestSchema = z.strictObject({
   allowWorkflows: z.boolean().default(false),
-  /**
-   * Budget of the next round, and timeout of each of its attempts. Both default to the values of the previous round.
-   */
+  /** Budget of the retry. Defaults to the previous budget. */
   budgetUsd: budgetSchema.exactOptional(),
+  /** Timeout of each attempt of the retry. Defaults to the previous timeout. */
   timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
   model: modelSchema.exactOptional(),
-  /** The answer to the agent's question, or a note for the running agent. */
+  /** The answer to the agent's question. If the task is still running, its agent receives the text as a note. */
   answer: boundedText(Limits.answer).exactOptional(),
-  /** A note for the running agent, or for the agent of the next round. */
+  /**
+   * Additional instructions for the agent of the retry. If the task is still running, its agent receives the text as a
+   * note.
+   */
   words: boundedText(Limits.answer).exactOptional(),
 });
-export type Retry = z.input<typeof retrySchema>;
+export type RetryRequest = z.input<typeof retryRequestSchema>;
 
 /** The task's state after the submission. */
-const view = taskJsonSchema.optional();
+const taskViewSchema = taskJsonSchema.optional();
 /** Notices to show to the user who sent the request. */
-const notes = z.array(z.string()).optional();
-export const submittedSchema = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('submitted'), task: taskIdSchema, view, notes }),
-  /** A task with this key already exists. */
-  z.object({ type: z.literal('existing'), task: taskIdSchema, ended: z.boolean(), view, notes }),
-  /** Too few electors have stored the task so far. The peer keeps retrying. */
-  z.object({ type: z.literal('pending'), task: taskIdSchema, stored: z.int(), electors: z.int(), view, notes }),
-  /** The task is running, and its agent receives the text as a note. */
-  z.object({ type: z.literal('noted'), task: taskIdSchema, view, notes }),
-  /** The note will be delivered once the task's leader responds. The peer keeps retrying. */
-  z.object({ type: z.literal('note-pending'), task: taskIdSchema, view, notes }),
-  /** `full` is set if the submitting peer has too many open tasks. The same request succeeds once some have ended. */
-  z.object({ type: z.literal('refused'), reason: z.string(), full: z.literal(true).optional(), view, notes }),
+const noticesSchema = z.array(z.string()).optional();
+export const submitReplySchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('submitted'), task: taskIdSchema, view: taskViewSchema, notes: noticesSchema }),
+  /** The task was submitted before. `ended` is true if it is no longer open. */
+  z.object({
+    type: z.literal('existing'),
+    task: taskIdSchema,
+    ended: z.boolean(),
+    view: taskViewSchema,
+    notes: noticesSchema,
+  }),
+  /**
+   * Too few electors (the peers that store the task) have it so far: `stored` out of `electors`. The peer keeps
+   * retrying.
+   */
+  z.object({
+    type: z.literal('pending'),
+    task: taskIdSchema,
+    stored: z.int(),
+    electors: z.int(),
+    view: taskViewSchema,
+    notes: noticesSchema,
+  }),
+  /** The task is still running, so the user's text was passed to its agent. */
+  z.object({ type: z.literal('noted'), task: taskIdSchema, view: taskViewSchema, notes: noticesSchema }),
+  /** The user's text will be passed to the agent once the task's leader responds. The peer keeps retrying. */
+  z.object({ type: z.literal('note-pending'), task: taskIdSchema, view: taskViewSchema, notes: noticesSchema }),
+  /**
+   * `full` is set if the submitting peer has too many open tasks. The same request succeeds once some of those tasks
+   * have ended.
+   */
+  z.object({
+    type: z.literal('refused'),
+    reason: z.string(),
+    full: z.literal(true).optional(),
+    view: taskViewSchema,
+    notes: noticesSchema,
+  }),
 ]);
-export type Submitted = z.infer<typeof submittedSchema>;
+export type Submitted = z.infer<typeof submitReplySchema>;
 
-/** The task that the request resolved to, so that a user notices a mistyped number. Older versions omit the title. */
+/**
+ * Identifies the task that a request acted on, so that a user notices a mistyped number. Peers on older versions omit
+ * the title.
+ */
 const taskReferenceFields = { task: taskIdSchema, title: z.string().optional() };
 
 export const cancelReplySchema = z.object({
   /**
-   * `publishing`: too late, the result is being published. `cancel-pending`: no majority of the electors has answered
-   * yet.
+   * `publishing`: too late to cancel, because the result is being published.
+   * `cancel-pending`: no majority of the task's electors has confirmed yet.
    */
   type: z.enum(['cancelled', 'cancel-pending', 'publishing', 'ended', 'unknown-task']),
   ...taskReferenceFields,
@@ -154,7 +194,9 @@ export type CancelReply = z.infer<typeof cancelReplySchema>;
 export const dismissReplySchema = z.object({ type: z.literal('dismissed'), ...taskReferenceFields });
 export type DismissReply = z.infer<typeof dismissReplySchema>;
 
+/** The reply to `adopt`, which continues a task after most of its electors are permanently lost. */
 export const adoptReplySchema = z.discriminatedUnion('type', [
+  /** The task continues without the lost electors, which `givenUp` lists. */
   z.object({ type: z.literal('adopted'), ...taskReferenceFields, givenUp: z.array(peerIdSchema) }),
   /** A majority of the electors is reachable, so the task needs no adoption. */
   z.object({ type: z.literal('has-quorum'), ...taskReferenceFields }),
@@ -164,14 +206,16 @@ export const adoptReplySchema = z.discriminatedUnion('type', [
 ]);
 export type AdoptReply = z.infer<typeof adoptReplySchema>;
 
+/** A chunk of an attempt's log, or in `unavailable` the reason why the log cannot be read. */
 export const logReplySchema = z.union([
   z.object({
     attempt: z.int(),
     text: z.string(),
     nextOffset: z.int(),
+    /** Whether the attempt has ended and this is the last chunk of its log. */
     end: z.boolean(),
     /** Timestamps for the lines of `text`, by zero-based line index. Each timestamp applies up to the next entry. */
-    times: z.array(z.object({ line: z.int(), at: time })).optional(),
+    times: z.array(z.object({ line: z.int(), at: timestampSchema })).optional(),
   }),
   z.object({ unavailable: z.string() }),
 ]);
@@ -180,13 +224,13 @@ export type LogReply = z.infer<typeof logReplySchema>;
 export type LogChunkJson = Exclude<LogReply, { unavailable: string }>;
 
 /** With `forMs`, the pause ends automatically after that duration. */
-export const pauseSchema = z.object({ forMs: z.int().min(1_000).max(Limits.timerMs).exactOptional() });
+export const pauseRequestSchema = z.object({ forMs: z.int().min(1_000).max(Limits.timerMs).exactOptional() });
 
-export const pauseReplySchema = z.object({ type: z.enum(['paused', 'resumed']), until: time.optional() });
+export const pauseReplySchema = z.object({ type: z.enum(['paused', 'resumed']), until: timestampSchema.optional() });
 
 export const healthSchema = z.object({ status: z.enum(['ok', 'stopping']), peer: peerIdSchema });
 
-export const stoppingSchema = z.object({ type: z.literal('stopping'), pid: z.int().positive() });
+export const stopReplySchema = z.object({ type: z.literal('stopping'), pid: z.int().positive() });
 
 export const errorJsonSchema = z.object({
   error: z.object({ code: z.enum(ControlErrorCodes), message: z.string(), candidates: z.array(z.string()).optional() }),

@@ -6,29 +6,29 @@ import type { Repository } from '../../protocol/record.ts';
 import type { PeerView, Stall, TaskView } from '../core/step/io.ts';
 
 /**
- * Predicts from the peers' adverts why an open task will wait. The mesh itself reports a stall only after several
- * seconds without a bid. Returns null if any peer can take the task or is merely busy.
+ * Predicts why no PC will take an open task, from the status (advert) that each peer publishes. The mesh itself reports
+ * such a stall only after several seconds without a bid. Returns null if any peer can take the task or is merely busy.
  */
 export function predictStall({ task, state, stalled }: TaskView, peers: readonly PeerView[]): Stall | null {
   if (stalled !== null || state.phase.name !== 'open' || peers.length === 0) return stalled;
   const { requires, repository } = task.body;
-  const declined = peers.flatMap(({ advert }) => {
+  const declines = peers.flatMap(({ advert }) => {
     const bidder = { ...advert, running: 0, warm: false, attemptsDone: 0, attemptsEnded: 0 };
     const answer = computeBid(requires, bidder, findAdvertisedDecline(advert, repository));
     return answer.type === 'decline' ? [{ name: advert.name, decline: answer }] : [];
   });
-  return declined.length < peers.length ? null : { type: 'declined', declined: groupDeclines(declined) };
+  return declines.length < peers.length ? null : { type: 'declined', declined: groupDeclines(declines) };
 }
 
 /**
- * Refreshes the stall of a task that the mesh has already tried to place. Each PC's advert is newer than its decline:
- * the PC may have become busy, free or paused since.
+ * Updates the reasons why the PCs declined a stalled task, using their current adverts. A PC may have become busy, free
+ * or paused since it declined.
  */
 export function refreshStall({ task, stalled, answers }: TaskView, peers: readonly PeerView[]): Stall | null {
   if (stalled?.type !== 'declined' || answers.length === 0) return stalled;
   const { requires, repository } = task.body;
   const answersByPeer = new Map(answers.map(({ peer, answer }) => [peer, answer]));
-  const declined = peers.flatMap(({ advert }) => {
+  const declines = peers.flatMap(({ advert }) => {
     const bidder = { ...advert, warm: false, attemptsDone: 0, attemptsEnded: 0 };
     const answer = computeBid(requires, bidder, findAdvertisedDecline(advert, repository));
     const previousAnswer = answersByPeer.get(advert.peer);
@@ -37,7 +37,7 @@ export function refreshStall({ task, stalled, answers }: TaskView, peers: readon
     const currentDecline = answer.type === 'decline' ? answer : stillValidDecline;
     return currentDecline === null ? [] : [{ name: advert.name, decline: currentDecline }];
   });
-  return declined.length === 0 ? stalled : { type: 'declined', declined: groupDeclines(declined) };
+  return declines.length === 0 ? stalled : { type: 'declined', declined: groupDeclines(declines) };
 }
 
 /** Decline reasons that adverts also carry. For these, the current advert overrides an earlier decline. */

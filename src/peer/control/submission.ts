@@ -10,15 +10,15 @@ import { type FoundTask, findTaskById } from './lookup.ts';
 import { predictStall } from './stall.ts';
 
 /**
- * The body of `POST /api/tasks` as the CLI sends it. Kept out of `shapes.ts`, which every command loads, because the
+ * The body of `POST /api/tasks` as the CLI sends it. Kept out of `schemas.ts`, which every command loads, because the
  * task record schemas are slow to build.
  */
 export const submissionSchema = z.strictObject({ draft: localDraftSchema, again: z.boolean().default(false) });
 export type Submission = { readonly draft: Draft; readonly again?: boolean };
 
-const recordTimeoutMs = 5_000;
+const taskArrivalTimeoutMs = 5_000;
 
-/** If the repository is a local path, pins it to the PC whose peer receives the submission. */
+/** If the draft's repository is a local path, records that the path is on the PC `self`. */
 export const withLocalHost = (draft: Draft, self: PeerId): Draft =>
   draft.repository.type === 'path'
     ? { ...draft, repository: { ...draft.repository, host: hostIdSchema.parse(self) } }
@@ -30,10 +30,10 @@ export interface NoteSentReply {
 }
 
 /**
- * Builds the response to a submission. `requestedTask` is the task that the user named, if any. A refusal includes that
- * task.
+ * Builds the response to a submission. The response includes the task that `reply` names. If `reply` names no task, as
+ * in a refusal, the response includes `requestedTask`.
  */
-export async function submittedJson(
+export async function submitReplyJson(
   service: PeerService,
   reply: Reply | NoteSentReply,
   requestedTask: FoundTask | null = null,
@@ -42,14 +42,14 @@ export async function submittedJson(
   return { ...reply, ...(task !== null && { view: foundTaskJson(service.view(), withPredictedStall(task, service)) }) };
 }
 
-export async function submittedResponse(
+export async function createSubmitResponse(
   c: Context,
   service: PeerService,
   reply: Reply | NoteSentReply,
   notes: readonly string[] = [],
   requestedTask: FoundTask | null = null,
 ): Promise<Response> {
-  const body = { ...(await submittedJson(service, reply, requestedTask)), ...(notes.length > 0 && { notes }) };
+  const body = { ...(await submitReplyJson(service, reply, requestedTask)), ...(notes.length > 0 && { notes }) };
   return c.json(body, reply.type === 'submitted' ? 201 : 200);
 }
 
@@ -59,10 +59,10 @@ const withPredictedStall = (task: FoundTask, service: PeerService): FoundTask =>
     : task;
 
 /**
- * Waits briefly for a task's record, which may not have arrived yet if another peer submitted the task for this client.
- * Returns null on timeout.
+ * Waits briefly until this peer knows the task. The task may still be in transit if another peer submitted it on this
+ * peer's behalf. Returns null on timeout.
  */
 export async function waitForTask(service: PeerService, id: TaskId): Promise<FoundTask | null> {
-  await waitUntil(service, () => findTaskById(service.view(), id) !== null, recordTimeoutMs);
+  await waitUntil(service, () => findTaskById(service.view(), id) !== null, taskArrivalTimeoutMs);
   return findTaskById(service.view(), id);
 }

@@ -4,15 +4,17 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { budgetSchema } from '../../protocol/values/schemas.ts';
 import { watchBaseSchema } from '../../protocol/watch.ts';
 
-const time = z.iso.datetime();
+const timeSchema = z.iso.datetime();
 
 /** A repository whose issues start work automatically. */
 export const watchJsonSchema = z.object({
   repository: z.string(),
   /** The repository's lowercase name before its last rename. */
   formerly: z.string().exactOptional(),
+  /** The issue label that starts work. */
   label: z.string(),
-  since: time,
+  /** Events before this time are ignored. */
+  since: timeSchema,
   /** The bots that may start work. */
   bots: z.array(z.string()),
   /** Budget per issue. Null means no limit. */
@@ -23,10 +25,11 @@ export const watchJsonSchema = z.object({
   autoMerge: z.boolean().exactOptional(),
   /** The peer that polls GitHub, or null if no peer can. */
   poller: z.object({ peer: peerIdSchema, name: z.string() }).nullable(),
-  /** This PC's polling status, with the time of its last poll in `lastLookAt`. Null if this PC has no GitHub login. */
+  /** The polling status of this PC. Null if this PC has no GitHub login. */
   here: z
     .object({
-      lastLookAt: time.nullable(),
+      /** Time of this PC's last poll. Null if it has not polled yet. */
+      lastLookAt: timeSchema.nullable(),
       /** Why this PC cannot poll the repository, or null if it can. */
       problem: z.string().nullable(),
       /** Why auto-merge does not work although it was requested. Absent if there is no problem. */
@@ -36,8 +39,9 @@ export const watchJsonSchema = z.object({
         z.object({
           issue: z.int(),
           event: z.enum(['label', 'comment']),
+          /** The login of the user who made the request. Null for a deleted account. */
           by: z.string().nullable(),
-          at: time,
+          at: timeSchema,
           reason: z.string(),
         }),
       ),
@@ -49,18 +53,18 @@ export type WatchJson = z.infer<typeof watchJsonSchema>;
 export const watchesJsonSchema = z.object({
   watches: z.array(watchJsonSchema),
   /** API quota of this PC's GitHub login. Null if unknown. */
-  rateLimit: z.object({ limit: z.int(), remaining: z.int(), resetAt: time }).nullable(),
+  rateLimit: z.object({ limit: z.int(), remaining: z.int(), resetAt: timeSchema }).nullable(),
 });
 export type WatchesJson = z.infer<typeof watchesJsonSchema>;
 
-const repo = z
+const repoSlugSchema = z
   .string()
   .regex(/^[A-Za-z0-9][\w.-]{0,99}\/[\w.-]{1,100}$/, 'expected owner/name')
   .meta({ description: '`owner/name`' });
 
 /** The body of `POST /api/watches`. If the repository is already watched, absent fields keep their values. */
 export const watchRequestSchema = z.strictObject({
-  repo,
+  repo: repoSlugSchema,
   label: z.string().trim().min(1).max(50).exactOptional(),
   /** Bots that may start work too, such as `renovate[bot]` or just `renovate`. */
   bots: z.array(z.string().min(1).max(100)).max(Limits.botsPerWatch).exactOptional(),
@@ -84,7 +88,7 @@ export const watchReplySchema = z.object({
 });
 export type WatchReply = z.infer<typeof watchReplySchema>;
 
-export const unwatchRequestSchema = z.strictObject({ repo });
+export const unwatchRequestSchema = z.strictObject({ repo: repoSlugSchema });
 export const unwatchReplySchema = z.object({
   type: z.enum(['unwatched', 'not-watched']),
   /** The repository's current name. Absent if the repository was not watched. */

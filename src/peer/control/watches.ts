@@ -30,7 +30,7 @@ export interface WatchService {
 
 const pollerTimeoutMs = 3_000;
 
-/** Stub for the temporary client that a command starts if no peer runs on this PC. */
+/** Stub for a temporary client: the short-lived peer that a CLI command starts if no peer runs on this PC. */
 export const stubWatchService: WatchService = {
   localStatus: () => null,
   rateLimit: () => null,
@@ -48,19 +48,19 @@ export const watchesJson = (service: PeerService, watchService: WatchService): W
   rateLimit: watchService.rateLimit(),
 });
 
-/** Lists the repositories that no PC polls, with the reason. A repository that has a poller needs no attention. */
+/** Returns a problem for each watched repository that no PC polls. */
 export function watchProblems(
   service: PeerService,
   watchService: WatchService,
 ): readonly { readonly type: string; readonly text: string }[] {
-  const unpolled =
+  const unpolledWatches =
     watchService === stubWatchService
       ? []
       : service
           .view()
           .watches()
           .filter(({ poller }) => poller === null);
-  return unpolled.flatMap(({ key, watch: { owner, name } }) => {
+  return unpolledWatches.flatMap(({ key, watch: { owner, name } }) => {
     const status = watchService.localStatus(key);
     const reason =
       status === null
@@ -92,7 +92,7 @@ export function addWatchRoutes(app: Hono, service: PeerService, watchService: Wa
   app.post('/api/unwatch', async (c) => {
     const { repo } = validateRequest(unwatchRequestSchema, await readJsonBody(c));
     const existing = findWatch(service, repo);
-    const reply = await service.command({ type: 'unwatch', key: existing?.key ?? parseWatchKey(repo) });
+    const reply = await service.sendCommand({ type: 'unwatch', key: existing?.key ?? parseWatchKey(repo) });
     return c.json({
       ...reply,
       ...(existing !== undefined && { repository: `${existing.watch.owner}/${existing.watch.name}` }),
@@ -116,7 +116,7 @@ function findWatch(service: PeerService, repo: string): WatchView | undefined {
 
 async function addWatch(service: PeerService, watchService: WatchService, request: WatchRequest): Promise<WatchReply> {
   const { watch, notes } = await watchService.prepare(request, findWatch(service, request.repo)?.watch ?? null);
-  const reply = await service.command({ type: 'watch', watch });
+  const reply = await service.sendCommand({ type: 'watch', watch });
   if (reply.type === 'too-many-watches') {
     throw new ControlError('conflict', 'the mesh watches 200 repositories: end one with `peer unwatch --repo R`');
   }

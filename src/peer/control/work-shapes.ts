@@ -2,10 +2,13 @@ import { z } from 'zod';
 import { knownRepositorySchema, localDraftSchema } from '../../protocol/record.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 import { nameSchema } from '../../protocol/values/schemas.ts';
-import { time } from '../../view/task-json.ts';
-import { submittedSchema } from './shapes.ts';
+import { timestampSchema } from '../../view/task-json.ts';
+import { submitReplySchema } from './shapes.ts';
 
-/** A task's saved work. The requests in this file contain local paths, so only the control socket serves them. */
+/**
+ * A task's saved work. The schemas in this file contain local paths, so their routes are served only on the control
+ * socket, not over TCP.
+ */
 
 const workSchema = z.object({
   /** The branch that contains the work. Null if the work is not published. */
@@ -13,9 +16,10 @@ const workSchema = z.object({
   /** The commit that the work started from. Null means the parent of `commit`. */
   base: commitIdSchema.nullable(),
   commit: commitIdSchema,
-  at: time,
+  at: timestampSchema,
   /**
-   * The local checkpoint file, and the executor whose session it contains. Null if the work exists only on the branch.
+   * The work as a local git bundle. `session` names the executor whose agent session is stored with it. Null if the
+   * work exists only on the branch.
    */
   bundle: z.object({ file: z.string(), session: z.string().nullable() }).nullable(),
 });
@@ -24,17 +28,25 @@ export const workJsonSchema = z.object({ repository: knownRepositorySchema, work
 export type WorkJson = z.infer<typeof workJsonSchema>;
 
 /**
- * Asks to take over a task. `by` is the name of the user's PC. `cancel` also ends a task without a running agent, which
- * deletes its saved work.
+ * A user's request to take over a task from the mesh. `by` is the name of the user's PC. With `cancel`, the task ends
+ * even if no agent is running, which deletes its saved work.
  */
-export const takeRequestSchema = z.strictObject({ by: nameSchema, cancel: z.boolean() });
+export const takeOverRequestSchema = z.strictObject({ by: nameSchema, cancel: z.boolean() });
 
-/** `idle`: no agent is working on the task. `finished`: the work is published or being published. */
-export const takeReplySchema = z.object({ type: z.enum(['taken', 'idle', 'finished', 'unanswered']) });
-export type TakeReply = z.infer<typeof takeReplySchema>;
+/**
+ * `taken`: the task has ended, and the user has taken it over.
+ * `idle`: no agent is working on the task.
+ * `finished`: the work is published or being published.
+ * `unanswered`: the task did not end in time.
+ */
+export const takeOverReplySchema = z.object({ type: z.enum(['taken', 'idle', 'finished', 'unanswered']) });
+export type TakeOverReply = z.infer<typeof takeOverReplySchema>;
 
-/** `file` is the path of the checkpoint that the draft's source refers to. */
+/**
+ * A request to submit a task that continues a user's local work. `file` is the path of the checkpoint that contains the
+ * work. With `again`, the task is submitted even if an earlier task with the same key has ended.
+ */
 export const handoverRequestSchema = z.strictObject({ draft: localDraftSchema, again: z.boolean(), file: z.string() });
 
 /** `holders` lists the names of the other PCs that store a copy of the work. */
-export const handoverReplySchema = z.object({ reply: submittedSchema, holders: z.array(z.string()) });
+export const handoverReplySchema = z.object({ reply: submitReplySchema, holders: z.array(z.string()) });

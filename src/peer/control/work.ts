@@ -6,17 +6,17 @@ import { handoverOf, isSupportedDraft } from '../../protocol/record.ts';
 import { formatTakeoverReason } from '../../protocol/resolution.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { type PeerId, shortPeerId, shortTaskId, type TaskId, taskIdSchema, wallMs } from '../../protocol/values/ids.ts';
-import { isoTime, joinWords } from '../../view/cause-text.ts';
+import { joinWords, toIsoTime } from '../../view/cause-text.ts';
 import { CheckpointError } from '../checkpoints/folder.ts';
 import type { TaskView } from '../core/step/io.ts';
 import { savedWorkOf } from '../core/tasks/saved-work.ts';
 import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
 import { ControlError, readJsonBody, validateRequest } from './errors.ts';
-import { submittedJson, waitForTask, withLocalHost } from './submission.ts';
-import { handoverRequestSchema, type TakeReply, takeRequestSchema, type WorkJson } from './work-shapes.ts';
+import { submitReplyJson, waitForTask, withLocalHost } from './submission.ts';
+import { handoverRequestSchema, type TakeOverReply, takeOverRequestSchema, type WorkJson } from './work-shapes.ts';
 
-/** An agent needs a few seconds to stop, and packing and copying a large checkpoint takes a few more. */
+/** Allows a few seconds for the agent to stop, and a few more to pack and copy a large checkpoint. */
 const takeOverTimeoutMs = 45_000;
 const takeOverRetryMs = 1_000;
 const fetchTimeoutMs = 10 * 60_000;
@@ -30,9 +30,9 @@ export function addWorkRoutes(app: Hono, service: PeerService): void {
     return c.json({ repository: view.task.body.repository, work: await loadWork(service, view) } satisfies WorkJson);
   });
   app.post('/api/tasks/:id/take', async (c) => {
-    const request = validateRequest(takeRequestSchema, await readJsonBody(c));
+    const request = validateRequest(takeOverRequestSchema, await readJsonBody(c));
     const { task } = requireTaskView(service, c.req.param('id'));
-    return c.json({ type: await takeOver(service, task.id, request) } satisfies TakeReply);
+    return c.json({ type: await takeOver(service, task.id, request) } satisfies TakeOverReply);
   });
   app.post('/api/handovers', async (c) =>
     c.json(await handOver(service, validateRequest(handoverRequestSchema, await readJsonBody(c)))),
@@ -48,23 +48,23 @@ function requireTaskView(service: PeerService, id: string): TaskView {
 
 async function loadWork(service: PeerService, view: TaskView): Promise<WorkJson['work']> {
   const { task, state } = view;
-  const saved = savedWorkOf(view);
-  const isStored = saved !== null && service.view().needsCheckpoints(saved.task);
+  const savedWork = savedWorkOf(view);
+  const isStored = savedWork !== null && service.view().needsCheckpoints(savedWork.task);
   if (state.phase.name === 'done') {
     const { branch, commit } = state.phase.result;
     // The branch has the work. The checkpoint only adds the agent's session, so ignore a failed fetch.
-    const bundle = isStored ? await fetchBundle(service, saved).catch(() => null) : null;
-    const at = isoTime(state.endedAt ?? task.body.createdAt);
-    return commit && { branch, base: saved?.checkpoint.base ?? null, commit, at, bundle };
+    const bundle = isStored ? await fetchBundle(service, savedWork).catch(() => null) : null;
+    const at = toIsoTime(state.endedAt ?? task.body.createdAt);
+    return commit && { branch, base: savedWork?.checkpoint.base ?? null, commit, at, bundle };
   }
   if (!isStored) return null;
-  const { base, commit, at } = saved.checkpoint;
-  return { branch: null, base, commit, at: isoTime(at), bundle: await fetchBundle(service, saved) };
+  const { base, commit, at } = savedWork.checkpoint;
+  return { branch: null, base, commit, at: toIsoTime(at), bundle: await fetchBundle(service, savedWork) };
 }
 
 async function fetchBundle(service: PeerService, { task, checkpoint, holders }: SavedWork) {
   try {
-    const file = await service.copies.fetch(
+    const file = await service.checkpoints.fetch(
       task,
       checkpoint.blob,
       filterConnected(service, holders),
@@ -96,50 +96,54 @@ function namesOf(service: PeerService, peers: readonly PeerId[]): string[] {
 async function takeOver(
   service: PeerService,
   task: TaskId,
-  { by, cancel }: z.infer<typeof takeRequestSchema>,
-): Promise<TakeReply['type']> {
+  { by, cancel }: z.infer<typeof takeOverRequestSchema>,
+): Promise<TakeOverReply['type']> {
   const currentPhase = () => requireTaskView(service, task).state.phase.name;
   if (cancel && currentPhase() === 'open')
-    await service.command({ type: 'cancel', task, reason: formatTakeoverReason(by) });
+    await service.sendCommand({ type: 'cancel', task, reason: formatTakeoverReason(by) });
   if (cancel) await waitUntil(service, () => currentPhase() !== 'open', takeOverRetryMs);
   // Retry in a loop: the worker may change, and the message may be lost.
   for (
     const deadline = performance.now() + takeOverTimeoutMs;
     currentPhase() === 'assigned' && performance.now() < deadline;
   ) {
-    await service.command({ type: 'take', task, by });
+    await service.sendCommand({ type: 'take', task, by });
     await waitUntil(service, () => currentPhase() !== 'assigned', takeOverRetryMs);
   }
   if (currentPhase() === 'done' || currentPhase() === 'publishing') return 'finished';
   if (!isTerminal(requireTaskView(service, task).state))
     return currentPhase() === 'open' && !cancel ? 'idle' : 'unanswered';
-  await service.command({ type: 'resolve', task, resolution: { state: 'taken', at: wallMs(Date.now()), by } });
+  await service.sendCommand({ type: 'resolve', task, resolution: { state: 'taken', at: wallMs(Date.now()), by } });
   return 'taken';
 }
 
-/** Submits a task and copies the user's work to the task's electors. The first worker waits for that copy. */
+/**
+ * Submits a task that continues a user's local work, and copies that work to the peers that store the task. The task's
+ * first worker waits for the copy.
+ */
 async function handOver(service: PeerService, { draft, again, file }: z.infer<typeof handoverRequestSchema>) {
   const blob = handoverOf(draft)?.blob;
   if (blob === undefined) throw new ControlError('bad-request', 'draft.source.handover: name the work');
-  const reply = await service.command({ type: 'submit', draft: withLocalHost(draft, service.self), again });
+  const reply = await service.sendCommand({ type: 'submit', draft: withLocalHost(draft, service.self), again });
   if (reply.type !== 'submitted' && reply.type !== 'pending')
-    return { reply: await submittedJson(service, reply), holders: [] };
+    return { reply: await submitReplyJson(service, reply), holders: [] };
   const { task } = reply;
   try {
-    const found = await waitForTask(service, task);
-    if (found?.type !== 'found') throw new Error('its record has not arrived');
-    const holders = await service.copies.share(
+    const foundTask = await waitForTask(service, task);
+    if (foundTask?.type !== 'found') throw new Error('its record has not arrived');
+    const holders = await service.checkpoints.storeAndReplicate(
       task,
       blob,
       file,
-      filterConnected(service, found.view.generation.electorate),
+      filterConnected(service, foundTask.view.generation.electorate),
     );
-    // A temporary client keeps no copy, so at least one peer must have stored the work.
-    if (holders.length === 0 && found.view.task.body.submitter !== service.self)
+    // A short-lived CLI client has another peer submit the task and keeps no copy itself, so at least one other peer
+    // must have stored the work.
+    if (holders.length === 0 && foundTask.view.task.body.submitter !== service.self)
       throw new Error('no PC has taken a copy');
-    return { reply: await submittedJson(service, reply), holders: namesOf(service, holders) };
+    return { reply: await submitReplyJson(service, reply), holders: namesOf(service, holders) };
   } catch (error) {
-    await service.command({ type: 'cancel', task, reason: 'the work that it starts from could not be stored' });
+    await service.sendCommand({ type: 'cancel', task, reason: 'the work that it starts from could not be stored' });
     throw new ControlError('conflict', `the work could not be stored, so the task is cancelled: ${messageOf(error)}`);
   }
 }

@@ -11,18 +11,22 @@ import type { Worker } from './worker/worker.ts';
 const statusDebounceMs = 1_000;
 /** Gossip can get lost, so each new status is sent this many times. */
 const newStatusSendCount = 3;
-/** An unchanged advert is resent every this many intervals. Neighbours need it only to compare clocks. */
+/**
+ * An unchanged advert is resent once per this number of intervals. Neighbours need the resend only to compare clocks.
+ */
 const idleResendIntervals = 8;
 
-/** Sends this peer's advert on change and periodically, and applies the adverts of other peers. */
+/**
+ * Sends this peer's advert (its status broadcast) on change and periodically, and applies the adverts of other peers.
+ */
 export class Adverts {
   readonly #membership: Membership;
   readonly #worker: Worker;
   readonly #bidder: Bidder;
   readonly #funds: Funds;
   readonly #pollers: Pollers;
-  #lastAdvertised: AdvertStatus | null = null;
-  /** The name that other peers currently have for this peer, from its greeting or its last advert. */
+  #lastSentStatus: AdvertStatus | null = null;
+  /** The name under which other peers currently know this peer, from its hello or its last advert. */
   #advertisedName: string;
   #intervalsSinceChange = 0;
   #isDebouncing = false;
@@ -37,8 +41,8 @@ export class Adverts {
   }
 
   /**
-   * Advertises when due. If the mesh is not fully connected, adverts also prove that this peer is alive, so each
-   * interval sends one.
+   * Advertises if the status changed or a resend is due. In a mesh that relies on gossip, adverts also prove that this
+   * peer is alive, so every interval sends an advert.
    */
   onIntervalTimer(step: Step): void {
     this.#intervalsSinceChange += 1;
@@ -46,22 +50,22 @@ export class Adverts {
     const isDue =
       (!isFullyConnected && this.#intervalsSinceChange < newStatusSendCount) ||
       this.#intervalsSinceChange % idleResendIntervals === 0;
-    const hasChanged = !isEqual(this.status(step.wallMs), this.#lastAdvertised);
+    const hasChanged = !isEqual(this.currentStatus(step.wallMs), this.#lastSentStatus);
     if (isDue || hasChanged || this.#membership.directRecipients('summary') === null) this.#advertise(step);
     step.setTimer({ type: 'advert' }, this.#membership.advertIntervalMs());
   }
 
-  onChangeTimer(step: Step): void {
+  onDebounceTimer(step: Step): void {
     this.#isDebouncing = false;
-    if (!isSameStatus(this.status(step.wallMs), this.#lastAdvertised)) this.#advertise(step);
+    if (!isEqualIgnoringSpend(this.currentStatus(step.wallMs), this.#lastSentStatus)) this.#advertise(step);
   }
 
   /** Debounces status changes: a burst produces one advert, or none if the changes cancel out. */
   advertiseIfChanged(step: Step): void {
-    const status = this.status(step.wallMs);
-    if (status.name !== this.#advertisedName || isUrgent(status, this.#lastAdvertised))
+    const status = this.currentStatus(step.wallMs);
+    if (status.name !== this.#advertisedName || isUrgent(status, this.#lastSentStatus))
       return this.#advertise(step, true);
-    if (this.#isDebouncing || isSameStatus(status, this.#lastAdvertised)) return;
+    if (this.#isDebouncing || isEqualIgnoringSpend(status, this.#lastSentStatus)) return;
     this.#isDebouncing = true;
     step.setTimer({ type: 'status' }, statusDebounceMs);
   }
@@ -71,8 +75,8 @@ export class Adverts {
   }
 
   /**
-   * Records a peer's spending today, which counts towards the mesh budget, and its account's usage limit, which may
-   * apply here too.
+   * Records another peer's spending today, which counts towards the mesh budget. Also records the usage limit of its
+   * account, which this peer may share.
    */
   recordPeerFunds({ peer, spentToday, account }: Advert): void {
     this.#funds.spending.recordRemote(peer, spentToday);
@@ -80,24 +84,24 @@ export class Adverts {
   }
 
   #advertise(step: Step, isUrgent = false): void {
-    const status = this.status(step.wallMs);
-    if (!isEqual(status, this.#lastAdvertised)) this.#intervalsSinceChange = 0;
-    this.#lastAdvertised = status;
+    const status = this.currentStatus(step.wallMs);
+    if (!isEqual(status, this.#lastSentStatus)) this.#intervalsSinceChange = 0;
+    this.#lastSentStatus = status;
     this.#advertisedName = status.name;
     this.#membership.advertise(status, isUrgent, step);
   }
 
-  status(now: WallMs): AdvertStatus {
-    const { running } = this.#worker;
+  currentStatus(now: WallMs): AdvertStatus {
+    const { runningCount } = this.#worker;
     const { name, membershipHash } = this.#membership;
-    const { polls } = this.#pollers;
+    const { advertisedPollIds } = this.#pollers;
     const unavailable = this.#bidder.unavailability(now);
     return {
       name,
-      running,
+      running: runningCount,
       unavailable,
       ...this.#funds.toAdvert(now),
-      ...(polls.length > 0 && { polls }),
+      ...(advertisedPollIds.length > 0 && { polls: advertisedPollIds }),
       ...(membershipHash !== null && { circle: membershipHash }),
     };
   }
@@ -106,14 +110,17 @@ export class Adverts {
 const isEqual = (a: AdvertStatus, b: AdvertStatus | null): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 /**
- * Whether the usage limit changed. That is advertised immediately, because a peer at its limit is about to offer its
- * tasks to others.
+ * Whether the account's usage limit changed. A new limit is advertised immediately, because a peer at its limit is
+ * about to offer its tasks to other peers.
  */
 const isUrgent = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
   b !== null && a.account?.limit?.until !== b.account?.limit?.until;
 
-/** Ignores spending, which changes with every model call and is sent with the next advert anyway. */
-const isSameStatus = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
+/**
+ * Compares two statuses, ignoring the spending. Spending changes with every model call, and the next advert carries it
+ * anyway.
+ */
+const isEqualIgnoringSpend = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
   b !== null &&
   a.name === b.name &&
   a.running === b.running &&

@@ -8,12 +8,12 @@ import { createMachines, type Machines } from './machines.ts';
 import type { Command, CoreConfig, Effect, Input, InputOf } from './step/io.ts';
 import { Step } from './step/step.ts';
 import type { StoredState } from './step/stored.ts';
-import { checkForWork, dispatchTimer, tickMs } from './timers.ts';
+import { dispatchTimer, refreshBids, tickIntervalMs } from './timers.ts';
 import { CoreView, type View } from './view.ts';
 
 /**
- * Votes and heartbeats, which make up most traffic. They never change the advert, so `step` skips the advert and poller
- * checks.
+ * Votes and heartbeats, which make up most traffic. These messages never change this peer's status, so `Core.step` does
+ * not update the advert or the pollers after them.
  */
 const routineMessageTypes: ReadonlySet<string> = new Set<Message['type']>([
   ...(['preflight', 'preflight-ok', 'stored', 'answer', 'heartbeat', 'heartbeat-ack'] as const),
@@ -38,10 +38,10 @@ export class Core {
   start(now: Now): readonly Effect[] {
     const { config, membership, registers, seats, submissions, adverts, bidder } = this.#machines;
     const step = new Step(now, membership);
-    step.setTimer({ type: 'tick' }, tickMs);
+    step.setTimer({ type: 'tick' }, tickIntervalMs);
     step.setTimer({ type: 'sync' }, config.timing.syncIntervalMs);
     adverts.onIntervalTimer(step);
-    submissions.begin(step);
+    submissions.resumeUnfinished(step);
     for (const task of registers.tasks()) {
       const state = registers.current(task)?.acceptor.accepted?.value;
       if (state !== undefined) bidder.restoreInterrupted(task, state, step);
@@ -50,10 +50,10 @@ export class Core {
     return step.effects;
   }
 
-  /** Returns the effects in execution order. Ignores invalid input and never throws. */
+  /** Handles one input and returns its effects in execution order. Ignores invalid input and never throws. */
   step(input: Input, now: Now): readonly Effect[] {
     const { membership, catalogue } = this.#machines;
-    const step = new Step(now, membership, catalogue.tombstones.forgottenBefore);
+    const step = new Step(now, membership, catalogue.tombstones.evictionHorizon);
     this.#handle(input, step);
     if (input.type !== 'message' || !routineMessageTypes.has(input.message.type)) {
       this.#machines.pollers.update(step);
@@ -63,7 +63,7 @@ export class Core {
     return step.effects;
   }
 
-  /** Returns the greeting, which is the first frame on a new link. */
+  /** Returns the hello, which is the first frame on a new connection. */
   hello({ wallMs }: Pick<Now, 'wallMs'>): Hello {
     return this.#machines.membership.hello(wallMs);
   }
@@ -73,9 +73,9 @@ export class Core {
     return new CoreView(this.#machines, now);
   }
 
-  /** Returns a peer's membership status, judged by its id alone. */
+  /** Returns whether a peer is a member, removed or unknown, based only on its id. */
   standing(peer: PeerId): MembershipStatus {
-    return this.#machines.members.standing(peer);
+    return this.#machines.members.statusOf(peer);
   }
 
   /** Whether this peer leads the task. I1: at any time, at most one peer returns true for a task. */
@@ -98,11 +98,11 @@ export class Core {
         membership.onPeerDown(input.peer, input.hasEnded, step);
         return leaders.onPeerGone(input.peer, 'its connection closed', step);
       case 'incompatible-peer':
-        return this.#machines.incompatible.onGreeting(input, step);
+        return this.#machines.incompatiblePeers.onDirectIntroduction(input, step);
       case 'command':
         return this.#onCommand(input.id, input.command, step);
       case 'agent':
-        return this.#onAgent(input, step);
+        return this.#onAgentReport(input, step);
       case 'replicated':
         return worker.onReplicated(input, step);
       case 'woke':
@@ -110,27 +110,27 @@ export class Core {
         pollers.onWake(step.monoMs);
         leaders.dropAllLeases(step);
         worker.onWake(step);
-        return checkForWork(this.#machines, step);
+        return refreshBids(this.#machines, step);
     }
   }
 
   #onPeerUp(peer: PeerId, hello: Hello, step: Step): void {
-    const { membership, leaders, adverts, sync, incompatible, resolutions } = this.#machines;
-    const { restarted } = membership.onPeerUp(peer, hello, step);
-    if (restarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
+    const { membership, leaders, adverts, sync, incompatiblePeers, resolutions } = this.#machines;
+    const { hasRestarted } = membership.onPeerUp(peer, hello, step);
+    if (hasRestarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
     adverts.recordPeerFunds(hello.advert);
     resolutions.sendToNewPeer(peer, hello.role === 'client', step);
     sync.onUp(peer, step);
-    incompatible.onPeerUp(peer, step);
+    incompatiblePeers.onPeerUp(peer, step);
     leaders.reevaluateAll(step);
   }
 
-  #onAgent({ run, report }: InputOf<'agent'>, step: Step): void {
+  #onAgentReport({ run, report }: InputOf<'agent'>, step: Step): void {
     const { worker, bidder, funds } = this.#machines;
     const task = worker.taskOf(run);
     if (task !== null) bidder.onReport(task, report, step);
     worker.onAgentReport(run, funds.applyReport(run, report, step), step);
-    worker.handOverExhausted(step);
+    worker.handOverRunsAtLimit(step);
     bidder.scheduleBids(step);
   }
 
@@ -145,14 +145,14 @@ export class Core {
       case 'cancel':
         return requests.cancel(id, command.task, command.reason, step);
       case 'note':
-        return requests.note(id, command.task, command.note, step);
+        return requests.sendNote(id, command.task, command.note, step);
       case 'take':
-        return requests.take(id, command.task, command.by, step);
+        return requests.requestTakeover(id, command.task, command.by, step);
       case 'adopt':
         return generations.adopt(id, command.task, step);
       case 'spend':
         this.#machines.funds.spending.add(command.usd, step);
-        this.#machines.worker.handOverExhausted(step);
+        this.#machines.worker.handOverRunsAtLimit(step);
         return step.reply(id, { type: 'spent' });
       case 'pause':
         bidder.pause(command.until ?? null);

@@ -12,15 +12,17 @@ interface DrainDeps {
   readonly seats: Seats;
   readonly generations: Generations;
   readonly leaders: Leaders;
+  /** Timeout for the whole handover. */
   readonly drainMs: number;
 }
 
 /**
- * Graceful shutdown. The peer accepts no new work, and hands over its attempts, then its elector seats, and finally its
- * leases. The leases go last, because the peer needs them to record the handover.
+ * Graceful shutdown. The peer stops accepting work. It hands over its running attempts, then its roles as elector, and
+ * finally its leader leases. The leases go last, because the peer needs them to record the handover.
  */
 export class Drain {
   readonly #deps: DrainDeps;
+  /** The drain command that awaits its reply. Null if no drain is in progress. */
   #pendingCommand: CommandId | null = null;
 
   constructor(deps: DrainDeps) {
@@ -32,7 +34,7 @@ export class Drain {
     this.#pendingCommand = id;
     bidder.drain();
     worker.drain(step);
-    generations.leave(step);
+    generations.announceLeaving(step);
     leaders.reevaluateAll(step);
     step.setTimer({ type: 'drain' }, drainMs);
   }
@@ -40,7 +42,7 @@ export class Drain {
   /** Finishes the drain if everything is handed over. Called after every step. */
   finishIfDone(step: Step): void {
     const { worker, seats } = this.#deps;
-    if (this.#pendingCommand !== null && worker.isIdle && seats.areHandedOver()) this.finish(step);
+    if (this.#pendingCommand !== null && worker.isIdle && seats.isHandoverComplete()) this.finish(step);
   }
 
   /** Releases the leases and answers the drain command. Called when everything is handed over, or on timeout. */

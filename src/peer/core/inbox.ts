@@ -4,12 +4,14 @@ import type { ReceivedGossip, ReceivedMessage } from './step/io.ts';
 import type { Step } from './step/step.ts';
 import { isOld } from './tasks/age.ts';
 
-/** Dispatches a message to the state machine that handles it, and to those that must react to the resulting change. */
+/**
+ * Dispatches a message to the state machine that handles it, and notifies the state machines that depend on the result.
+ */
 export function dispatchMessage(machines: Machines, from: PeerId, message: ReceivedMessage, step: Step): void {
-  const { registers, seats, generations, leaders, worker, bidder, news, submissions, requests, sync } = machines;
+  const { registers, seats, generations, leaders, worker, bidder, taskUpdates, submissions, requests, sync } = machines;
   switch (message.type) {
     case 'task':
-      return news.onRecord(from, message.task, step);
+      return taskUpdates.onRecord(from, message.task, step);
     case 'stored':
       return submissions.onStored(from, message.task, step);
     case 'need-task':
@@ -31,10 +33,10 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'prepare-reject':
       // An elector's reply implies that it has the task on disk.
       submissions.onStored(from, message.task, step);
-      return leaders.onElection(from, message, step);
+      return leaders.onElectionReply(from, message, step);
     case 'accepted':
     case 'accept-reject':
-      return leaders.onElection(from, message, step);
+      return leaders.onElectionReply(from, message, step);
     case 'installed':
       generations.onMessage(from, message, step);
       return leaders.onElectorReady(message.task, from, step);
@@ -49,13 +51,13 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'call': {
       const entry = machines.catalogue.get(message.task);
       if (entry === undefined) return machines.catalogue.requestRecord(from, message.task, step);
-      return bidder.answer(entry.task, message.attempt, from, step);
+      return bidder.answerCallForBids(entry.task, message.attempt, from, step);
     }
     case 'answer':
       seats.onAnswer(from, message, step);
       return leaders.reevaluate(message.task, step);
     case 'assign':
-      bidder.onSettled(message.task);
+      bidder.clearBids(message.task);
       return worker.onAssign(
         from,
         message,
@@ -81,7 +83,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       seats.onNote(from, message, step);
       return leaders.reevaluate(message.task, step);
     case 'take':
-      return worker.onTake(message, step);
+      return worker.onTakeover(message, step);
     case 'note-answer':
       return requests.onNoteAnswer(message, step);
     case 'cancel-answer':
@@ -97,11 +99,11 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'members':
       return machines.members.onMembers(from, message.members, message, step);
     case 'incompatible-peer':
-      return machines.incompatible.onRelayed(message, step);
+      return machines.incompatiblePeers.onRelayedIntroduction(message, step);
     case 'summary':
-      return news.onSummary(from, message.summary, step);
+      return taskUpdates.onSummary(from, message.summary, step);
     case 'committed':
-      return news.onCommitted(from, message, step);
+      return taskUpdates.onCommitted(from, message, step);
     case 'need-summary':
       return registers.sendSummary(from, message.task, step);
     case 'tombstone':
@@ -124,7 +126,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
 
 /**
  * Sends a task's record to a peer that lacks it, then resends the messages that the peer could not handle without the
- * record.
+ * record. Sends a tombstone instead if the task was pruned or is too old.
  */
 function sendTaskRecord(
   { config, catalogue, generations, leaders }: Machines,
@@ -134,22 +136,22 @@ function sendTaskRecord(
 ): void {
   const entry = catalogue.get(id);
   const isRecipientElector = entry?.state.generation?.electorate.includes(to) ?? false;
-  const isRefused = entry === undefined || (isOld(entry.task, step, config.timing) && !isRecipientElector);
-  if (isRefused) return catalogue.sendTombstone(to, id, step);
+  const shouldWithholdRecord = entry === undefined || (isOld(entry.task, step, config.timing) && !isRecipientElector);
+  if (shouldWithholdRecord) return catalogue.sendTombstone(to, id, step);
   step.send(to, { type: 'task', record: entry.task.signed });
   generations.moves.onElectorReady(id, to, step);
   leaders.onElectorReady(id, to, step);
 }
 
 export function dispatchGossip(machines: Machines, from: PeerId, gossip: ReceivedGossip, step: Step): void {
-  const { catalogue, adverts, news } = machines;
+  const { catalogue, adverts, taskUpdates } = machines;
   switch (gossip.type) {
     case 'task':
-      return news.onRecord(null, gossip.task, step);
+      return taskUpdates.onRecord(null, gossip.task, step);
     case 'advert':
       return adverts.onAdvert(from, gossip.advert, step);
     case 'summary':
-      return news.onSummary(from, gossip.summary, step);
+      return taskUpdates.onSummary(from, gossip.summary, step);
     case 'progress':
       return catalogue.updateProgress(gossip.task, gossip.attempt, gossip.progress, step);
     case 'watch':

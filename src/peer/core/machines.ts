@@ -20,32 +20,43 @@ import { Catalogue } from './tasks/catalogue.ts';
 import { Sync } from './tasks/sync.ts';
 import { IncompatiblePeers } from './watches/incompatible-peers.ts';
 import { Pollers } from './watches/pollers.ts';
-import { Pulls } from './watches/pulls.ts';
+import { PullRequestCache } from './watches/pulls.ts';
 import { Resolutions } from './watches/resolutions.ts';
 import { Watches } from './watches/watches.ts';
 import { Bidder } from './worker/bidder.ts';
 import { Funds } from './worker/funds.ts';
 import { Worker } from './worker/worker.ts';
 
-/** The state machines of one peer. Each machine knows only its constructor arguments. Only `Core` knows all of them. */
+/**
+ * The state machines that make up one peer. A machine sees only the machines passed to its constructor. `Core` owns the
+ * full set.
+ */
 export interface Machines extends ElectorDeps {
   readonly members: Members;
+  /** This peer's state as an elector, per task. */
   readonly seats: Seats;
+  /** Moves tasks to new electors. */
   readonly generations: Generations;
   readonly leaders: Leaders;
+  /** Enforces budgets and usage limits. */
   readonly funds: Funds;
   readonly worker: Worker;
   readonly bidder: Bidder;
-  readonly news: TaskUpdates;
+  readonly taskUpdates: TaskUpdates;
   readonly pruning: Pruning;
   readonly submissions: Submissions;
+  /** Forwards users' commands to other peers. */
   readonly requests: Requests;
+  /** The watched repositories. */
   readonly watches: Watches;
-  readonly incompatible: IncompatiblePeers;
+  readonly incompatiblePeers: IncompatiblePeers;
   readonly pollers: Pollers;
-  readonly pulls: Pulls;
+  /** Caches the state of pull requests. */
+  readonly pulls: PullRequestCache;
+  /** Tracks how users resolved ended tasks, for example by merging or dismissing them. */
   readonly resolutions: Resolutions;
   readonly sync: Sync;
+  /** Broadcasts this peer's status. */
   readonly adverts: Adverts;
   readonly drain: Drain;
 }
@@ -56,8 +67,8 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const members = new Members(config, membership);
   const catalogue = new Catalogue(stored, tasks, membership, config.openTasks);
   const registers = new Registers(config, catalogue, stored, now);
-  const healing = new ElectorateHealer(config.timing, membership, config.random);
-  const deps: ElectorDeps = { config, catalogue, membership, registers, healing };
+  const healer = new ElectorateHealer(config.timing, membership, config.random);
+  const deps: ElectorDeps = { config, catalogue, membership, registers, healer };
   const seats = new Seats(deps);
   const requests = new Requests(config, catalogue, membership);
   const generations = new Generations(deps, seats, requests);
@@ -66,12 +77,12 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const worker = new Worker(config, catalogue, funds);
   const bidder = new Bidder(config, catalogue, membership, worker, funds);
   const watches = new Watches(config, membership, stored);
-  const incompatible = new IncompatiblePeers(config.timing, membership);
-  const pollers = new Pollers(config, membership, watches, incompatible, now.monoMs);
-  const pulls = new Pulls(config.timing, catalogue, watches);
+  const incompatiblePeers = new IncompatiblePeers(config.timing, membership);
+  const pollers = new Pollers(config, membership, watches, incompatiblePeers, now.monoMs);
+  const pulls = new PullRequestCache(config.timing, catalogue, watches);
   const resolutions = new Resolutions(catalogue, pulls);
   const pruning = new Pruning(deps, { seats, leaders, worker, bidder, resolutions }, pulls);
-  const news = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
+  const taskUpdates = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
   return {
     ...deps,
     members,
@@ -82,16 +93,16 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     worker,
     bidder,
     pruning,
-    news,
-    submissions: new Submissions({ config, catalogue, membership, pulls, news, bidder }, stored),
+    taskUpdates,
+    submissions: new Submissions({ config, catalogue, membership, pulls, taskUpdates, bidder }, stored),
     requests,
     watches,
-    incompatible,
+    incompatiblePeers,
     pollers,
     pulls,
     resolutions,
     sync: new Sync(config, catalogue, membership, watches, members),
     adverts: new Adverts(membership, worker, bidder, funds, pollers),
-    drain: new Drain({ bidder, worker, seats, generations, leaders, drainMs: config.timing.drainMs }),
+    drain: new Drain({ bidder, worker, seats, generations, leaders, drainMs: config.timing.drainTimeoutMs }),
   };
 }

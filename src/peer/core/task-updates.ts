@@ -30,10 +30,10 @@ export class TaskUpdates {
   readonly #deps: ElectorDeps;
   readonly #listeners: Listeners;
   /**
-   * The last record that was refused as too old, or because its submitter has too many open tasks. The task's summary
-   * usually follows immediately.
+   * The last task that this peer refused, either as too old or because its submitter has too many open tasks.
+   * Remembered because the task's summary usually arrives next.
    */
-  #lastRefused: Task | null = null;
+  #lastRefusedTask: Task | null = null;
 
   constructor(deps: ElectorDeps, listeners: Listeners) {
     this.#deps = deps;
@@ -41,9 +41,9 @@ export class TaskUpdates {
   }
 
   /**
-   * Handles a task submitted on this peer. If this peer is an elector, it campaigns immediately, so that the other
-   * electors get its ballot together with the record. The record and register are persisted with its first vote,
-   * because nothing relies on them earlier.
+   * Handles a task submitted on this peer. If this peer is an elector, it campaigns for leader immediately, so that its
+   * ballot travels together with the task record. Persisting can wait until this peer's first vote, because nothing
+   * relies on the record earlier.
    */
   onLocalSubmit(task: Task, step: Step): void {
     const { catalogue, registers } = this.#deps;
@@ -53,45 +53,46 @@ export class TaskUpdates {
       seats.open(task, step.monoMs);
       leaders.campaign(task.id, step);
     }
-    bidder.answer(task, 1, null, step);
+    bidder.answerCallForBids(task, 1, null, step);
     this.#reevaluateSameKey(task.id, step);
   }
 
   /**
-   * Handles a task record from its submitter, from gossip (`from` is null) or from sync. Stores the record, opens a
-   * seat if this peer is an elector, and bids.
+   * Handles a task record from its submitter, from gossip (`from` is null) or from sync. Stores the record, starts
+   * acting as an elector if the record lists this peer, and bids.
    */
   onRecord(from: PeerId | null, task: Task, step: Step): void {
     const { config, catalogue, registers } = this.#deps;
     const { seats, generations, bidder } = this.#listeners;
     if (catalogue.isPruned(task.id)) return from === null ? undefined : catalogue.tombstones.send(from, task.id, step);
-    // An old task may have ended and been pruned here. A peer that returns with its record must not restart it.
-    const isRefused = isOld(task, step, config.timing) || catalogue.open.isOverLimit(task.body.submitter);
-    const isExpected = catalogue.get(task.id) !== undefined || generations.moves.awaitsRecord(task.id);
+    // An old task may have ended and been pruned here. Refuse the task, so that a peer that was offline for long cannot
+    // restart it.
+    const isRefused = isOld(task, step, config.timing) || catalogue.openTasks.isOverLimit(task.body.submitter);
+    const isExpected = catalogue.get(task.id) !== undefined || generations.moves.isAwaitingRecord(task.id);
     if (isRefused && !isExpected) {
-      this.#lastRefused = task;
+      this.#lastRefusedTask = task;
       return;
     }
     const isNew = catalogue.add(task, step);
     if (registers.open(task, step)) seats.open(task, step.monoMs);
     if (from !== null && task.body.electorate.includes(config.self)) step.send(from, { type: 'stored', task: task.id });
     const isOpen = catalogue.get(task.id)?.state.phase.name === 'open';
-    if (!bidder.hasAnswered(task.id) && isOpen) bidder.answer(task, 1, null, step);
+    if (!bidder.hasAnswered(task.id) && isOpen) bidder.answerCallForBids(task, 1, null, step);
     if (!isNew) return;
     seats.scheduleTurn(task.id, step);
     this.#reevaluateSameKey(task.id, step);
   }
 
   /**
-   * Handles a commit notice, which omits the state because this elector has accepted it. Requests the full summary if
-   * that accept was lost.
+   * Handles a `committed` message. The message omits the state, because this elector should already have accepted that
+   * state. Requests the full summary if this elector has not.
    */
   onCommitted(from: PeerId, { type: _, ...summaryWithoutState }: MessageOf<'committed'>, step: Step): void {
     const { task, version } = summaryWithoutState;
-    const accepted = this.#deps.registers.current(task)?.acceptor.accepted ?? null;
-    if (accepted === null || !isSameVersion(accepted.valueVersion, version))
+    const acceptedWrite = this.#deps.registers.current(task)?.acceptor.accepted ?? null;
+    if (acceptedWrite === null || !isSameVersion(acceptedWrite.valueVersion, version))
       return step.send(from, { type: 'need-summary', task });
-    this.onSummary(from, { ...summaryWithoutState, state: accepted.value }, step);
+    this.onSummary(from, { ...summaryWithoutState, state: acceptedWrite.value }, step);
   }
 
   onSummary(from: PeerId, summary: Summary, step: Step): void {
@@ -104,7 +105,7 @@ export class TaskUpdates {
     generations.onTaskUpdated(task, activeRegister, step);
     leaders.onTaskUpdated(task, step);
     worker.onTaskUpdate(task, step);
-    if (summary.state.phase.name !== 'open') bidder.onSettled(task);
+    if (summary.state.phase.name !== 'open') bidder.clearBids(task);
     this.#reevaluateSameKey(task, step);
     bidder.scheduleBids(step);
   }
@@ -113,20 +114,21 @@ export class TaskUpdates {
     const { catalogue } = this.#deps;
     const tombstone = this.#tombstoneFromSummary(summary);
     if (tombstone !== null) return this.#listeners.pruning.onTombstone(tombstone, step);
-    if (this.#lastRefused?.id !== summary.task) catalogue.requestRecord(from, summary.task, step);
+    if (this.#lastRefusedTask?.id !== summary.task) catalogue.requestRecord(from, summary.task, step);
   }
 
   /**
-   * Returns a tombstone for a task that this peer has pruned or refused, or null. For a pruned task, the end of another
-   * fork may win. For a refused task, the sender's clock is behind, and the sender stops resending once this peer knows
-   * the end.
+   * Builds a tombstone from the summary of a task that this peer has pruned or refused. Returns null if there is no new
+   * end to record.
+   * - Pruned task: the summary may come from another fork of the task, whose end replaces the stored one.
+   * - Refused task: the sender's clock is behind. Recording the end stops the sender from resending the task.
    */
   #tombstoneFromSummary({ task, state, version }: Summary): Tombstone | null {
     const stamp = stampOf(state, version);
-    const existing = this.#deps.catalogue.tombstones.get(task);
-    if (existing !== undefined)
-      return compareStamps(stamp, existing.stamp) > 0 ? buildTombstone(existing, state, stamp) : null;
-    return this.#lastRefused?.id === task ? tombstoneOf(this.#lastRefused, state, stamp) : null;
+    const existingTombstone = this.#deps.catalogue.tombstones.get(task);
+    if (existingTombstone !== undefined)
+      return compareStamps(stamp, existingTombstone.stamp) > 0 ? buildTombstone(existingTombstone, state, stamp) : null;
+    return this.#lastRefusedTask?.id === task ? tombstoneOf(this.#lastRefusedTask, state, stamp) : null;
   }
 
   /** Re-evaluates the open tasks with the same key, because an update can make one of them a duplicate. */

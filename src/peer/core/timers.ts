@@ -3,7 +3,7 @@ import type { Timer } from './step/io.ts';
 import type { Step } from './step/step.ts';
 
 /** How often to check for ended tasks, silent peers and expired quotas. */
-export const tickMs = 5_000;
+export const tickIntervalMs = 5_000;
 
 /** Dispatches a fired timer to the state machine that set it. That machine ignores a stale timer. */
 export function dispatchTimer(machines: Machines, timer: Timer, step: Step): void {
@@ -14,7 +14,7 @@ export function dispatchTimer(machines: Machines, timer: Timer, step: Step): voi
     case 'advert':
       return adverts.onIntervalTimer(step);
     case 'status':
-      return adverts.onChangeTimer(step);
+      return adverts.onDebounceTimer(step);
     case 'sync':
       return sync.onTimer(step);
     case 'elect':
@@ -47,17 +47,17 @@ export function dispatchTimer(machines: Machines, timer: Timer, step: Step): voi
 
 /** Runs the periodic checks: silent peers, ended tasks, and electorates that need a change. */
 export function tick(machines: Machines, step: Step): void {
-  const { membership, pruning, generations, leaders, incompatible } = machines;
+  const { membership, pruning, generations, leaders, incompatiblePeers } = machines;
   membership.prune(step);
-  incompatible.prune(step.monoMs);
-  checkForWork(machines, step);
-  pruning.check(step);
+  incompatiblePeers.prune(step.monoMs);
+  refreshBids(machines, step);
+  pruning.collectGarbage(step);
   generations.checkElectorates(step);
   leaders.reevaluateAll(step);
-  step.setTimer({ type: 'tick' }, tickMs);
+  step.setTimer({ type: 'tick' }, tickIntervalMs);
 }
 
-/** Bids for waiting tasks if a pause, a limit or another obstacle has expired by the wall clock. */
-export function checkForWork({ bidder }: Machines, step: Step): void {
+/** Bids for waiting tasks if something that prevented bidding, such as a pause or a usage limit, has expired. */
+export function refreshBids({ bidder }: Machines, step: Step): void {
   if (bidder.refresh(step)) bidder.scheduleBids(step);
 }

@@ -21,7 +21,7 @@ import type {
   WatchView,
 } from './step/io.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
-import { fateOf, type Round, roundOf } from './tasks/rounds.ts';
+import { type Round, retentionStatusOf, roundOf } from './tasks/rounds.ts';
 import { savedWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.ts';
 
 /**
@@ -40,43 +40,43 @@ export class CoreView {
   /** This peer and every peer it believes to be up, sorted by name, then id. */
   peers(): readonly PeerView[] {
     const { membership, adverts, funds } = this.#machines;
-    return membership.views(this.#now, adverts.status(this.#now.wallMs), funds.spending);
+    return membership.peerViews(this.#now, adverts.currentStatus(this.#now.wallMs), funds.spending);
   }
 
   clocks(): readonly PeerClock[] {
-    return this.#machines.membership.clocks(this.#now);
+    return this.#machines.membership.clockOffsets(this.#now);
   }
 
   lostPeers(): readonly LostPeerView[] {
     const { membership, members } = this.#machines;
-    return membership.lostPeers(this.#now).filter(({ peer }) => members.standing(peer) !== 'removed');
+    return membership.lostPeers(this.#now).filter(({ peer }) => members.statusOf(peer) !== 'removed');
   }
 
   /**
-   * Returns the cost of agents in the current UTC day, and the budgets. As in `peer cost`, the mesh total is computed
-   * from the tasks, because the last advert of a stopped PC may lack its last calls.
+   * Returns the cost of agents in the current UTC day, and the budgets. The mesh total is summed from the tasks'
+   * attempts, because a PC may stop before it reports its final spending.
    */
   spend(): SpendView {
     const { config, funds, catalogue } = this.#machines;
-    const here = funds.spending.today(this.#now.wallMs);
+    const localSpend = funds.spending.today(this.#now.wallMs);
     const costs = [...catalogue.all()].flatMap(({ state, progress }) =>
       state.attempts.map(({ endedAt, costUsd }) => {
         if (endedAt === null) return progress?.costUsd ?? 0;
-        return dayOf(endedAt, config.timing.budgetDayMs) === here.day ? (costUsd ?? 0) : 0;
+        return dayOf(endedAt, config.timing.budgetDayMs) === localSpend.day ? (costUsd ?? 0) : 0;
       }),
     );
-    return { here, meshUsd: costs.reduce(addUsd, 0), budgets: config.budgets };
+    return { here: localSpend, meshUsd: costs.reduce(addUsd, 0), budgets: config.budgets };
   }
 
   /** Returns the versions of this peer and of each member seen in the last 30 days. */
   versions(): readonly (readonly [peer: PeerId, version: string])[] {
     const { membership, members } = this.#machines;
-    return membership.versions(this.#now.wallMs).filter(([peer]) => members.standing(peer) === 'member');
+    return membership.versions(this.#now.wallMs).filter(([peer]) => members.statusOf(peer) === 'member');
   }
 
   /**
-   * Returns the names of this peer and of every peer it has ever met. Users refer to a PC by name even when it is
-   * offline.
+   * Returns the names of this peer and of every peer it has ever met. Offline peers are included, because users still
+   * refer to them by name.
    */
   names(): readonly (readonly [peer: PeerId, name: string])[] {
     return this.#machines.membership.names();
@@ -85,13 +85,13 @@ export class CoreView {
   /** Returns the PCs that have reached the limit of open tasks. The list may include this PC. */
   peersAtTaskLimit(): readonly PeerId[] {
     const { config, catalogue } = this.#machines;
-    const otherPeers = catalogue.open.submittersOverLimit().filter((peer) => peer !== config.self);
-    return catalogue.open.canAdd(config.self, 0) ? otherPeers : [config.self, ...otherPeers];
+    const otherPeers = catalogue.openTasks.submittersOverLimit().filter((peer) => peer !== config.self);
+    return catalogue.openTasks.canAdd(config.self, 0) ? otherPeers : [config.self, ...otherPeers];
   }
 
   /** Returns all members, including removed members, unsorted. */
   members(): readonly MemberView[] {
-    return this.#machines.members.views(this.#now.wallMs);
+    return this.#machines.members.memberViews(this.#now.wallMs);
   }
 
   /** Whether the mesh key alone is enough to join. */
@@ -99,7 +99,7 @@ export class CoreView {
     return !this.#machines.members.isClosed;
   }
 
-  /** Returns the membership data for a peer that has proven its identity but has no link yet. */
+  /** Returns the member list and mesh key to send to a peer that has proven its identity but is not connected yet. */
   membersFor(peer: PeerId): Pick<MembersMessage, 'members' | 'key'> {
     return this.#machines.members.payloadFor(peer);
   }
@@ -146,20 +146,20 @@ export class CoreView {
     return [...unpruned, ...pruned];
   }
 
-  /** Classifies a task as unknown, open, failed or settled, for modules that store data about it. */
+  /** Returns the status that decides how long other modules keep their data about a task. */
   fate(id: TaskId): RetentionStatus {
     const { catalogue } = this.#machines;
     const entry = catalogue.get(id);
-    const pruned = catalogue.tombstones.get(id);
-    const round = entry === undefined ? (pruned ?? null) : roundOf(entry.task, entry.state);
-    const key = entry?.task.body.key ?? pruned?.key;
-    return fateOf(round, key === undefined ? [] : this.rounds(key));
+    const tombstone = catalogue.tombstones.get(id);
+    const round = entry === undefined ? (tombstone ?? null) : roundOf(entry.task, entry.state);
+    const key = entry?.task.body.key ?? tombstone?.key;
+    return retentionStatusOf(round, key === undefined ? [] : this.rounds(key));
   }
 
   /**
-   * Whether this peer accepts a checkpoint from another peer. A new checkpoint must come from a current or former
-   * worker of the task. The checkpoint named in the task's state may come from any peer, because its id is its content
-   * hash. This lets any holder replicate it to new electors.
+   * Whether this peer accepts the checkpoint `blob` from the peer `from`. A new checkpoint must come from a current or
+   * former worker of the task. A checkpoint that the task's state already lists may come from any peer, because its id
+   * is a content hash.
    */
   acceptsCheckpoint(id: TaskId, blob: BlobId, from: PeerId): boolean {
     const { catalogue, registers } = this.#machines;
@@ -193,7 +193,7 @@ function toTaskView(entry: CatalogueEntry, { membership, requests, pulls, resolu
   const describePeers = (peers: readonly PeerId[]): TaskView['electors'] =>
     peers.map((peer) => ({ peer, name: membership.nameOf(peer), reachable: membership.isUp(peer) }));
   const electors = describePeers(generation.electorate);
-  const saved = state.phase.name === 'failed' ? savedWorkOf(entry) : null;
+  const savedWork = state.phase.name === 'failed' ? savedWorkOf(entry) : null;
   return {
     task,
     state,
@@ -207,10 +207,10 @@ function toTaskView(entry: CatalogueEntry, { membership, requests, pulls, resolu
     resolution: resolutions.resolutionOf(entry),
     stalled: stallOf(entry, electors),
     cancelPending: requests.isCancelPending(task.id),
-    keptWork: saved && {
-      finished: saved.checkpoint.finished,
+    keptWork: savedWork && {
+      finished: savedWork.checkpoint.finished,
       until: workExpiryOf(entry, config.timing),
-      peers: describePeers(saved.holders),
+      peers: describePeers(savedWork.holders),
     },
   };
 }
@@ -221,9 +221,9 @@ function stallOf(
   electors: TaskView['electors'],
 ): Stall | null {
   if (isTerminal(state)) return null;
-  const unreachable = electors.filter(({ reachable }) => !reachable).length;
-  if (electors.length - unreachable < majorityOf(electors.length)) {
-    return { type: 'unreachable', unreachable, electors: electors.length };
+  const unreachableCount = electors.filter(({ reachable }) => !reachable).length;
+  if (electors.length - unreachableCount < majorityOf(electors.length)) {
+    return { type: 'unreachable', unreachable: unreachableCount, electors: electors.length };
   }
   return stalled && { type: 'declined', declined: stalled };
 }

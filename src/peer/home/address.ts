@@ -19,7 +19,7 @@ export function toMultiaddr(text: string): string {
   if (v6 !== undefined) return isIPv6(v6) ? `/ip6/${v6}/tcp/${port}` : trimmed;
   if (name === undefined || trimmed === '') return trimmed;
   if (name === '' || isIPv4(name)) return `/ip4/${name || '0.0.0.0'}/tcp/${port}`;
-  // Without a letter, it is a mistyped number and not a host name.
+  // A host name must contain a letter. Anything else is a mistyped IP address or port.
   return /[a-z]/i.test(name) ? `/dns/${name}/tcp/${port}` : trimmed;
 }
 
@@ -35,12 +35,13 @@ export function parseHttpAddress(text: string): HttpAddress | null {
     /^(?:(?:\[(?<v6>[^\]]+)\]|(?<name>[\w.-]*)):)?(?<digits>\d{1,5})$/.exec(text.trim())?.groups ?? {};
   const port = Number(digits);
   if (digits === undefined || port > 65_535 || (v6 !== undefined && !isIPv6(v6))) return null;
-  // Without a letter, it is a mistyped number and not a host name.
+  // A host name must contain a letter. Anything else is a mistyped IP address.
   if (name && !isIPv4(name) && !/[a-z]/i.test(name)) return null;
   return { host: v6 ?? (name || '127.0.0.1'), port };
 }
 
-export const httpUrl = ({ host, port }: HttpAddress): string => `http://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+export const formatHttpUrl = ({ host, port }: HttpAddress): string =>
+  `http://${isIPv6(host) ? `[${host}]` : host}:${port}`;
 
-/** `host` may be in brackets, as in a URL. */
+/** Whether `host` is `localhost` or a loopback address. An IPv6 address may be in brackets, as in a URL. */
 export const isLoopback = (host: string): boolean => /^(?:localhost|127(?:\.\d+){3}|\[?::1\]?)$/i.test(host);

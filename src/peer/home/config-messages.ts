@@ -5,21 +5,22 @@ import type { SchemaIssue } from './json-file.ts';
 const maxValueLength = 60;
 
 /**
- * Formats a validation error in config.json, worded like the errors for the flags of `peer start`. `expected` describes
- * the valid values of each setting. Its `name.*` entries describe the items of a list or object.
+ * Formats a validation error in config.json. `expectedValues` maps each setting to a description of its valid values. A
+ * key such as `labels.*` describes the items of that setting.
  */
 export function formatConfigIssue(
   issue: SchemaIssue,
-  raw: unknown,
-  expected: Readonly<Record<string, string>>,
+  rawConfig: unknown,
+  expectedValues: Readonly<Record<string, string>>,
 ): string {
-  const names = Object.keys(expected).filter((name) => !name.endsWith('.*'));
+  const settingNames = Object.keys(expectedValues).filter((name) => !name.endsWith('.*'));
   if (issue.code === 'unrecognized_keys' && issue.path.length === 0)
-    return formatUnknownSetting(issue.keys[0] ?? '', names);
+    return formatUnknownSetting(issue.keys[0] ?? '', settingNames);
   const [name, key] = issue.path.map(String);
   if (name === undefined) return 'expected an object of settings such as {"capacity": 2}';
-  const expectation = (key === undefined ? undefined : expected[`${name}.*`]) ?? expected[name] ?? issue.message;
-  return `${formatPath(issue.path)}: ${formatValue(issue.path, raw)} is not valid: expected ${expectation}`;
+  const expectation =
+    (key === undefined ? undefined : expectedValues[`${name}.*`]) ?? expectedValues[name] ?? issue.message;
+  return `${formatPath(issue.path)}: ${formatValue(issue.path, rawConfig)} is not valid: expected ${expectation}`;
 }
 
 const formatUnknownSetting = (key: string, names: readonly string[]): string =>
@@ -35,8 +36,8 @@ const formatPath = (path: SchemaIssue['path']): string =>
     .map(toTruncatedJson)
     .join(', ');
 
-function formatValue(path: SchemaIssue['path'], raw: unknown): string {
-  let value = raw;
+function formatValue(path: SchemaIssue['path'], rawConfig: unknown): string {
+  let value = rawConfig;
   for (const key of path) value = Object(value)[key];
   // Users may write `NAME=value` instead of `NAME`. Redact the value, which may be a secret.
   return toTruncatedJson(path[0] === 'passEnv' && typeof value === 'string' ? value.replace(/=.*/s, '=…') : value);

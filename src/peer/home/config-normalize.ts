@@ -3,8 +3,8 @@ import { parseList } from '../../base/user-input/list.ts';
 
 type Normalizer = (value: unknown) => unknown;
 
-/** Creates a normalizer for a list, which may be written as one string, such as `"backend, testing"`. */
-const listNormalizer =
+/** Creates a normalizer for a list setting. Users may write the list as one string, such as `"backend, testing"`. */
+const createListNormalizer =
   (
     splitOptions: Parameters<typeof parseList>[1],
     normalizeItem: (item: string) => string = (item) => item,
@@ -38,14 +38,14 @@ const normalizeUsd: Normalizer = (value) => (typeof value === 'string' ? (parseU
 
 const normalizers: Readonly<Record<string, Normalizer>> = {
   name: (value) => (typeof value === 'string' ? value.trim() : value),
-  specialties: listNormalizer(splitOnSpaces, toLowerCase),
-  executors: listNormalizer(splitOnSpaces, toLowerCase),
-  labels: listNormalizer({}),
-  listen: listNormalizer(splitOnSpaces),
-  peers: listNormalizer(splitOnSpaces),
-  allowHosts: listNormalizer(splitOnSpaces, normalizeHost),
-  allowPaths: listNormalizer({}),
-  passEnv: listNormalizer(splitOnSpaces),
+  specialties: createListNormalizer(splitOnSpaces, toLowerCase),
+  executors: createListNormalizer(splitOnSpaces, toLowerCase),
+  labels: createListNormalizer({}),
+  listen: createListNormalizer(splitOnSpaces),
+  peers: createListNormalizer(splitOnSpaces),
+  allowHosts: createListNormalizer(splitOnSpaces, normalizeHost),
+  allowPaths: createListNormalizer({}),
+  passEnv: createListNormalizer(splitOnSpaces),
   capacity: normalizeNumber,
   maxFixes: normalizeNumber,
   dailyBudgetUsd: normalizeUsd,

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { parseDurationMs } from '../../base/duration.ts';
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { expectedModel } from '../../protocol/values/names.ts';
+import { modelNameHint } from '../../protocol/values/names.ts';
 import { modelSchema, nameSchema, specialtySchema } from '../../protocol/values/schemas.ts';
 import { parseHttpAddress, toMultiaddr } from './address.ts';
 import { Executors, NamedExecutors, SandboxModes } from './choices.ts';
@@ -13,7 +13,7 @@ import { readTextIfExists } from './files.ts';
 import type { Home } from './home.ts';
 import { findLineNumber, type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
 
-/** `host`, `*.host`, or an address, each with or without `:port`. */
+/** A host name, a wildcard such as `*.example.org`, or an IP address, each with an optional `:port`. */
 const hostSchema = z
   .string()
   .max(300)
@@ -27,12 +27,12 @@ const clonePathSchema = z
   .string()
   .max(500)
   .regex(/^(?!\/)(?!(?:.*\/)?(?:\.{1,2}|\.git)?(?:\/|$))\P{C}+$/iu);
-const variableSchema = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,199}$/);
+const envVarNameSchema = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,199}$/);
 
 const usdSchema = z.number().positive().max(Limits.sumUsd);
 
-/** In USD per million tokens. */
-const tokensUsdSchema = z.number().min(0).max(1_000_000);
+/** A price in USD per million tokens. */
+const tokenPriceSchema = z.number().min(0).max(1_000_000);
 
 const specialtyNameSchema = z.string().refine((text) => specialtySchema.safeParse(text).success);
 
@@ -44,8 +44,8 @@ const notifySchema = z
   .refine((text) => !/^https?:\/\//i.test(text) || URL.canParse(text));
 
 /**
- * The schema of config.json: the user's defaults for `peer start`. A setting has the same name as its flag, if it has a
- * flag. Flags override this file. `npm run docs` writes the descriptions to docs/configuration.md.
+ * The schema of config.json, which holds the user's defaults for `peer start`. A flag of the same name overrides a
+ * setting. `npm run docs` writes the descriptions to docs/configuration.md.
  */
 export const configSchema = z
   .strictObject({
@@ -86,7 +86,7 @@ export const configSchema = z
     modelPrices: z
       .record(
         z.string().min(1).max(200),
-        z.strictObject({ input: tokensUsdSchema, output: tokensUsdSchema, cacheRead: tokensUsdSchema.optional() }),
+        z.strictObject({ input: tokenPriceSchema, output: tokenPriceSchema, cacheRead: tokenPriceSchema.optional() }),
       )
       .describe(
         'What a million tokens cost, for each model that the peer [does not know](money.md#models-without-a-known-price). Default: a guess.',
@@ -181,7 +181,7 @@ export const configSchema = z
         '[How much of this PC](sandbox.md#how-much-of-the-pc) each task may use: memory, processes and threads, and what must stay free on the disk.',
       ),
     passEnv: z
-      .array(variableSchema)
+      .array(envVarNameSchema)
       .max(100)
       .describe(
         'Environment variables of the peer that agents and tests get, such as `OPENAI_API_KEY`. They get no other keys.',
@@ -194,7 +194,10 @@ const expectedUsd = 'an amount in US dollars above 0, such as 2.5';
 const expectedAddresses = 'a list of addresses such as ["192.168.1.10:4001"]';
 const expectedAddress = 'an address such as 192.168.1.10:4001';
 
-/** Describes the valid values of each setting, for error messages. `name.*` describes the items of a list or object. */
+/**
+ * Describes the valid values of each setting, for error messages. A key such as `labels.*` describes the items of that
+ * setting.
+ */
 export const expectedValues: Readonly<Record<keyof Config, string>> & Readonly<Record<string, string>> = {
   name: 'a name of 1 to 100 characters without control or invisible characters',
   specialties: `a list of 1 to ${Limits.specialties} names such as ["backend", "testing"]`,
@@ -204,7 +207,7 @@ export const expectedValues: Readonly<Record<keyof Config, string>> & Readonly<R
   executors: 'a list such as ["claude-code", "anthropic"]',
   'executors.*': `one of ${NamedExecutors.join(', ')}`,
   command: 'a command line of 1 to 10000 characters',
-  model: expectedModel,
+  model: modelNameHint,
   personal: 'a list such as ["instructions", "skills", "mcp:docs"]',
   'personal.*': 'instructions, skills, or mcp: and the name of an MCP server',
   planReservePercent: 'a number from 0 to 99, such as 20',
@@ -251,9 +254,12 @@ export const expectedValues: Readonly<Record<keyof Config, string>> & Readonly<R
 
 const settingNames = Object.keys(configSchema.shape);
 
-const isUnknown = (name: string): boolean => !settingNames.includes(name);
+const isUnknownSetting = (name: string): boolean => !settingNames.includes(name);
 
-/** `comment` is exempt: users write remarks as `"comment": "…"`, which resembles `command`. */
+/**
+ * Whether the name resembles a known setting. The key `comment` resembles `command`, but is allowed because users put
+ * remarks in it.
+ */
 const isTypo = (name: string): boolean => name !== 'comment' && findClosestWord(name, settingNames) !== null;
 
 /**
@@ -261,14 +267,14 @@ const isTypo = (name: string): boolean => name !== 'comment' && findClosestWord(
  * unknown settings are allowed: they may belong to a newer release.
  */
 function findTypos(value: unknown): readonly SchemaIssue[] {
-  const keys = Object.keys(Object(value)).filter((name) => isUnknown(name) && isTypo(name));
+  const keys = Object.keys(Object(value)).filter((name) => isUnknownSetting(name) && isTypo(name));
   return keys.length === 0 ? [] : [{ code: 'unrecognized_keys', keys, path: [], message: 'a typo' }];
 }
 
-const file: JsonFileSpec<Config> = {
+const configFileSpec: JsonFileSpec<Config> = {
   code: 'bad-config',
   schema: configSchema.loose(),
-  extraIssues: findTypos,
+  findExtraIssues: findTypos,
   maxErrors: 20,
   normalize: normalizeConfig,
   formatIssue: (issue, raw) => formatConfigIssue(issue, raw, expectedValues),
@@ -276,18 +282,18 @@ const file: JsonFileSpec<Config> = {
 };
 
 /**
- * Reads config.json. Returns an empty config if the file does not exist. Calls `warn` for anything that is ignored or
- * guessed.
+ * Reads config.json. Returns an empty config if the file does not exist. Calls `warn` if a setting is ignored or the
+ * file's encoding had to be guessed.
  * @throws HomeError `bad-config`.
  */
 export async function loadConfig(home: Home, warn: (reason: string) => void = () => {}): Promise<Config> {
   const content = await readTextIfExists(home.config);
   if (content === null) return {};
   if (content.warning !== null) warn(`${home.config} is ${content.warning}`);
-  const entries = Object.entries(await parseJsonFile(home.config, content.text, file));
-  const ignored = entries.map(([name]) => name).filter(isUnknown);
-  if (ignored.length > 0) warn(formatIgnoredSettings(home.config, ignored));
-  return Object.fromEntries(entries.filter(([name]) => !isUnknown(name)));
+  const entries = Object.entries(await parseJsonFile(home.config, content.text, configFileSpec));
+  const ignoredNames = entries.map(([name]) => name).filter(isUnknownSetting);
+  if (ignoredNames.length > 0) warn(formatIgnoredSettings(home.config, ignoredNames));
+  return Object.fromEntries(entries.filter(([name]) => !isUnknownSetting(name)));
 }
 
 /** Returns a setting's location, such as `config.json:3`, for errors that appear only when the setting is used. */

@@ -15,7 +15,10 @@ export type HomeErrorCode =
   | 'no-answer'
   | 'no-socket';
 
-/** An error in this PC's setup. The message is a single line that states each problem and its fix. */
+/**
+ * An error in this PC's state folder or configuration. The message is a single line that states each problem and its
+ * fix.
+ */
 export class HomeError extends Error {
   override readonly name = 'HomeError';
   readonly code: HomeErrorCode;

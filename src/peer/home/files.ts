@@ -35,6 +35,7 @@ export async function createAtomically(path: string, text: string): Promise<bool
 /** Error codes from file systems without hard links, such as FAT and some network drives. */
 const noHardLinkCodes = new Set<unknown>(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
 
+/** Creates the file directly, without atomicity. Returns false if the file already exists. */
 async function createInPlace(path: string, text: string): Promise<boolean> {
   try {
     await writeFile(path, text, { flag: 'wx', mode: 0o600, flush: true });
@@ -48,7 +49,7 @@ async function createInPlace(path: string, text: string): Promise<boolean> {
 async function writeViaTempFile(
   path: string,
   text: string,
-  commit: (tempPath: string) => Promise<void>,
+  moveIntoPlace: (tempPath: string) => Promise<void>,
 ): Promise<void> {
   const tempPath = `${path}.${randomUUID()}.tmp`;
   try {
@@ -59,7 +60,7 @@ async function writeViaTempFile(
     } finally {
       await file.close();
     }
-    await commit(tempPath);
+    await moveIntoPlace(tempPath);
     await syncFolder(dirname(path));
   } catch (cause) {
     throw notWritableError(path, cause);
@@ -81,7 +82,7 @@ const diskAdviceByCode: Readonly<Record<string, string>> = {
   EROFS: 'the disk is read-only now, perhaps because it fails (`dmesg`)',
 };
 
-/** Returns advice for the user about the error code of a failed write. */
+/** Returns advice that tells the user how to fix a failed write, given its error code. */
 export const diskErrorAdvice = (code: unknown): string =>
   diskAdviceByCode[String(code)] ?? 'check the owner of its folder, and the disk';
 
@@ -89,14 +90,14 @@ const probeBytes = 1024 ** 2;
 
 /** Writes a test file into the folder. Returns the error code on failure, or null on success. */
 export async function probeWriteError(folder: string): Promise<string | null> {
-  const probe = join(folder, `${randomUUID()}.tmp`);
+  const probePath = join(folder, `${randomUUID()}.tmp`);
   try {
-    await writeFile(probe, Buffer.alloc(probeBytes), { flush: true });
+    await writeFile(probePath, Buffer.alloc(probeBytes), { flush: true });
     return null;
   } catch (error) {
     return String(errorCodeOf(error));
   } finally {
-    await rm(probe, { force: true }).catch(() => {});
+    await rm(probePath, { force: true }).catch(() => {});
   }
 }
 
@@ -114,12 +115,12 @@ export async function syncFolder(folder: string): Promise<void> {
 const maxFileBytes = 1024 * 1024;
 
 /**
- * Reads a text file of the state folder, which a user may have edited. Returns null if it does not exist.
+ * Reads a text file in the peer's state folder. A user may have edited the file. Returns null if it does not exist.
  * @throws HomeError `not-readable`.
  */
 export async function readTextIfExists(path: string): Promise<DecodedText | null> {
   try {
-    return await readText(path, { limit: maxFileBytes });
+    return await readText(path, { maxBytes: maxFileBytes });
   } catch (cause) {
     if (!(cause instanceof TextError)) throw cause;
     if (cause.code === 'ENOENT') return null;
@@ -135,16 +136,17 @@ async function readErrorAdvice(path: string, { code }: TextError): Promise<strin
 }
 
 /**
- * Returns the advice for a permission error, given the stats of an affected file. The command is recursive, because
+ * Returns advice with the shell command that fixes a permission error. The command covers the whole folder, because
  * `sudo peer start` or a restored backup affects many files.
  */
 export const permissionAdvice = ({ uid }: Stats, folder: string): string =>
   `run \`${uid === process.getuid?.() ? 'chmod -R u+rwX' : 'sudo chown -R "$USER"'} ${shellQuote(folder)}\``;
 
+/** Like `readTextIfExists`, but returns only the text. */
 export const readIfExists = async (path: string): Promise<string | null> =>
   (await readTextIfExists(path))?.text ?? null;
 
-/** Reads an optional file. Returns null if it is missing, damaged or unreadable. The next write replaces it. */
+/** Reads a non-essential file. Returns null if the file is missing, corrupt or unreadable. */
 export const tryReadFile = (path: string): Promise<string | null> => readIfExists(path).catch(() => null);
 
 /**

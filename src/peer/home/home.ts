@@ -13,48 +13,57 @@ export interface Home {
   readonly identity: string;
   /** The mesh's name and key. */
   readonly mesh: string;
-  /** The name last given with `--name`. It overrides the PC's name, and config.json overrides it. */
+  /**
+   * Holds the peer name last given with `--name`. That name overrides the hostname. A name in config.json overrides
+   * both.
+   */
   readonly name: string;
   /** The user's defaults for `peer start`. The file is optional. */
   readonly config: string;
-  /** The options of the last `peer start`. config.json overrides them. */
+  /** The options of the last `peer start`, reused at the next start unless config.json overrides them. */
   readonly lastOptions: string;
   /** Marker file that exists while the user has paused this PC. */
-  readonly paused: string;
-  /** Marker file that exists once the peer has started with a sandbox, until the user turns the sandbox off. */
-  readonly hadSandbox: string;
+  readonly pauseMarker: string;
+  /**
+   * Marker file that is created when the peer starts with a sandbox, and removed when the user turns the sandbox off.
+   */
+  readonly sandboxMarker: string;
   /** The log of a peer that runs in the background. */
   readonly log: string;
   readonly apiToken: string;
   /** The notifications that were already sent. */
-  readonly told: string;
+  readonly sentNotifications: string;
   /** The cost history of agents, kept for a year. */
   readonly costs: string;
-  /** Records what users have merged, closed, deleted or dismissed. */
-  readonly pulls: string;
+  /** Written only by older releases: the pull requests that users have merged, closed, deleted or dismissed. */
+  readonly legacyPulls: string;
   /** A cache of the open pull requests that need no action. */
   readonly idlePulls: string;
-  /** The database. Only one process can lock it at a time. */
+  /** The LevelDB folder. Only one process can lock it at a time. */
   readonly store: string;
+  /** Local mirrors of git repositories. */
   readonly mirrors: string;
   /** The download cache of package managers. */
   readonly downloads: string;
-  readonly work: string;
-  readonly logs: string;
+  /** The clones in which agents work. */
+  readonly workspaces: string;
+  /** The output of agents. */
+  readonly agentLogs: string;
   /** Files written by `peer service install`. Some contain keys. */
   readonly service: string;
-  /** Other installed versions of issue-mesh, and a record of which one runs. */
+  /** The releases of issue-mesh that `peer update` has installed, and a record of which release runs. */
   readonly programs: string;
-  /** Temporary files. Any file here at startup was left by a killed peer. */
+  /** Temporary files. Any file found in this folder at startup was left by a killed peer. */
   readonly scratch: string;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Normalizes `HOME` and `PEER_HOME` for this process. Unsets an empty `HOME`, which would resolve to the current
- * folder. Makes `PEER_HOME` absolute, because the peer changes its working directory. If the user has no home folder,
- * as with some system users, `PEER_HOME` becomes `HOME`.
+ * Normalizes `HOME` and `PEER_HOME` for this process:
+ * - Unsets an empty `HOME`, which would resolve to the current folder.
+ * - Makes `PEER_HOME` absolute, because the peer changes its working directory.
+ * - Sets `HOME` to `PEER_HOME` if the user has no home folder, as with some system users.
  */
 export function normalizeHomeEnv(env: NodeJS.ProcessEnv): void {
   if (env.HOME === '') delete env.HOME;
@@ -89,19 +98,19 @@ export function locateHome(env: Environment): Home {
     name: join(folder, 'name'),
     config: join(folder, 'config.json'),
     lastOptions: join(folder, 'last-options.json'),
-    paused: join(folder, 'paused'),
-    hadSandbox: join(folder, 'had-sandbox'),
+    pauseMarker: join(folder, 'paused'),
+    sandboxMarker: join(folder, 'had-sandbox'),
     log: join(folder, 'peer.log'),
     apiToken: join(folder, 'api-token'),
-    told: join(folder, 'notifications.json'),
+    sentNotifications: join(folder, 'notifications.json'),
     costs: join(folder, 'costs'),
-    pulls: join(folder, 'pulls.json'),
+    legacyPulls: join(folder, 'pulls.json'),
     idlePulls: join(folder, 'resting-pulls.json'),
     store: join(folder, 'store'),
     mirrors: join(folder, 'mirrors'),
     downloads: join(folder, 'downloads'),
-    work: join(folder, 'work'),
-    logs: join(folder, 'logs'),
+    workspaces: join(folder, 'work'),
+    agentLogs: join(folder, 'logs'),
     service: join(folder, 'service'),
     programs: join(folder, 'programs'),
     scratch: join(folder, 'tmp'),
@@ -110,15 +119,15 @@ export function locateHome(env: Environment): Home {
 
 /**
  * Creates any missing state folders with mode 0700 and checks that they are writable. An existing folder keeps its
- * mode, because other users may need it. Every secret in it has mode 0600.
+ * mode, because other users may need access. Secret files are protected by their own mode, 0600.
  * @throws HomeError `not-a-folder`, `not-writable`.
  */
 export async function openHome(env: Environment): Promise<Home> {
   const home = locateHome(env);
-  await checkSymlink(home.folder);
+  await rejectDanglingSymlink(home.folder);
   await ensureFolder(home.folder);
   await checkPermissions(home);
-  for (const folder of [home.store, home.mirrors, home.work, home.logs]) await ensureFolder(folder);
+  for (const folder of [home.store, home.mirrors, home.workspaces, home.agentLogs]) await ensureFolder(folder);
   await syncFolder(home.folder);
   return home;
 }
@@ -127,25 +136,25 @@ export async function openHome(env: Environment): Promise<Home> {
  * A dry run of `openHome`. Also reports whether the state folder already exists.
  * @throws HomeError `not-a-folder`, `not-writable`.
  */
-export async function inspectHome(home: Home): Promise<{ readonly isThere: boolean }> {
-  await checkSymlink(home.folder);
-  for (const folder of [home.folder, home.store, home.mirrors, home.work, home.logs]) {
-    const existing = await findExistingAncestor(folder);
+export async function inspectHome(home: Home): Promise<{ readonly exists: boolean }> {
+  await rejectDanglingSymlink(home.folder);
+  for (const folder of [home.folder, home.store, home.mirrors, home.workspaces, home.agentLogs]) {
+    const existingFolder = await findExistingAncestor(folder);
     // A missing folder only needs a parent in which it can be created.
     const requiredMode =
-      existing === folder ? constants.R_OK | constants.W_OK | constants.X_OK : constants.W_OK | constants.X_OK;
-    await withFolderErrors(existing, async () => {
-      if (!(await stat(existing)).isDirectory()) throw Object.assign(new Error('no folder'), { code: 'ENOTDIR' });
-      await access(existing, requiredMode);
+      existingFolder === folder ? constants.R_OK | constants.W_OK | constants.X_OK : constants.W_OK | constants.X_OK;
+    await withFolderErrors(existingFolder, async () => {
+      if (!(await stat(existingFolder)).isDirectory()) throw Object.assign(new Error('no folder'), { code: 'ENOTDIR' });
+      await access(existingFolder, requiredMode);
     });
   }
-  const isThere = (await findExistingAncestor(home.folder)) === home.folder;
-  if (isThere) await checkPermissions(home);
-  return { isThere };
+  const exists = (await findExistingAncestor(home.folder)) === home.folder;
+  if (exists) await checkPermissions(home);
+  return { exists };
 }
 
 /** Throws if the state folder is a dangling symlink, for example to a disconnected disk. */
-async function checkSymlink(folder: string): Promise<void> {
+async function rejectDanglingSymlink(folder: string): Promise<void> {
   const target = await readlink(folder).catch(() => null);
   if (target === null || (await findExistingAncestor(folder)) === folder) return;
   const message = `${folder} is a link to ${target}, which does not exist: connect its disk, or remove the link`;
@@ -153,15 +162,15 @@ async function checkSymlink(folder: string): Promise<void> {
 }
 
 /**
- * Checks the permissions of all top-level and store files up front. Otherwise each start would fail on a different
- * file.
+ * Checks the permissions of all files directly in the state folder and in the store folder. Without this early check,
+ * each start would fail on a different file.
  */
 async function checkPermissions({ folder, store }: Home): Promise<void> {
   const { R_OK, W_OK, X_OK } = constants;
   for (const parent of [folder, store]) {
     for (const entry of await readdir(parent, { withFileTypes: true }).catch(() => [])) {
       const path = join(parent, entry.name);
-      // Skip system folders, which appear at the root of a disk. The peer has no files with such names.
+      // Skip dotfiles and `lost+found`. The OS creates them at the root of a disk, and the peer never uses such names.
       if (/^\.|^lost\+found$/.test(entry.name)) continue;
       // Only store files are modified in place. Other files are replaced, so they need not be writable.
       const requiredMode = entry.isDirectory() ? R_OK | W_OK | X_OK : parent === store ? R_OK | W_OK : R_OK;
@@ -191,9 +200,10 @@ const ensureFolder = (folder: string): Promise<void> =>
     await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
   });
 
-async function withFolderErrors(folder: string, check: () => Promise<void>): Promise<void> {
+/** Runs a file system action on a folder, and converts its errors to `HomeError`. */
+async function withFolderErrors(folder: string, action: () => Promise<void>): Promise<void> {
   try {
-    await check();
+    await action();
   } catch (cause) {
     const code = errorCodeOf(cause);
     if (code === 'EEXIST' || code === 'ENOTDIR') throw notAFolderError(folder, cause);

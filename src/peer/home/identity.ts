@@ -13,7 +13,7 @@ import { messageOf } from '../../base/exit.ts';
 import type { Sign, Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { WriteCount } from '../store/write-count.ts';
+import { WriteCountFile } from '../store/write-count.ts';
 import { HomeError } from './errors.ts';
 import { createAtomically, readSecret, syncFolder } from './files.ts';
 import type { Home } from './home.ts';
@@ -32,9 +32,9 @@ export interface Identity {
 export async function loadIdentity(home: Home): Promise<Identity> {
   const existing = await readIdentity(home);
   if (existing !== null) return existing;
-  // Create the write count before the key. A key without a count is treated as copied here without its store, and may
-  // have voted.
-  await new WriteCount(home.store).create();
+  // Create the store's write counter before the key. If a key exists without a counter, the peer assumes that it has
+  // lost its store, including any votes.
+  await new WriteCountFile(home.store).create();
   const privateKey = await generateKeyPair('Ed25519');
   const text = `${Buffer.from(privateKeyToProtobuf(privateKey)).toString('base64')}\n`;
   if (await createAtomically(home.identity, text)) return toIdentity(privateKey);
@@ -50,7 +50,7 @@ export async function readIdentity(home: Home): Promise<Identity | null> {
   return text === null ? null : parseIdentity(home.identity, text);
 }
 
-/** Deletes this home's identity. The next `loadIdentity` creates a new one. */
+/** Deletes the identity file. The next `loadIdentity` creates a new identity. */
 export async function removeIdentity(home: Home): Promise<void> {
   await rm(home.identity, { force: true });
   await syncFolder(home.folder);
@@ -66,8 +66,9 @@ function parseIdentity(path: string, text: string): Identity {
     const key = privateKeyFromProtobuf(Buffer.from(text.trim(), 'base64'));
     if (key.type !== 'Ed25519') throw new Error(`the key is of type ${key.type}, not Ed25519`);
     const identity = toIdentity(key);
-    const probe = new Uint8Array(1);
-    if (!createVerify()(identity.peer, probe, identity.sign(probe))) throw new Error('its two halves do not match');
+    const testMessage = new Uint8Array(1);
+    if (!createVerify()(identity.peer, testMessage, identity.sign(testMessage)))
+      throw new Error('its two halves do not match');
     return identity;
   } catch (cause) {
     const fix = 'restore it, or move it away to become a new peer';
@@ -93,12 +94,12 @@ const maxCachedKeys = 1_000;
  * invalid input and never throws.
  */
 export function createVerify(): Verify {
-  const keys = new Map<PeerId, KeyObject | null>();
+  const publicKeyCache = new Map<PeerId, KeyObject | null>();
   return (peer, bytes, signature) => {
-    let key = keys.get(peer);
+    let key = publicKeyCache.get(peer);
     if (key === undefined) {
       key = publicKeyOf(peer);
-      setBounded(keys, peer, key, maxCachedKeys);
+      setBounded(publicKeyCache, peer, key, maxCachedKeys);
     }
     return key !== null && verifyBytes(null, bytes, key, signature);
   };

@@ -9,14 +9,14 @@ import { HomeError } from './errors.ts';
 /** The data that a PC holds about its mesh. The keys are secret. The name is for display. */
 export interface MeshCredentials {
   readonly name: string;
-  /** 32 bytes. */
+  /** The current mesh key, 32 bytes long. */
   readonly key: Uint8Array;
   /** Multiaddrs of peers at the time of the invitation, for networks without multicast. */
   readonly addresses: readonly string[];
-  /** The record of the rotation that introduced this key. Null or absent for the first key. */
+  /** The signed record of the key rotation that introduced `key`. Null or absent if the key was never rotated. */
   readonly change?: MeshKey['change'];
   readonly members?: readonly SignedMember[];
-  /** Newest first. */
+  /** The keys that the mesh used before `key`, newest first. */
   readonly formerKeys?: readonly Uint8Array[];
   /** The original key, which still identifies the mesh after a rotation. Absent if the key never changed. */
   readonly firstKey?: Uint8Array;
@@ -27,7 +27,10 @@ const meshKeySchema = bytesSchema.refine((key) => key.length === 32, 'not 32 byt
 export const maxAddresses = 16;
 export const addressesSchema = z.array(z.string().min(1).max(300)).max(maxAddresses);
 
-/** An `im1` code contains the mesh key. An `im2` code is an invitation: see `network/handshake/invitation.ts`. */
+/**
+ * The prefix of a join code. An `im1` code contains the mesh key itself. An `im2` code contains a single-use
+ * invitation.
+ */
 export type JoinCodeKind = 'im1' | 'im2';
 const checksumBytes = 4;
 const keyPayloadSchema = z.tuple([meshKeySchema, nameSchema, addressesSchema]);

@@ -19,20 +19,22 @@ const meshFileSchema = z.object({
   name: nameSchema,
   key: keySchema,
   addresses: addressesSchema.default([]),
+  /** The signed record of the key rotation that introduced `key`. Null if the key was never rotated. */
   change: editSchema.extend({ signature: z.base64() }).nullable().default(null),
   /** Pairs of a member entry and its signature, both in base64. */
   members: z.array(z.tuple([z.base64(), z.base64()])).default([]),
   formerKeys: z.array(keySchema).default([]),
+  /** The mesh's original key, which still identifies the mesh after a key rotation. */
   firstKey: keySchema.optional(),
   /** The name of the PC that removed this PC from the mesh. */
   removedBy: nameSchema.optional(),
 });
 type MeshFile = z.infer<typeof meshFileSchema>;
 
-/** Maximum number of previous keys to store. The first key is always stored as well. */
+/** Maximum number of previous keys to store. The mesh's original key is always stored as well. */
 const maxFormerKeys = 20;
 
-/** Error texts by field. They never quote the value, which may be the key. */
+/** The error message for each invalid field. The messages never quote the value, which may be the mesh key. */
 const expectedByField: Readonly<Record<string, string>> = {
   version: 'expected version 1',
   name: 'expected a name of 1 to 100 characters',
@@ -52,40 +54,43 @@ const meshFileSpec: JsonFileSpec<MeshFile> = {
 };
 
 /**
- * Loads the mesh from `PEER_MESH_KEY` if set, otherwise from mesh.json. Returns null if there is neither. Member
- * removals from all of this PC's mesh files apply, whichever key is used.
+ * Loads the credentials for the key in `PEER_MESH_KEY` if it is set, otherwise from mesh.json. Returns null if neither
+ * exists. Members that were removed in another mesh file on this PC also count as removed in the result.
  * @throws HomeError `bad-mesh-key`, `bad-mesh`, `not-a-member`.
  */
 export async function loadMesh(
   home: Home,
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<MeshCredentials | null> {
-  const envKey = env.PEER_MESH_KEY ? parseKeyVariable(env.PEER_MESH_KEY) : null;
+  const envKey = env.PEER_MESH_KEY ? parseEnvMeshKey(env.PEER_MESH_KEY) : null;
   const mainFile = await readMeshFile(home.mesh);
   const files = [...(mainFile === null ? [] : [mainFile]), ...(await readOtherMeshFiles(home))];
-  const file =
+  const selectedFile =
     envKey === null
       ? mainFile
       : files.find((candidate) => allKeysOf(toCredentials(candidate)).some((key) => isSameKey(key, envKey)));
-  if (file?.removedBy !== undefined) {
-    const message = `${file.removedBy} has removed this PC from the mesh ${file.name}: to come back, run \`peer invite\` there and \`peer join\` here`;
+  if (selectedFile?.removedBy !== undefined) {
+    const message = `${selectedFile.removedBy} has removed this PC from the mesh ${selectedFile.name}: to come back, run \`peer invite\` there and \`peer join\` here`;
     throw new HomeError('not-a-member', home.mesh, message);
   }
-  const mesh = file ? toCredentials(file) : envKey && meshFromKey(envKey);
+  const mesh = selectedFile ? toCredentials(selectedFile) : envKey && meshFromKey(envKey);
   const removals = files.flatMap((candidate) =>
-    candidate === file || candidate.removedBy !== undefined ? [] : findRemovals(toCredentials(candidate)),
+    candidate === selectedFile || candidate.removedBy !== undefined ? [] : findRemovals(toCredentials(candidate)),
   );
   return mesh === null || removals.length === 0 ? mesh : { ...mesh, members: [...(mesh.members ?? []), ...removals] };
 }
 
-/** Returns the removal entries of PCs that were not invited again. The last entry about a PC wins. */
+/** Returns the member entries that remove a PC, unless a later entry adds that PC again. */
 function findRemovals({ members = [] }: MeshCredentials): readonly SignedMember[] {
-  const decoded = members.flatMap((member) => verifyMember(member, () => true, wallMs(Date.now())) ?? []);
-  const latestByPeer = new Map(decoded.map((member) => [member.body.peer, member]));
+  const decodedMembers = members.flatMap((member) => verifyMember(member, () => true, wallMs(Date.now())) ?? []);
+  const latestByPeer = new Map(decodedMembers.map((member) => [member.body.peer, member]));
   return [...latestByPeer.values()].flatMap(({ body, signed }) => (body.isMember ? [] : [signed]));
 }
 
-/** Reads the files of meshes that were selected with `PEER_MESH_KEY` while mesh.json held a different mesh. */
+/**
+ * Reads the `mesh-<id>.json` files. Each holds a mesh that was selected with `PEER_MESH_KEY` while mesh.json held a
+ * different mesh.
+ */
 async function readOtherMeshFiles({ folder }: Home): Promise<readonly MeshFile[]> {
   const names = (await readdir(folder).catch(() => [])).filter((name) => /^mesh-[0-9a-f]{16}\.json$/.test(name));
   return (await Promise.all(names.toSorted().map((name) => readMeshFile(join(folder, name))))).flatMap(
@@ -101,7 +106,10 @@ const meshFromKey = (key: Uint8Array): MeshCredentials => ({
 
 export const firstKeyOf = ({ firstKey, key }: Pick<MeshCredentials, 'firstKey' | 'key'>): Uint8Array => firstKey ?? key;
 
-/** Derives the secret that marks this mesh's commits. The secret does not reveal the key. */
+/**
+ * Derives the secret that distinguishes this mesh's git commits from those of other meshes. The secret does not reveal
+ * the mesh key.
+ */
 export const commitSecretOf = (mesh: MeshCredentials): string =>
   createHmac('sha256', firstKeyOf(mesh)).update('issue-mesh commits\n').digest('hex');
 
@@ -138,26 +146,26 @@ export async function initMesh(
  */
 export async function joinMesh(
   home: Home,
-  invited: MeshCredentials,
-): Promise<{ readonly mesh: MeshCredentials; readonly already: boolean }> {
-  if (await createAtomically(home.mesh, serializeMesh(invited))) return { mesh: invited, already: false };
+  received: MeshCredentials,
+): Promise<{ readonly mesh: MeshCredentials; readonly wasMember: boolean }> {
+  if (await createAtomically(home.mesh, serializeMesh(received))) return { mesh: received, wasMember: false };
   const file = await readMeshFile(home.mesh);
-  if (file === null) return joinMesh(home, invited);
+  if (file === null) return joinMesh(home, received);
   const existing = toCredentials(file);
   if (file.removedBy !== undefined) {
-    await writeAtomically(home.mesh, serializeMesh(invited));
-    return { mesh: invited, already: false };
+    await writeAtomically(home.mesh, serializeMesh(received));
+    return { mesh: received, wasMember: false };
   }
-  const isOldCode = allKeysOf(existing).some((knownKey) => isSameKey(knownKey, invited.key));
-  if (!isOldCode && !isSameMesh(existing, invited)) {
+  const isKnownKey = allKeysOf(existing).some((knownKey) => isSameKey(knownKey, received.key));
+  if (!isKnownKey && !isSameMesh(existing, received)) {
     const message = `this PC is in another mesh, ${existing.name}: to join the one of this code, stop the peer and move ${home.mesh} away first`;
     throw new HomeError('other-mesh', home.mesh, message);
   }
-  const addresses = [...new Set([...invited.addresses, ...existing.addresses])].slice(0, maxAddresses);
-  // An old join code must not restore a replaced key.
-  const mesh = { ...existing, ...(isOldCode ? {} : invited), name: existing.name, addresses };
+  const addresses = [...new Set([...received.addresses, ...existing.addresses])].slice(0, maxAddresses);
+  // If this PC already knows the received key, keep the saved keys: an old join code must not undo a key rotation.
+  const mesh = { ...existing, ...(isKnownKey ? {} : received), name: existing.name, addresses };
   await writeAtomically(home.mesh, serializeMesh(mesh));
-  return { mesh, already: true };
+  return { mesh, wasMember: true };
 }
 
 /** Returns the credentials with a new member list and a possibly rotated key. */
@@ -171,8 +179,8 @@ export function withMembers(
 }
 
 /**
- * Saves the credentials to mesh.json. If that file holds a different mesh, writes a separate file, because
- * `PEER_MESH_KEY` may select a mesh temporarily. `removedBy` records that this PC was removed from the mesh.
+ * Saves the credentials to mesh.json. If that file holds a different mesh, writes `mesh-<id>.json` instead, because
+ * `PEER_MESH_KEY` may select a mesh temporarily. `removedBy` is the name of the PC that removed this PC from the mesh.
  */
 export async function saveMesh(home: Home, mesh: MeshCredentials, removedBy?: string): Promise<void> {
   const file = await readMeshFile(home.mesh);
@@ -184,7 +192,8 @@ export async function saveMesh(home: Home, mesh: MeshCredentials, removedBy?: st
 }
 
 /**
- * Returns all keys, newest first. The last is the original key, which every member knows however long it was offline.
+ * Returns the current and previous keys, newest first. The list ends with the original key, which every member knows
+ * even after a long time offline.
  */
 export function allKeysOf({ key, formerKeys = [], firstKey = key }: MeshCredentials): readonly Uint8Array[] {
   return [...[key, ...formerKeys].filter((knownKey) => !isSameKey(knownKey, firstKey)), firstKey];
@@ -213,7 +222,7 @@ function toCredentials({ name, key, addresses, change, members, formerKeys, firs
   };
 }
 
-function parseKeyVariable(text: string): Uint8Array {
+function parseEnvMeshKey(text: string): Uint8Array {
   const key = keySchema.safeParse(text);
   if (key.success) return Buffer.from(key.data, 'hex');
   // Do not quote the value: it may be the real key with one typo.

@@ -13,14 +13,17 @@ export async function readSavedName({ name }: Home): Promise<string | null> {
   return parsed.success && (savedHostname === undefined || savedHostname === defaultName()) ? parsed.data : null;
 }
 
-/** @throws HomeError `not-writable`. */
+/**
+ * Saves this peer's name.
+ * @throws HomeError `not-writable`.
+ */
 export const saveName = (home: Home, name: string): Promise<void> => writeAtomically(home.name, `${name}\n`);
 
 /**
- * Saves the name that a peer chose to resolve a clash with another PC. If that name derives from the hostname, a second
- * line records the hostname, so that the saved name is dropped when the user renames the PC.
+ * Saves the name that this peer chose because another PC had the same name. If the new name derives from the hostname,
+ * the hostname is saved on a second line, so that `readSavedName` can detect a renamed PC.
  */
-export const saveNameAfterClash = (home: Home, name: string): Promise<void> =>
+export const saveNameAfterConflict = (home: Home, name: string): Promise<void> =>
   saveName(home, name.startsWith(`${defaultName()}-`) ? `${name}\n${defaultName()}` : name);
 
 /** The default name of a peer: the hostname without its domain. */

@@ -7,7 +7,9 @@ import { HomeError } from './errors.ts';
 import { errorCodeOf } from './files.ts';
 import type { Home } from './home.ts';
 
-/** The system's limit is 108 bytes on Linux and 104 on macOS, including the final NUL. */
+/**
+ * Maximum length of a Unix socket path. The OS limit is 108 bytes on Linux and 104 on macOS, including the final NUL.
+ */
 const maxPathBytes = 100;
 
 /**
@@ -35,7 +37,7 @@ export function socketPath(home: Pick<Home, 'folder'>): string {
   try {
     writeFileSync(pointerFile, path, { mode: 0o600 });
   } catch (cause) {
-    // ENOENT is fine: without a state folder no peer is running, so any path will do.
+    // Ignore ENOENT: if the state folder does not exist, no peer is running, so the path need not be saved.
     if (errorCodeOf(cause) !== 'ENOENT') throw noSocketError(home, messageOf(cause), cause);
   }
   return path;
@@ -50,8 +52,8 @@ function readPointerFile(pointerFile: string): string | null {
 }
 
 /**
- * Whether the folder belongs to this user and is closed to others. Any user could have created it in the shared temp
- * folder.
+ * Whether the folder belongs to this user and is inaccessible to other users. Any user could have created a folder of
+ * that name in the shared temp folder.
  */
 function isPrivateFolder(folder: string): boolean {
   const stats = lstatSync(folder, { throwIfNoEntry: false });

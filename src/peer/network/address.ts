@@ -10,10 +10,10 @@ import { NetworkError } from './errors.ts';
  */
 export function isDialable(address: string): boolean {
   try {
-    const names = multiaddr(address)
+    const protocolNames = multiaddr(address)
       .getComponents()
       .map(({ name }) => name);
-    return names.includes('tcp') && !names.includes('p2p-circuit');
+    return protocolNames.includes('tcp') && !protocolNames.includes('p2p-circuit');
   } catch {
     return false;
   }
@@ -54,7 +54,10 @@ export const peerIdInAddress = (address: string): PeerId | null =>
     .getComponents()
     .findLast(({ name }) => name === 'p2p')?.value as PeerId | undefined) ?? null;
 
-/** @throws NetworkError `bad-address` */
+/**
+ * Checks that the address can be dialled directly over TCP.
+ * @throws NetworkError `bad-address`
+ */
 export function assertDialable(address: string): void {
   if (isDialable(address)) return;
   throw new NetworkError(

@@ -5,14 +5,17 @@ import { toSocketAddress } from './address.ts';
 import type { ConnectionObstacle } from './obstacles.ts';
 
 /**
- * A detection expires after this time. A duplicate that is still running keeps taking over the neighbour's link, which
- * renews the detection.
+ * How long a detected duplicate is reported. A duplicate that is still running keeps reconnecting to the neighbours, so
+ * it is detected again.
  */
 const detectionTtlMs = 60_000;
-/** Bounds the maps: a command on a PC without a running peer connects with a new identity each time. */
+/**
+ * Maximum number of neighbours to track. The limit is needed because a CLI command on a PC without a running peer
+ * connects with a new identity each time.
+ */
 const maxTrackedPeers = 1_000;
 
-/** Accepts or refuses hellos, and stores the accepted ones. */
+/** Accepts or refuses the hello message that a peer sends when it connects, and stores the accepted messages. */
 interface HelloValidator {
   accept(from: PeerId, hello: Uint8Array): string | null;
   /** Returns the peer's last accepted hello. */
@@ -20,26 +23,25 @@ interface HelloValidator {
 }
 
 /**
- * Uses the neighbours' hellos to detect another process that runs with this peer's identity. Multicast reveals a
- * duplicate immediately, but many networks do not carry multicast.
+ * Detects a duplicate: another process that runs with this peer's identity. Each neighbour reports in its hello which
+ * process it last saw with that identity. mDNS reveals a duplicate sooner, but many networks do not carry multicast.
  */
 export class DuplicateDetector {
   readonly #startedAt: number;
-  readonly #hellos: HelloValidator;
+  readonly #helloValidator: HelloValidator;
   /** Neighbours that have accepted this process since they last reported a different process. */
-  readonly #acceptedBy = new Map<PeerId, true>();
+  readonly #acceptingNeighbours = new Map<PeerId, true>();
   /**
-   * The start time of the process that each neighbour last reported. After a restart of this peer, a neighbour may send
-   * hellos on two connections at once and still report the previous process. That happens once per neighbour, so only a
-   * second report counts.
+   * The start time of the suspected duplicate that each neighbour last reported. Only a second report counts as
+   * evidence, because after a restart of this peer, each neighbour may report the previous process once.
    */
   readonly #reportedStartTimes = new Map<PeerId, number>();
-  #detected: { readonly run: ProcessInstance; readonly at: number } | null = null;
+  #lastDetection: { readonly instance: ProcessInstance; readonly detectedAt: number } | null = null;
 
   /** `startedAt` is the start time of this process. */
-  constructor(startedAt: number, hellos: HelloValidator) {
+  constructor(startedAt: number, helloValidator: HelloValidator) {
     this.#startedAt = startedAt;
-    this.#hellos = hellos;
+    this.#helloValidator = helloValidator;
   }
 
   /**
@@ -48,8 +50,8 @@ export class DuplicateDetector {
    */
   annotateHello(hello: Hello, to: PeerId): Hello {
     const host = hello.advert.addresses.map(toSocketAddress).find((socket) => socket !== null)?.host ?? 'unknown';
-    const met = this.#hellos.helloOf(to)?.run;
-    return { ...hello, run: { startedAt: this.#startedAt, host }, ...(met && { met }) };
+    const lastSeenProcess = this.#helloValidator.helloOf(to)?.run;
+    return { ...hello, run: { startedAt: this.#startedAt, host }, ...(lastSeenProcess && { met: lastSeenProcess }) };
   }
 
   /**
@@ -57,27 +59,36 @@ export class DuplicateDetector {
    * it.
    */
   accept(from: PeerId, hello: Uint8Array, now: number = performance.now()): string | null {
-    const refusal = this.#hellos.accept(from, hello);
-    const met = refusal === null ? this.#hellos.helloOf(from)?.met : undefined;
-    if (met === undefined || met.startedAt === this.#startedAt || !this.#acceptedBy.delete(from)) return refusal;
-    if (this.#reportedStartTimes.get(from) === met.startedAt) this.#detected = { run: met, at: now };
-    setBounded(this.#reportedStartTimes, from, met.startedAt, maxTrackedPeers);
+    const refusal = this.#helloValidator.accept(from, hello);
+    const reportedProcess = refusal === null ? this.#helloValidator.helloOf(from)?.met : undefined;
+    if (
+      reportedProcess === undefined ||
+      reportedProcess.startedAt === this.#startedAt ||
+      !this.#acceptingNeighbours.delete(from)
+    )
+      return refusal;
+    if (this.#reportedStartTimes.get(from) === reportedProcess.startedAt)
+      this.#lastDetection = { instance: reportedProcess, detectedAt: now };
+    setBounded(this.#reportedStartTimes, from, reportedProcess.startedAt, maxTrackedPeers);
     return refusal;
   }
 
-  onAcceptedBy(by: PeerId): void {
-    setBounded(this.#acceptedBy, by, true, maxTrackedPeers);
+  onAcceptedBy(neighbour: PeerId): void {
+    setBounded(this.#acceptingNeighbours, neighbour, true, maxTrackedPeers);
   }
 
-  /** Appends a recently detected duplicate to `obstacles`, unless the list already reports one. */
+  /**
+   * Appends a recently detected duplicate to the list of connection problems, unless the list already reports a
+   * duplicate.
+   */
   appendObstacle(
     obstacles: readonly ConnectionObstacle[],
     now: number = performance.now(),
   ): readonly ConnectionObstacle[] {
-    const duplicate = this.#detected;
-    if (duplicate === null || now - duplicate.at >= detectionTtlMs) return obstacles;
+    const duplicate = this.#lastDetection;
+    if (duplicate === null || now - duplicate.detectedAt >= detectionTtlMs) return obstacles;
     if (obstacles.some(({ type }) => type === 'copied-identity')) return obstacles;
-    const { host, startedAt } = duplicate.run;
+    const { host, startedAt } = duplicate.instance;
     return [...obstacles, { type: 'copied-identity', host, mustStop: startedAt < this.#startedAt }];
   }
 }

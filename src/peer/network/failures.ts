@@ -25,13 +25,16 @@ export function isKeyMismatch(error: unknown): boolean {
   return error instanceof Error && error.name === 'EncryptionFailedError';
 }
 
-/** Checks the message text, because libp2p does not pass on the error code. */
+/**
+ * Whether listening failed with EADDRINUSE. Checks the message text, because libp2p does not pass on the error code.
+ */
 export const isPortInUse = (error: unknown): boolean =>
   error instanceof NetworkError && messageOf(error.cause).includes('EADDRINUSE');
 
-export function listenError(listen: readonly string[], error: unknown): NetworkError {
+export function toListenError(listenAddresses: readonly string[], error: unknown): NetworkError {
   const text = messageOf(error);
-  const address = listen.find((candidate) => text.includes(`\n  ${candidate}: `)) ?? listen.join(', ');
+  const address =
+    listenAddresses.find((candidate) => text.includes(`\n  ${candidate}: `)) ?? listenAddresses.join(', ');
   const message = text.includes('EADDRINUSE')
     ? `the port of ${address} is in use: choose another one, or stop what uses it`
     : `cannot listen on ${address}: ${explainListenError(/\b(E[A-Z]{3,})\b/.exec(text)?.[1] ?? text)}`;
@@ -47,8 +50,8 @@ const listenErrorHints: Readonly<Record<string, string>> = {
 };
 
 /**
- * Wraps a handler so that an exception crashes the process. A throwing handler is a bug, and a stream's promise would
- * swallow the error.
+ * Wraps a handler so that an exception crashes the process. A handler that throws has a bug, and the promise chain of
+ * the calling stream would otherwise swallow the error.
  */
 export function withCrashOnError(handler: NetworkHandler): NetworkHandler {
   const throwUncaught = (error: unknown): void =>
@@ -56,10 +59,10 @@ export function withCrashOnError(handler: NetworkHandler): NetworkHandler {
       throw error;
     });
   const guard =
-    <A extends readonly unknown[], R>(call: (...args: A) => R, fallback: R) =>
+    <A extends readonly unknown[], R>(callback: (...args: A) => R, fallback: R) =>
     (...args: A): R => {
       try {
-        return call(...args);
+        return callback(...args);
       } catch (error) {
         throwUncaught(error);
         return fallback;

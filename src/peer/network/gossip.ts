@@ -4,10 +4,15 @@ import type { Libp2p } from '@libp2p/interface';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import type { NetworkHandler } from './network.ts';
 
-/** Far below the threshold at which gossipsub ignores a neighbour. */
+/**
+ * The score of a neighbour that exceeds its rate limit. It is far below the threshold at which gossipsub ignores a
+ * neighbour.
+ */
 const rateLimitedScore = -1_000;
 
-/** Scores only invalid messages. The other weights are meant for networks of untrusted peers. */
+/**
+ * Penalizes invalid messages only. All other weights are zero, because they are meant for networks of untrusted peers.
+ */
 const topicScoreParams = createTopicScoreParams({
   topicWeight: 1,
   timeInMeshWeight: 0,
@@ -30,12 +35,12 @@ export const createScoreParams = (
 ): GossipsubOpts['scoreParams'] => ({
   topics: Object.fromEntries(topics.map((topic) => [topic, topicScoreParams])),
   appSpecificScore: (peer) => (mayGossip(peer as PeerId) ? 0 : rateLimitedScore),
-  // Otherwise 12 or more peers behind one address get no messages.
+  // Disable the penalty for shared IP addresses. With it, 12 or more peers behind one address would get no messages.
   IPColocationFactorWeight: 0,
 });
 
 /** Ignores gossip from authors over their rate limit. Ignored messages are not forwarded to other peers either. */
-export function limitGossip(
+export function rateLimitGossip(
   node: Libp2p<{ pubsub: GossipSub }>,
   handler: Pick<NetworkHandler, 'mayGossip'>,
   topics: readonly string[],

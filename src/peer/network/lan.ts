@@ -9,29 +9,30 @@ import type { NetworkInterfaces } from './discovery/multicast.ts';
 import { type ConnectionObstacle, ObstacleTracker } from './obstacles.ts';
 import type { Neighbour } from './streams/neighbour.ts';
 
-export interface LanHost extends Omit<LanDiscoveryOptions, 'onPeer' | 'onDuplicate' | 'onOtherMesh'> {
-  readonly dialer: Pick<Dialer, 'onAnnounced' | 'isDirectlyConnected' | 'isSelfAt'>;
-  neighbour(peer: PeerId): Pick<Neighbour, 'isUp' | 'isRefused' | 'losesLargePackets'> | undefined;
-  /**
-   * Called when the address that some connections to `peer` use has disappeared. `isStale` selects those connections.
-   */
+export interface LanConnectorDeps extends Omit<LanDiscoveryOptions, 'onPeer' | 'onDuplicate' | 'onOtherMesh'> {
+  readonly dialer: Pick<Dialer, 'onAnnounced' | 'isDirectlyConnected' | 'hasSameIdentityAt'>;
+  getNeighbour(peer: PeerId): Pick<Neighbour, 'isUp' | 'isRefused' | 'losesLargePackets'> | undefined;
+  /** Called when `peer` stops announcing one of its IP addresses. `isStale` matches the connections to that address. */
   onAddressLost(peer: PeerId, isStale: (connection: Connection) => boolean): void;
 }
 
-/** Dials the peers that mDNS discovers on the local network, and diagnoses why some cannot be connected. */
+/** Dials the peers that mDNS discovers on the local network, and diagnoses failed connections. */
 export class LanConnector {
-  private readonly host: LanHost;
+  private readonly deps: LanConnectorDeps;
   private readonly discovery: LanDiscovery;
   private readonly obstacleTracker = new ObstacleTracker();
-  /** Once this peer has had a neighbour, it is in the right mesh, so other meshes are no longer reported. */
+  /**
+   * Whether this peer has ever had a neighbour. A neighbour proves that this peer is in the right mesh, so warnings
+   * about other meshes stop.
+   */
   private hasHadNeighbour = false;
   /** Each peer's last announcement. */
   private readonly lastAnnouncements = new Map<PeerId, PeerAnnouncement>();
 
-  constructor(host: LanHost) {
-    this.host = host;
+  constructor(deps: LanConnectorDeps) {
+    this.deps = deps;
     this.discovery = new LanDiscovery({
-      ...host,
+      ...deps,
       onPeer: (announcement) => this.onAnnouncement(announcement),
       onDuplicate: (announcement) => spawn('checking for a copy of this peer', () => this.checkDuplicate(announcement)),
       onOtherMesh: (name, from) => this.obstacleTracker.recordOtherMesh(name, from, performance.now()),
@@ -42,71 +43,72 @@ export class LanConnector {
     this.discovery.stop();
   }
 
-  obstacles(): readonly ConnectionObstacle[] {
+  listObstacles(): readonly ConnectionObstacle[] {
     this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
-    this.updateHasHadNeighbour();
-    const tracked = this.obstacleTracker.list(!this.hasHadNeighbour);
-    // Report blocked multicast only without neighbours. With neighbours, the blocked interface is not needed.
-    const code = this.host.neighbours() === 0 ? this.discovery.sendErrorCode() : null;
-    return code === null ? tracked : [{ type: 'sending-refused', code }, ...tracked];
+    this.recordNeighbourPresence();
+    const trackedObstacles = this.obstacleTracker.list(!this.hasHadNeighbour);
+    // Report a multicast send error only if this peer has no neighbours. If it has some, it does not need the failing
+    // interface.
+    const errorCode = this.deps.neighbours() === 0 ? this.discovery.sendErrorCode() : null;
+    return errorCode === null ? trackedObstacles : [{ type: 'sending-refused', code: errorCode }, ...trackedObstacles];
   }
 
-  /** Checks for interface changes and diagnoses overdue peers. Call it about once per second. */
+  /**
+   * Checks for network interface changes, and diagnoses discovered peers that still have not connected. Call about once
+   * per second.
+   */
   tick(interfaces: NetworkInterfaces): void {
     this.discovery.updateInterfaces(interfaces);
-    this.updateHasHadNeighbour();
+    this.recordNeighbourPresence();
     this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
-    for (const { peer, host, port } of this.obstacleTracker.dueForDiagnosis(performance.now()))
+    for (const { peer, host, port } of this.obstacleTracker.findDueForDiagnosis(performance.now()))
       spawn('examining a peer', () => this.diagnose(peer, host, port));
   }
 
-  private updateHasHadNeighbour(): void {
-    this.hasHadNeighbour ||= this.host.neighbours() > 0;
+  private recordNeighbourPresence(): void {
+    this.hasHadNeighbour ||= this.deps.neighbours() > 0;
   }
 
   private onAnnouncement(announcement: PeerAnnouncement): void {
     const { peer, addresses } = announcement;
     const previous = this.lastAnnouncements.get(peer);
-    // Check for a direct connection too: a peer that is up may only be relayed.
-    if (announcement === previous && this.host.neighbour(peer)?.isUp() && this.host.dialer.isDirectlyConnected(peer))
+    // Skip a repeated announcement only if the connection is direct: a relayed peer should still be dialled.
+    if (announcement === previous && this.deps.getNeighbour(peer)?.isUp() && this.deps.dialer.isDirectlyConnected(peer))
       return;
-    // Try the source address first: it is the only address known to lead to the sender.
-    this.host.dialer.onAnnounced(peer, [...sourceAddressesOf(announcement), ...addresses]);
+    // Dial the packet's source address first: only that address is known to reach the sender.
+    this.deps.dialer.onAnnounced(peer, [...sourceAddressesOf(announcement), ...addresses]);
     if (!this.isUpOrRefused(peer)) this.obstacleTracker.recordPeer(announcement, performance.now());
     const lostHosts =
       previous === undefined ? [] : hostsOf(previous).filter((host) => !hostsOf(announcement).includes(host));
     this.lastAnnouncements.set(peer, announcement);
     if (lostHosts.length > 0)
-      this.host.onAddressLost(peer, ({ remoteAddr }) =>
+      this.deps.onAddressLost(peer, ({ remoteAddr }) =>
         lostHosts.includes(toSocketAddress(remoteAddr.toString())?.host ?? ''),
       );
   }
 
   private isUpOrRefused(peer: PeerId): boolean {
-    const neighbour = this.host.neighbour(peer);
+    const neighbour = this.deps.getNeighbour(peer);
     return neighbour !== undefined && (neighbour.isUp() || neighbour.isRefused());
   }
 
   /**
-   * Records a duplicate of this peer only after it proves that it has this peer's private key. Anyone could replay an
-   * announcement from before the last restart.
+   * Handles an announcement that claims this peer's identity. Records a duplicate only if the sender proves that it has
+   * the private key, because anyone could replay an old announcement.
    */
   private async checkDuplicate(announcement: PeerAnnouncement): Promise<void> {
-    if (!(await this.host.dialer.isSelfAt(sourceAddressesOf(announcement)))) return;
+    if (!(await this.deps.dialer.hasSameIdentityAt(sourceAddressesOf(announcement)))) return;
     this.obstacleTracker.recordDuplicate(
       announcement.host,
-      announcement.startedAt < this.host.self.startedAt,
+      announcement.startedAt < this.deps.self.startedAt,
       performance.now(),
     );
   }
 
-  /**
-   * Determines why a peer is not connected. Reports packet loss only if the neighbour has shown that it is not merely
-   * slow.
-   */
+  /** Diagnoses why a discovered peer is not connected: packet loss, a slow PC or a blocked port. */
   private async diagnose(peer: PeerId, host: string, port: number): Promise<void> {
     const isReachable = (await acceptsConnection([toTcpMultiaddr({ host, port })])) === true;
-    const isLossy = this.host.neighbour(peer)?.losesLargePackets() === true;
+    const isLossy = this.deps.getNeighbour(peer)?.losesLargePackets() === true;
     const diagnosis = isLossy ? 'loses-large-packets' : isReachable ? 'slow-to-answer' : 'takes-no-connection';
     this.obstacleTracker.recordDiagnosis(peer, diagnosis, performance.now());
   }

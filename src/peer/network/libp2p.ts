@@ -8,11 +8,11 @@ import { announceableAddresses, assertDialable, peerIdInAddress, sortLoopbackLas
 import {
   abortConnections,
   closeConnection,
-  closeRelayed,
+  closeRelayedConnections,
   connectionsTo,
   hasDirectConnection,
   openRoute,
-  openTransfer,
+  openTransferStream,
   protocol,
   toRoute,
 } from './dialing/connections.ts';
@@ -21,8 +21,8 @@ import { interfaceAddresses, LocalEndpoints } from './dialing/local-endpoints.ts
 import { OpenPorts } from './dialing/open-ports.ts';
 import { type ResolveName, systemLookup } from './dialing/resolve-address.ts';
 import type { NetworkLog } from './events.ts';
-import { isPortInUse, listenError, withCrashOnError } from './failures.ts';
-import { limitGossip } from './gossip.ts';
+import { isPortInUse, toListenError, withCrashOnError } from './failures.ts';
+import { rateLimitGossip } from './gossip.ts';
 import { type Admission, admitAll } from './handshake/admission.ts';
 import { sendJoinRequest } from './handshake/join-handshake.ts';
 import { Keyring } from './handshake/keyring.ts';
@@ -31,22 +31,25 @@ import { type Network, type NetworkHandler, type Topic, Topics } from './network
 import { createNode, type MeshNode, topicName, topicOf } from './node.ts';
 import type { ConnectionObstacle } from './obstacles.ts';
 import { defaultPort, isPortFree, maxPort } from './ports.ts';
-import { Neighbour, type NeighbourHost, type Route } from './streams/neighbour.ts';
+import { Neighbour, type NeighbourDeps, type Route } from './streams/neighbour.ts';
 import { downloadFile, serveTransfer, transferProtocol, uploadFile } from './streams/transfer.ts';
 
 export interface Libp2pNetworkOptions {
   /** The peer's identity (Ed25519). */
   readonly privateKey: PrivateKey;
-  /** 32 bytes. Connections from peers with an unknown key are closed. */
+  /** The mesh's pre-shared key, 32 bytes. Connections from peers with an unknown key are closed. */
   readonly meshKey: Uint8Array;
-  /** Earlier mesh keys. A member that missed a key change can use them for the join handshake. */
+  /** Earlier mesh keys. A member that missed a key rotation can still start a join handshake with one of these keys. */
   readonly formerKeys?: readonly Uint8Array[];
   /**
-   * The original mesh key. mDNS discovery uses it, so that peers find each other across key changes. Defaults to
-   * `meshKey`.
+   * The key that the mesh was created with. mDNS discovery uses this key, so peers still find each other after a key
+   * rotation. Defaults to `meshKey`.
    */
   readonly firstKey?: Uint8Array;
-  /** The identity for outgoing join requests. Defaults to `privateKey`. A client uses the identity of its PC. */
+  /**
+   * The key that authenticates outgoing join requests. Defaults to `privateKey`. A short-lived client process passes
+   * the key of its PC's peer.
+   */
   readonly handshakeIdentity?: PrivateKey;
   /** The names of the peer and its mesh, which are announced on the local network. */
   readonly names?: { readonly peer: string; readonly mesh: string };
@@ -55,15 +58,16 @@ export interface Libp2pNetworkOptions {
    * only dials.
    */
   readonly listen?: readonly string[];
-  /** Multiaddrs to dial until a peer answers. The peer id is optional. */
+  /** Multiaddrs to dial until a peer answers. The `/p2p/<peer id>` suffix is optional. */
   readonly dial?: readonly string[];
   /**
-   * `false` disables mDNS, and `true` uses every external interface. A list selects interfaces, in the format of
-   * `lanInterfaces`.
+   * `false` disables mDNS, and `true` enables it on every external interface. A list restricts mDNS to the given
+   * interfaces.
    */
   readonly mdns?: boolean | readonly string[];
   /** How long a lost neighbour has to reconnect before `onDown` is called. */
   readonly graceMs?: number;
+  /** Resolves host names. Defaults to the system's DNS resolver. */
   readonly lookup?: ResolveName;
   readonly log?: NetworkLog;
 }
@@ -83,11 +87,11 @@ class Libp2pNetwork implements Network {
   private readonly trafficCounters = { sentBytes: 0, receivedBytes: 0 };
   private readonly localEndpoints = new LocalEndpoints();
   private readonly keyring: Keyring;
-  /** Distinguishes this process from another one with the same identity. */
+  /** Distinguishes this process from another process with the same peer id. */
   private readonly startedAt = Date.now();
-  private running: RunningState | null = null;
+  private runningState: RunningState | null = null;
   /** The addresses with a join request in progress. */
-  private readonly pendingJoins = new Set<string>();
+  private readonly pendingJoinAddresses = new Set<string>();
   private admission = admitAll;
 
   constructor(options: Libp2pNetworkOptions) {
@@ -112,11 +116,11 @@ class Libp2pNetwork implements Network {
     for (const address of [...(listen ?? []), ...dial]) assertDialable(address);
     if (listen === undefined) await this.startOnFreePort(handler);
     else await this.startOn(listen, handler);
-    for (const topic of Topics) this.running?.node.services.pubsub.subscribe(topicName(topic));
+    for (const topic of Topics) this.runningState?.node.services.pubsub.subscribe(topicName(topic));
     this.log({ event: 'listening', addresses: this.addresses() });
     for (const address of dial) this.dialer.addConfiguredAddress(address);
     this.dialer.start();
-    if (this.running !== null) this.running.lan = this.createLanConnector(this.running.node);
+    if (this.runningState !== null) this.runningState.lanConnector = this.createLanConnector(this.runningState.node);
   }
 
   private async startOnFreePort(handler: NetworkHandler): Promise<void> {
@@ -125,7 +129,7 @@ class Libp2pNetwork implements Network {
       try {
         return await this.startOn([`/ip4/0.0.0.0/tcp/${port}`, `/ip6/::/tcp/${port}`], handler);
       } catch (error) {
-        // Another peer that is starting may have taken the port.
+        // Another peer on this PC may have taken the port since the check. Try the next port.
         if (port >= maxPort || !isPortInUse(error)) throw error;
       }
     }
@@ -133,30 +137,32 @@ class Libp2pNetwork implements Network {
 
   private async startOn(listen: readonly string[], handler: NetworkHandler): Promise<void> {
     const isLinkUp = (peer: PeerId): boolean => this.neighbours.get(peer)?.isUp() ?? false;
-    // An unlisted peer may be a member's client. Its accepted hello proves that.
-    const isTrusted = (peer: PeerId): boolean => this.admission.standing(peer) === 'member' || isLinkUp(peer);
+    // Also trust a non-member whose link is up. A link only comes up for a non-member that has proved to be a member's
+    // client.
+    const isTrusted = (peer: PeerId): boolean =>
+      this.admission.getMembershipStatus(peer) === 'member' || isLinkUp(peer);
     const node = await createNode({
       privateKey: this.options.privateKey,
       keyring: this.keyring,
-      standing: this.admission.standing,
+      getMembershipStatus: this.admission.getMembershipStatus,
       mayGossip: (peer) => isTrusted(peer) && handler.mayGossip(peer),
       answerJoinRequest: async (joinRequest) => {
-        const isExpected =
-          joinRequest.opens === 'known-key' || this.keyring.claimInvitation(joinRequest.key, joinRequest.peer);
-        return isExpected ? this.admission.onJoinRequest(joinRequest) : null;
+        const isAuthorized =
+          joinRequest.keyScope === 'known-key' || this.keyring.claimInvitation(joinRequest.key, joinRequest.peer);
+        return isAuthorized ? this.admission.onJoinRequest(joinRequest) : null;
       },
-      listen,
+      listenAddresses: listen,
       traffic: this.trafficCounters,
       localEndpoints: this.localEndpoints,
     });
-    this.running = {
+    this.runningState = {
       node,
-      host: this.createNeighbourHost(node, withCrashOnError(handler)),
+      neighbourDeps: this.createNeighbourDeps(node, withCrashOnError(handler)),
       tickTimer: setInterval(() => this.tick(), tickIntervalMs),
-      lan: null,
+      lanConnector: null,
     };
     this.dialer.attach(node);
-    this.subscribe(node, withCrashOnError(handler));
+    this.addNodeListeners(node, withCrashOnError(handler));
     try {
       await node.handle(
         protocol,
@@ -172,18 +178,18 @@ class Libp2pNetwork implements Network {
       await node.start();
     } catch (error) {
       await this.stop();
-      throw listenError(listen, error);
+      throw toListenError(listen, error);
     }
   }
 
   addresses(): readonly string[] {
-    const listenAddresses = this.running?.node.services.transports.addresses() ?? [];
+    const listenAddresses = this.runningState?.node.services.transports.addresses() ?? [];
     return sortLoopbackLast(listenAddresses).map((address) => `${address}/p2p/${this.self}`);
   }
 
   obstacles(): readonly ConnectionObstacle[] {
-    const lanObstacles = this.running?.lan?.obstacles() ?? [];
-    if (this.upCount() > 0) return lanObstacles;
+    const lanObstacles = this.runningState?.lanConnector?.listObstacles() ?? [];
+    if (this.countLinkedNeighbours() > 0) return lanObstacles;
     return [
       ...lanObstacles,
       ...this.dialer.unansweredAddresses().map((address) => ({ type: 'no-answer', address }) as const),
@@ -200,7 +206,7 @@ class Libp2pNetwork implements Network {
       this.log({ event: 'message-too-large', to: 'gossip', sizeBytes: data.length });
       return;
     }
-    this.running?.node.services.pubsub.publish(topicName(topic), data).catch(() => {
+    this.runningState?.node.services.pubsub.publish(topicName(topic), data).catch(() => {
       // Best effort: during shutdown, the streams may already be closed.
     });
   }
@@ -214,7 +220,7 @@ class Libp2pNetwork implements Network {
   }
 
   addPeer(peer: PeerId, addresses: readonly string[]): void {
-    this.dialer.onMentioned(peer, addresses);
+    this.dialer.addTrustedPeer(peer, addresses);
   }
 
   disconnect(peer: PeerId): void {
@@ -222,16 +228,16 @@ class Libp2pNetwork implements Network {
     this.neighbours.delete(peer);
     this.dialer.remove(peer);
     spawn('closing a link', () =>
-      neighbour?.disconnect().then(() => this.running && abortConnections(this.running.node, peer)),
+      neighbour?.disconnect().then(() => this.runningState && abortConnections(this.runningState.node, peer)),
     );
   }
 
   changeKey(key: Uint8Array): void {
-    if (this.keyring.rotate(key) && this.running !== null) this.dialer.retryMissing();
+    if (this.keyring.rotate(key) && this.runningState !== null) this.dialer.retryMissing();
   }
 
   invite(secret: Uint8Array, durationMs: number): void {
-    this.keyring.invite(secret, durationMs);
+    this.keyring.addInvitation(secret, durationMs);
   }
 
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number } {
@@ -239,15 +245,15 @@ class Libp2pNetwork implements Network {
   }
 
   async stop(): Promise<void> {
-    const running = this.running;
-    if (running === null) return;
-    this.running = null;
-    clearInterval(running.tickTimer);
-    running.lan?.stop();
+    const runningState = this.runningState;
+    if (runningState === null) return;
+    this.runningState = null;
+    clearInterval(runningState.tickTimer);
+    runningState.lanConnector?.stop();
     this.dialer.stop();
     await Promise.all([...this.neighbours.values()].map((neighbour) => neighbour.stop()));
-    await Promise.all(running.node.getConnections().map(closeConnection));
-    await running.node.stop();
+    await Promise.all(runningState.node.getConnections().map(closeConnection));
+    await runningState.node.stop();
   }
 
   private createLanConnector(node: MeshNode): LanConnector | null {
@@ -263,73 +269,78 @@ class Libp2pNetwork implements Network {
         announceableAddresses(node.services.transports.addresses()).map((address) =>
           address.encapsulate(`/p2p/${this.self}`),
         ),
-      neighbour: (peer) => this.neighbours.get(peer),
-      neighbours: () => this.upCount(),
+      getNeighbour: (peer) => this.neighbours.get(peer),
+      neighbours: () => this.countLinkedNeighbours(),
       onAddressLost: (peer, isStale) => this.onAddressLost(peer, isStale),
       onProblem: (reason) => this.log({ event: 'multicast-failed', reason }),
     });
   }
 
   /**
-   * Runs the join handshake with a host that has a different key. If that host is a member, one side has missed a key
-   * change.
+   * Sends a join request to a host whose mesh key differs from this peer's key. If the host is a member, one side has
+   * missed a key rotation, and the handshake brings that side up to date.
    */
   private async syncMeshKey(addresses: readonly string[]): Promise<void> {
     const [firstAddress] = addresses;
-    if (firstAddress === undefined || this.pendingJoins.has(firstAddress)) return;
-    this.pendingJoins.add(firstAddress);
+    if (firstAddress === undefined || this.pendingJoinAddresses.has(firstAddress)) return;
+    this.pendingJoinAddresses.add(firstAddress);
     const { privateKey, handshakeIdentity = privateKey } = this.options;
-    const request = (host: PeerId): Uint8Array => this.admission.request(host);
+    const request = (host: PeerId): Uint8Array => this.admission.buildJoinRequest(host);
     for (const key of this.keyring.handshakeKeys) {
       const attempts = addresses.map((address) =>
-        sendJoinRequest(address, { key, privateKey: handshakeIdentity, request, expected: peerIdInAddress(address) }),
+        sendJoinRequest(address, {
+          key,
+          privateKey: handshakeIdentity,
+          buildRequest: request,
+          expectedPeer: peerIdInAddress(address),
+        }),
       );
       const response = await Promise.any(attempts).catch(() => null);
-      if (this.running === null) break;
+      if (this.runningState === null) break;
       if (response === null) continue;
       this.admission.onJoinAnswer(response.peer, response.answer);
       break;
     }
-    this.pendingJoins.delete(firstAddress);
+    this.pendingJoinAddresses.delete(firstAddress);
   }
 
-  private upCount(): number {
+  private countLinkedNeighbours(): number {
     return [...this.neighbours.values()].filter((neighbour) => neighbour.isUp()).length;
   }
 
-  private createNeighbourHost(node: MeshNode, handler: NetworkHandler): NeighbourHost {
+  private createNeighbourDeps(node: MeshNode, handler: NetworkHandler): NeighbourDeps {
     return {
       self: this.self,
       graceMs: this.options.graceMs ?? 300,
       handler,
       log: this.log,
-      standing: this.admission.standing,
+      getMembershipStatus: this.admission.getMembershipStatus,
       isConnected: (peer) => connectionsTo(node, peer).length > 0,
       hasDirectConnection: (peer) => hasDirectConnection(node, peer),
       openRoute: (peer) => openRoute(node, peer),
-      closeRelayed: (peer) => closeRelayed(node, peer),
+      closeRelayedConnections: (peer) => closeRelayedConnections(node, peer),
       requestDial: (peer) => this.dialer.requestDial(peer),
       onPeerExited: (peer) => this.dialer.onPeerExited(peer),
       suspendDialing: (peer, durationMs) => this.dialer.suspend(peer, durationMs),
       abortConnections: (peer) => abortConnections(node, peer),
-      addresses: (peer) => this.dialer.addresses(peer),
+      getAddresses: (peer) => this.dialer.addresses(peer),
       probe: (peer) => this.dialer.probe(peer),
     };
   }
 
-  private subscribe(node: MeshNode, handler: NetworkHandler): void {
+  private addNodeListeners(node: MeshNode, handler: NetworkHandler): void {
     // Defer to a microtask, so that the node has updated its connection list.
     node.addEventListener('connection:open', ({ detail }) => queueMicrotask(() => this.onConnectionOpen(detail)));
     node.addEventListener('connection:close', ({ detail }) => queueMicrotask(() => this.onConnectionClose(detail)));
     node.addEventListener('peer:identify', ({ detail }) => {
-      const listening = detail.listenAddrs.map(String);
-      this.addPeer(detail.peerId.toString() as PeerId, listening);
-      spawn('probing a port', () => this.openPorts.probe(detail.connection, listening));
+      const listenAddresses = detail.listenAddrs.map(String);
+      this.addPeer(detail.peerId.toString() as PeerId, listenAddresses);
+      spawn('probing a port', () => this.openPorts.probe(detail.connection, listenAddresses));
     });
-    limitGossip(node, handler, Topics.map(topicName));
+    rateLimitGossip(node, handler, Topics.map(topicName));
     node.services.pubsub.addEventListener('message', ({ detail: message }) => {
       const topic = topicOf(message.topic);
-      if (this.running === null || message.type !== 'signed' || topic === undefined) return;
+      if (this.runningState === null || message.type !== 'signed' || topic === undefined) return;
       if (message.data.length > Limits.gossip) return;
       handler.onGossip(message.from.toString() as PeerId, topic, message.data);
     });
@@ -348,14 +359,14 @@ class Libp2pNetwork implements Network {
   }
 
   private async openTransfer(peer: PeerId): Promise<Stream> {
-    if (this.running === null) throw new Error('not connected');
-    return openTransfer(this.running.node, peer);
+    if (this.runningState === null) throw new Error('not connected');
+    return openTransferStream(this.runningState.node, peer);
   }
 
   private onTransferStream(stream: Stream, from: PeerId, handler: NetworkHandler): void {
-    if (this.admission.standing(from) !== 'member') return stream.abort(new Error('it is not a member'));
-    const files = { onPut: handler.onPut.bind(handler, from), onGet: handler.onGet.bind(handler, from) };
-    spawn('serving a transfer', () => serveTransfer(stream, files));
+    if (this.admission.getMembershipStatus(from) !== 'member') return stream.abort(new Error('it is not a member'));
+    const fileHandler = { onPut: handler.onPut.bind(handler, from), onGet: handler.onGet.bind(handler, from) };
+    spawn('serving a transfer', () => serveTransfer(stream, fileHandler));
   }
 
   private onIncomingStream(route: Route, from: PeerId): void {
@@ -365,30 +376,32 @@ class Libp2pNetwork implements Network {
   }
 
   private getOrCreateNeighbour(peer: PeerId): Neighbour | null {
-    if (this.running === null) return null;
+    if (this.runningState === null) return null;
     const existing = this.neighbours.get(peer);
     if (existing !== undefined) return existing;
-    const neighbour = new Neighbour(peer, this.running.host);
+    const neighbour = new Neighbour(peer, this.runningState.neighbourDeps);
     this.neighbours.set(peer, neighbour);
     return neighbour;
   }
 
   /**
-   * Handles connections whose local or remote address has disappeared. An established link survives if the address
-   * returns, so it is probed first. A connection without a link is aborted.
+   * Handles connections whose local or remote IP address has disappeared. If the link to the peer is up, probes the
+   * peer first, because the address may return. Otherwise aborts the connections.
    */
   private onAddressLost(peer: PeerId, isStale: (connection: Connection) => boolean): void {
-    const stale = this.running === null ? [] : connectionsTo(this.running.node, peer).filter(isStale);
+    const staleConnections =
+      this.runningState === null ? [] : connectionsTo(this.runningState.node, peer).filter(isStale);
     const neighbour = this.neighbours.get(peer);
-    if (neighbour?.isUp() && stale.length > 0) spawn('checking a link', () => neighbour.recheck());
-    else for (const connection of stale) connection.abort(new Error('its address is gone'));
+    if (neighbour?.isUp() && staleConnections.length > 0)
+      spawn('checking a link', () => neighbour.probeAfterAddressLoss());
+    else for (const connection of staleConnections) connection.abort(new Error('its address is gone'));
   }
 
   private tick(): void {
-    if (this.running === null) return;
-    const { lan, host } = this.running;
+    if (this.runningState === null) return;
+    const { lanConnector, neighbourDeps } = this.runningState;
     const interfaces = networkInterfaces();
-    lan?.tick(interfaces);
+    lanConnector?.tick(interfaces);
     const addresses = interfaceAddresses(interfaces);
     this.dialer.checkNetworkChange(addresses);
     const hasLostConnections = this.localEndpoints.hasLostConnections(addresses);
@@ -396,9 +409,10 @@ class Libp2pNetwork implements Network {
       neighbour.checkSilence();
       if (hasLostConnections)
         this.onAddressLost(peer, (connection) => this.localEndpoints.isLost(connection, addresses));
-      // Drop a lost neighbour that has no known address. It had dialled this peer, and only it can reconnect.
-      const unreachable = this.dialer.addresses(peer).length === 0;
-      if (unreachable && neighbour.isGone() && !host.isConnected(peer)) {
+      // Delete a disconnected neighbour that has no known address. This peer cannot dial it, so the neighbour must
+      // reconnect.
+      const isUnreachable = this.dialer.addresses(peer).length === 0;
+      if (isUnreachable && neighbour.isGone() && !neighbourDeps.isConnected(peer)) {
         this.neighbours.delete(peer);
         this.dialer.remove(peer);
       }
@@ -408,7 +422,7 @@ class Libp2pNetwork implements Network {
 
 interface RunningState {
   readonly node: MeshNode;
-  readonly host: NeighbourHost;
+  readonly neighbourDeps: NeighbourDeps;
   readonly tickTimer: NodeJS.Timeout;
-  lan: LanConnector | null;
+  lanConnector: LanConnector | null;
 }

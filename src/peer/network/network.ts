@@ -3,8 +3,10 @@ import type { Admission } from './handshake/admission.ts';
 import type { ConnectionObstacle } from './obstacles.ts';
 
 /**
- * What a peer needs from a network: direct frames to neighbours, and gossip to all. Delivery is best effort. Frames to
- * one neighbour arrive in order, or the connection is down. The network only transports bytes; the caller decodes them.
+ * The transport between peers. It sends frames to neighbours (directly linked peers), and gossips to the whole mesh.
+ *
+ * Delivery is best effort. Frames to one neighbour arrive in order for as long as the link is up. The network only
+ * transports bytes; the caller decodes them.
  *
  * Every implementation must pass the tests in test/contracts/network.ts.
  */
@@ -21,8 +23,8 @@ export interface Network {
   /** Sends one frame to a neighbour. Dropped silently if there is no link. */
   send(to: PeerId, frame: Uint8Array): void;
   /**
-   * Gossips to every other peer of the mesh. Messages sent before the first neighbour is connected are lost, but sync
-   * delivers their content later.
+   * Gossips to every other peer of the mesh. A message is lost if no neighbour is connected yet. The periodic state
+   * sync between peers makes up for such losses.
    */
   broadcast(topic: Topic, data: Uint8Array): void;
   /**
@@ -41,11 +43,11 @@ export interface Network {
   disconnect(peer: PeerId): void;
   /** Switches to a new mesh key. Open connections are unaffected. */
   changeKey(key: Uint8Array): void;
-  /** Lets one PC use this secret for the join handshake within `durationMs`. */
+  /** Opens an invitation: within `durationMs`, one PC that knows `secret` can join the mesh. */
   invite(secret: Uint8Array, durationMs: number): void;
-  /** Returns the reasons why known peers cannot be connected. The list is empty if there is no problem. */
+  /** Returns the reasons why this peer cannot connect to known peers. The list is empty if there is no problem. */
   obstacles(): readonly ConnectionObstacle[];
-  /** Bytes since the start, for `status`, metrics and benchmarks. */
+  /** Returns the number of bytes sent and received since the network started. */
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number };
   stop(): Promise<void>;
 }
@@ -53,42 +55,49 @@ export interface Network {
 /** Handlers for file uploads and downloads by other peers. */
 export type FileHandler = Pick<NetworkHandler, 'onPut' | 'onGet'>;
 
+/** The gossip topics. `adverts` carries each peer's self-description, such as its capacity. */
 export const Topics = ['tasks', 'adverts', 'summaries'] as const;
 export type Topic = (typeof Topics)[number];
 
 /**
- * Callbacks from the network. They are called one at a time, and in order for each neighbour. A callback that throws is
- * a bug and crashes the process.
+ * Callbacks from the network. The network calls them one at a time, and in order for each neighbour. A callback that
+ * throws is a bug and crashes the process.
  */
 export interface NetworkHandler {
-  /** Builds the hello, which is the first frame on every link. */
+  /** Builds the hello, the handshake message that each side sends first on a new link. */
   hello(to: PeerId): Uint8Array;
   /** Checks a neighbour's hello. Returns null to accept it, or a reason to close the link. */
   acceptHello(from: PeerId, hello: Uint8Array): string | null;
-  /** The link to a neighbour works in both directions. Called once per link, before any of its frames. */
+  /** Called once the link to a neighbour works in both directions, before any frame of that link is delivered. */
   onUp(peer: PeerId, link: { readonly addresses: readonly string[] }): void;
   /**
-   * Called when a neighbour's connection closed and was not restored within `graceMs`. A link that is restored in time
-   * causes another `onUp` without an `onDown`, and its hello may have a different incarnation. `hasEnded` means that
-   * the PC is reachable but refuses connections: the process has exited.
+   * Called when the link to a neighbour is lost and not restored within a grace period. If the link is restored in
+   * time, only `onUp` is called again, even if the neighbour has restarted.
+   *
+   * `hasExited` is true if the neighbour's process has exited: its PC is reachable but refuses connections.
    */
-  onDown(peer: PeerId, hasEnded: boolean): void;
+  onDown(peer: PeerId, hasExited: boolean): void;
   /**
-   * Handles a frame. Return a promise to apply backpressure: no further frame from this neighbour is delivered until it
-   * resolves.
+   * Handles a frame. Return a promise to apply backpressure: the network delivers no more frames from this neighbour
+   * until the promise resolves.
    */
   onFrame(from: PeerId, frame: Uint8Array): Promise<void> | undefined;
   /** Handles an upload. Resolves once the file is stored, and rejects to refuse it. */
   onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Handles a download. Resolves to the file's chunks, or null if the file is not here. */
+  /** Handles a download. Resolves to the file's chunks, or null if this peer does not have the file. */
   onGet(from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null>;
-  /** Whether this peer may gossip now. If not, its messages are neither delivered nor forwarded. */
+  /** Whether gossip from the peer `from` is currently accepted. Other gossip is neither delivered nor forwarded. */
   mayGossip(from: PeerId): boolean;
-  /** A gossip message with a verified signature. `from` is its author, not the peer that forwarded it. */
+  /**
+   * Handles a gossip message with a verified signature. `from` is the author, not the peer that forwarded the message.
+   */
   onGossip(from: PeerId, topic: Topic, data: Uint8Array): void;
 }
 
-/** The remote peer has confirmed that it does not have the file. After any other error, it may still have it. */
+/**
+ * Thrown by a download when the remote peer confirms that it does not have the file. Any other error leaves open
+ * whether the file exists.
+ */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError';
 }

@@ -11,12 +11,12 @@ import { announceableAddresses } from './address.ts';
 import type { LocalEndpoints } from './dialing/local-endpoints.ts';
 import { handshakeTimeoutMs } from './dialing/race.ts';
 import { relayOptions, relayTransport } from './dialing/relay.ts';
-import { type DialOptions, type Transports, transports } from './dialing/transports.ts';
+import { createTransports, type DialOptions, type Transports } from './dialing/transports.ts';
 import { createScoreParams } from './gossip.ts';
 import { MeshConnectionGater } from './handshake/connection-gater.ts';
 import { createJoinHandler, type IncomingJoinRequest } from './handshake/join-handshake.ts';
 import type { Keyring } from './handshake/keyring.ts';
-import { meshKeyProtector } from './handshake/protector.ts';
+import { createMeshKeyProtector } from './handshake/protector.ts';
 import { type Topic, Topics } from './network.ts';
 import { createMuxer } from './streams/muxer.ts';
 
@@ -25,9 +25,9 @@ export type MeshNode = Libp2p<{ pubsub: GossipSub; relay: CircuitRelayService; t
 export interface NodeOptions {
   readonly privateKey: PrivateKey;
   readonly keyring: Keyring;
-  readonly standing: (peer: PeerId) => MembershipStatus;
+  readonly getMembershipStatus: (peer: PeerId) => MembershipStatus;
   readonly answerJoinRequest: (joinRequest: IncomingJoinRequest) => Promise<Uint8Array | null>;
-  readonly listen: readonly string[];
+  readonly listenAddresses: readonly string[];
   readonly traffic: Traffic;
   readonly localEndpoints: LocalEndpoints;
   readonly mayGossip: (peer: PeerId) => boolean;
@@ -48,46 +48,46 @@ export const topicOf = (name: string): Topic | undefined => Topics.find((topic) 
  * of 5 to 50 peers.
  */
 export async function createNode(options: NodeOptions): Promise<MeshNode> {
-  const { privateKey, keyring, standing, answerJoinRequest } = options;
+  const { privateKey, keyring, getMembershipStatus, answerJoinRequest } = options;
   let node: MeshNode | null = null;
   node = await createLibp2p({
     start: false,
     privateKey,
     nodeInfo: { name: 'issue-mesh' },
     addresses: {
-      listen: [...options.listen],
+      listen: [...options.listenAddresses],
       announceFilter: () => announceableAddresses(node?.services.transports.addresses() ?? []),
     },
     transports: [tcp(), relayTransport],
     connectionProtector: () =>
-      instrumentProtector(meshKeyProtector(keyring, createJoinHandler(privateKey, answerJoinRequest)), options),
+      instrumentProtector(createMeshKeyProtector(keyring, createJoinHandler(privateKey, answerJoinRequest)), options),
     connectionEncrypters: [noise()],
     streamMuxers: [createMuxer()],
-    connectionGater: new MeshConnectionGater(standing),
+    connectionGater: new MeshConnectionGater(getMembershipStatus),
     connectionManager: {
-      // Disabled, because these limits would refuse members along with strangers. The connection gater evicts the
+      // Disable these limits, because they would refuse members as well as strangers. The connection gater evicts the
       // oldest pending connection instead.
       inboundConnectionThreshold: Number.POSITIVE_INFINITY,
       maxIncomingPendingConnections: Number.POSITIVE_INFINITY,
-      // The upgrade can take seconds on a busy PC.
+      // Negotiating encryption and multiplexing can take seconds on a busy PC.
       inboundUpgradeTimeout: handshakeTimeoutMs,
       addressDialTimeout: 3_000,
       outboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
       inboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
-      // Keep the given order, which starts with the address that last worked.
+      // Disable sorting: the dialer already puts the last working address first.
       addressSorter: () => 0,
     },
-    // A healthy peer under load misses pings, and links detect silence themselves at a lower cost.
+    // Disable libp2p's pings: a healthy peer misses them under load, and the mesh has its own, cheaper keep-alives.
     connectionMonitor: { enabled: false },
     services: {
       identify: identify(),
       relay: circuitRelayServer(relayOptions),
-      transports,
+      transports: createTransports,
       pubsub: gossipsub({
         allowedTopics: Topics.map(topicName),
         allowPublishToZeroTopicPeers: true,
-        // Otherwise every duplicate's signature is verified before it is recognised as a duplicate.
-        fastMsgIdFn: (message) => Buffer.from(message.from ?? []).toString('latin1') + seqnoText(message.seqno),
+        // Detect duplicate messages before the costly signature check.
+        fastMsgIdFn: (message) => Buffer.from(message.from ?? []).toString('latin1') + formatSeqno(message.seqno),
         scoreParams: createScoreParams(options.mayGossip, Topics.map(topicName)),
         maxOutboundBufferSize: 16 * 1024 * 1024,
       }),
@@ -96,9 +96,9 @@ export async function createNode(options: NodeOptions): Promise<MeshNode> {
   return node;
 }
 
-const seqnoText = (seqno: Uint8Array | undefined): string => Buffer.from(seqno ?? []).toString('latin1');
+const formatSeqno = (seqno: Uint8Array | undefined): string => Buffer.from(seqno ?? []).toString('latin1');
 
-/** Relayed data passes through another connection and is counted there. */
+/** Whether a connection runs through a relay. Its bytes are already counted on the connection to the relay. */
 const isRelayed = (connection: MessageStream): boolean =>
   'remoteAddr' in connection && String(connection.remoteAddr).includes('/p2p-circuit');
 
@@ -113,8 +113,9 @@ function instrumentProtector(
   return {
     protect: (connection: MessageStream, options) => {
       if (isRelayed(connection)) return protector.protect(connection, options);
-      // libp2p passes on the options with which the connection was dialled.
-      (options as Partial<DialOptions> | undefined)?.accepted?.();
+      // libp2p forwards the dial options to the protector. Use them to tell the dialer that the host accepted the TCP
+      // connection.
+      (options as Partial<DialOptions> | undefined)?.onTcpConnected?.();
       localEndpoints.add(connection);
       const send = connection.send.bind(connection);
       connection.send = (data) => {

@@ -5,18 +5,24 @@ import type { PeerAnnouncement } from './discovery/mdns.ts';
 
 /** The likely reason why this peer cannot connect to another peer. */
 export type ConnectionObstacle =
-  /** The peer's announcements arrive, but it accepts no connection. A firewall or VPN on either PC can cause this. */
+  /**
+   * The remote peer's mDNS announcements arrive, but it accepts no connection. A firewall or VPN on either PC can cause
+   * this.
+   */
   | { readonly type: 'takes-no-connection'; readonly name: string; readonly host: string; readonly port: number }
-  /** The peer answers, but nothing larger than a handshake gets through. */
+  /** Small packets get through to the remote peer, but large packets are lost (an MTU problem). */
   | { readonly type: 'loses-large-packets'; readonly name: string; readonly host: string }
-  /** The peer's host accepts connections, but the hello exchange does not complete: one of the PCs is overloaded. */
+  /** The remote host accepts connections, but the handshake does not complete: one of the PCs is overloaded. */
   | { readonly type: 'slow-to-answer'; readonly name: string; readonly host: string }
   /** No peer of this mesh answers at a user-configured address. */
   | { readonly type: 'no-answer'; readonly address: string }
   /** The local OS blocks sending to the local network. `code` is the error code. */
   | { readonly type: 'sending-refused'; readonly code: string }
   | { readonly type: 'other-mesh'; readonly mesh: string; readonly host: string }
-  /** Another process has this peer's identity. The process that started later must stop. */
+  /**
+   * Another process has this peer's identity. `mustStop` is true if the local process started later, and so has to
+   * stop.
+   */
   | { readonly type: 'copied-identity'; readonly host: string; readonly mustStop: boolean };
 
 /** The diagnosed reason why a discovered peer is not connected. */
@@ -28,20 +34,20 @@ export type ConnectionDiagnosis = 'takes-no-connection' | 'loses-large-packets' 
 export const diagnosisDelayMs = 10_000;
 /** How long to wait before reporting a slow peer. A slow PC usually connects within this time. */
 const slowReportDelayMs = 30_000;
-/** An entry expires after this long without an announcement, because its peer may be off. */
+/** A tracked peer or mesh expires after this long without an announcement, because its PC may be switched off. */
 const entryTtlMs = 30_000;
-const maxPeers = 100;
+const maxUnconnectedPeers = 100;
 const maxDuplicateHosts = 5;
-const maxMeshes = 5;
+const maxOtherMeshes = 5;
 
-interface Sighting {
+/** A peer that announces itself on the local network but is not connected. */
+interface UnconnectedPeer {
   readonly peer: PeerId;
   readonly name: string;
   readonly host: string;
   readonly port: number;
-  /** When the peer was first seen without a link. */
-  readonly since: number;
-  readonly heardAt: number;
+  readonly firstSeenAt: number;
+  readonly lastSeenAt: number;
   readonly diagnosis: ConnectionDiagnosis | null;
   /** Null until the first diagnosis. */
   readonly diagnosedAt: number | null;
@@ -49,74 +55,82 @@ interface Sighting {
 
 /** An obstacle that is evident from announcements and needs no diagnosis. */
 interface ObservedObstacle {
-  readonly heardAt: number;
+  readonly lastSeenAt: number;
   readonly obstacle: ConnectionObstacle;
 }
 
 /** Tracks peers that are discovered but not connected, and why. All times are in ms on the same clock. */
 export class ObstacleTracker {
-  private readonly unconnected = new Map<PeerId, Sighting>();
+  private readonly unconnectedPeers = new Map<PeerId, UnconnectedPeer>();
   /** Other processes with this peer's identity, by host. */
   private readonly duplicates = new Map<string, ObservedObstacle>();
-  /** Other meshes, keyed by name rather than host: a PC can run several meshes, and a mesh spans many PCs. */
-  private readonly meshes = new Map<string, ObservedObstacle>();
+  /** Keyed by mesh name rather than host: a PC can run several meshes, and a mesh spans many PCs. */
+  private readonly otherMeshes = new Map<string, ObservedObstacle>();
 
-  /** Records an announcement from a mesh peer that has no link. */
+  /** Records an announcement from a peer of this mesh that is not connected. */
   recordPeer({ peer, name, host, addresses }: PeerAnnouncement, now: number): void {
-    const previous = this.unconnected.get(peer);
+    const previous = this.unconnectedPeers.get(peer);
     const port = addresses.map(toSocketAddress).find((socket) => socket !== null)?.port ?? 0;
-    const { since, diagnosis, diagnosedAt } = previous ?? { since: now, diagnosis: null, diagnosedAt: null };
-    const sighting = { peer, name, host, port, since, heardAt: now, diagnosis, diagnosedAt };
-    setBounded(this.unconnected, peer, sighting, maxPeers);
+    const { firstSeenAt, diagnosis, diagnosedAt } = previous ?? {
+      firstSeenAt: now,
+      diagnosis: null,
+      diagnosedAt: null,
+    };
+    const unconnectedPeer = { peer, name, host, port, firstSeenAt, lastSeenAt: now, diagnosis, diagnosedAt };
+    setBounded(this.unconnectedPeers, peer, unconnectedPeer, maxUnconnectedPeers);
   }
 
-  /** Removes the peers that are now connected or refused. */
+  /** Stops tracking the peers for which `isResolved` returns true. */
   removeResolved(isResolved: (peer: PeerId) => boolean): void {
-    for (const peer of this.unconnected.keys()) if (isResolved(peer)) this.unconnected.delete(peer);
+    for (const peer of this.unconnectedPeers.keys()) if (isResolved(peer)) this.unconnectedPeers.delete(peer);
   }
 
   /**
-   * Records another mesh. Keeps each mesh's first host and evicts no mesh to make room, because every change of the
-   * list triggers a new warning.
+   * Records an announcement from another mesh. Existing entries are never evicted and keep their first host, because
+   * every change would show the user a new warning.
    */
   recordOtherMesh(mesh: string, host: string, now: number): void {
-    const existing = this.meshes.get(mesh);
-    if (existing === undefined && this.meshes.size >= maxMeshes) return;
-    this.meshes.set(mesh, { heardAt: now, obstacle: existing?.obstacle ?? { type: 'other-mesh', mesh, host } });
+    const existing = this.otherMeshes.get(mesh);
+    if (existing === undefined && this.otherMeshes.size >= maxOtherMeshes) return;
+    this.otherMeshes.set(mesh, { lastSeenAt: now, obstacle: existing?.obstacle ?? { type: 'other-mesh', mesh, host } });
   }
 
   recordDuplicate(host: string, mustStop: boolean, now: number): void {
     const obstacle = { type: 'copied-identity', host, mustStop } as const;
-    setBounded(this.duplicates, host, { heardAt: now, obstacle }, maxDuplicateHosts);
+    setBounded(this.duplicates, host, { lastSeenAt: now, obstacle }, maxDuplicateHosts);
   }
 
   /** Removes expired entries, and returns the peers that should have connected by now and are due for a diagnosis. */
-  dueForDiagnosis(now: number): readonly Pick<Sighting, 'peer' | 'host' | 'port'>[] {
-    for (const entries of [this.unconnected, this.duplicates, this.meshes]) {
-      for (const [key, { heardAt }] of entries)
-        if (now - heardAt >= entryTtlMs) (entries as Map<unknown, unknown>).delete(key);
+  findDueForDiagnosis(now: number): readonly Pick<UnconnectedPeer, 'peer' | 'host' | 'port'>[] {
+    for (const entries of [this.unconnectedPeers, this.duplicates, this.otherMeshes]) {
+      for (const [key, { lastSeenAt }] of entries)
+        if (now - lastSeenAt >= entryTtlMs) (entries as Map<unknown, unknown>).delete(key);
     }
-    return [...this.unconnected.values()].filter(
-      ({ since, heardAt, diagnosedAt }) =>
-        heardAt - since >= diagnosisDelayMs && (diagnosedAt === null || now - diagnosedAt >= diagnosisDelayMs),
+    return [...this.unconnectedPeers.values()].filter(
+      ({ firstSeenAt, lastSeenAt, diagnosedAt }) =>
+        lastSeenAt - firstSeenAt >= diagnosisDelayMs && (diagnosedAt === null || now - diagnosedAt >= diagnosisDelayMs),
     );
   }
 
   recordDiagnosis(peer: PeerId, result: ConnectionDiagnosis, now: number): void {
-    const sighting = this.unconnected.get(peer);
-    if (sighting === undefined) return;
-    const hindrance = result === 'slow-to-answer' && now - sighting.since < slowReportDelayMs ? null : result;
-    this.unconnected.set(peer, { ...sighting, diagnosis: hindrance, diagnosedAt: now });
+    const unconnectedPeer = this.unconnectedPeers.get(peer);
+    if (unconnectedPeer === undefined) return;
+    const reportedDiagnosis =
+      result === 'slow-to-answer' && now - unconnectedPeer.firstSeenAt < slowReportDelayMs ? null : result;
+    this.unconnectedPeers.set(peer, { ...unconnectedPeer, diagnosis: reportedDiagnosis, diagnosedAt: now });
   }
 
-  /** Returns the current obstacles. Set `withMeshes` only if this peer may be in the wrong mesh. */
-  list(withMeshes: boolean): readonly ConnectionObstacle[] {
-    const observed = [...this.duplicates.values(), ...(withMeshes ? this.meshes.values() : [])];
-    return [...observed.map(({ obstacle }) => obstacle), ...[...this.unconnected.values()].flatMap(obstacleOf)];
+  /** Returns the current obstacles. Set `includeOtherMeshes` only if this peer may be in the wrong mesh. */
+  list(includeOtherMeshes: boolean): readonly ConnectionObstacle[] {
+    const observedObstacles = [...this.duplicates.values(), ...(includeOtherMeshes ? this.otherMeshes.values() : [])];
+    return [
+      ...observedObstacles.map(({ obstacle }) => obstacle),
+      ...[...this.unconnectedPeers.values()].flatMap(obstacleOf),
+    ];
   }
 }
 
-function obstacleOf({ diagnosis, name, host, port }: Sighting): readonly ConnectionObstacle[] {
+function obstacleOf({ diagnosis, name, host, port }: UnconnectedPeer): readonly ConnectionObstacle[] {
   if (diagnosis === null) return [];
   return [
     diagnosis === 'takes-no-connection' ? { type: diagnosis, name, host, port } : { type: diagnosis, name, host },

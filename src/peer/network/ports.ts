@@ -1,11 +1,11 @@
 import { createServer } from 'node:net';
 
-/** The same on every PC, so that users can open it in a firewall. */
+/** The default is the same on every PC, so that users know which port to open in a firewall. */
 export const defaultPort = 4001;
 /** The end of the port range. Several peers on one PC use consecutive ports. */
 export const maxPort = defaultPort + 999;
 
-/** Whether a peer could listen on the port now. Much cheaper than starting a node that then fails. */
+/** Whether a peer could listen on the port now. This check is much cheaper than a failed start of libp2p. */
 export const isPortFree = (port: number): Promise<boolean> =>
   new Promise((resolve) => {
     const server = createServer();

@@ -2,7 +2,7 @@ import type { PeerId } from '../../protocol/values/ids.ts';
 import type { Network } from './network.ts';
 
 /** A no-op network for a peer that runs alone. */
-export const soloNetwork = (self: PeerId): Network => ({
+export const createSoloNetwork = (self: PeerId): Network => ({
   self,
   start: async () => {},
   addresses: () => [],

@@ -5,7 +5,7 @@ import { unavailableSchema } from '../../protocol/mesh/hello.ts';
 import { signedRecordSchema } from '../../protocol/record.ts';
 import { resolutionSchema } from '../../protocol/resolution.ts';
 import { taskStateSchema } from '../../protocol/state.ts';
-import { rankedAnswerSchema, storyEventSchema } from '../../protocol/summary.ts';
+import { historyEventSchema, rankedAnswerSchema } from '../../protocol/summary.ts';
 import { tombstoneSchema } from '../../protocol/tombstone.ts';
 import { decodeCbor, encodeCbor } from '../../protocol/values/cbor.ts';
 import { type GenerationId, peerIdSchema, type TaskId, taskIdSchema, wallMsSchema } from '../../protocol/values/ids.ts';
@@ -22,29 +22,30 @@ import {
 import { StoreError, type UnreadableRecord } from './store.ts';
 
 /**
- * The on-disk record format. The key is `<kind>!<id>`. The id of a register is `<task>`, or `<task>.<generation>` from
- * the second generation on. The value is CBOR `{ v, data }`, where `v` is the minimum format version needed to read the
- * data:
+ * The newest on-disk record format that this release can read.
+ *
+ * A record's key is `<kind>!<id>`. Its value is CBOR `{ v, data }`, where `v` is the minimum format version needed to
+ * read the data:
  *
  * 1. the initial format
- * 2. long notes, and values that only newer releases know
+ * 2. adds long user notes, and union variants that older releases do not know
  *
- * Increment `v` only for a new record kind, or for data that an older release could misread. The older release then
- * refuses to open the folder and leaves it untouched, instead of losing its votes. `test/released/store.test.ts` has a
- * store of each released format.
+ * Increment the version only for a new record kind, or for data that an older release could misread. An older release
+ * refuses to open such a store and leaves it untouched, so no votes are lost. `test/released/store.test.ts` has a store
+ * of each released format.
  *
- * No format needs a migration yet. If one does, add a file to `migrations/` that rewrites a copy of the folder before
- * the peer starts. The copy then atomically replaces the folder.
+ * No format needs a migration yet. A future migration belongs in `migrations/`. It should rewrite a copy of the store
+ * before the peer starts, and then atomically replace the original.
  */
-const newestFormat = 2;
+const newestFormatVersion = 2;
 
-const minFormatFor = (data: unknown): number => (needsSecondFormat(data) ? 2 : 1);
+const getMinFormatVersion = (data: unknown): number => (needsFormatV2(data) ? 2 : 1);
 
-function needsSecondFormat(value: unknown): boolean {
+function needsFormatV2(value: unknown): boolean {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false;
   if (isNewerPlaceholder(value)) return true;
   if ('notes' in value && encodeCbor({ notes: value.notes }).length > Limits.unknownFields) return true;
-  return Object.values(value).some(needsSecondFormat);
+  return Object.values(value).some(needsFormatV2);
 }
 
 export type BatchOperation =
@@ -60,16 +61,24 @@ export interface StoreCounts {
   readonly writes: number;
 }
 
+/**
+ * This peer's votes on one task: the latest ballot that it promised, and the latest value that it accepted (as in
+ * Paxos).
+ */
 const registerSchema = z.object({
   initial: taskStateSchema.nullable(),
   promised: ballotSchema.nullable(),
   accepted: z.object({ version: versionSchema, valueVersion: versionSchema, value: taskStateSchema }).nullable(),
 });
-const knowledgeSchema = z.object({
+/**
+ * The latest known state of a task. `heardAt` is when this peer stored the state, `story` is the task's event history,
+ * and `answers` are the peers' bids and declines.
+ */
+const knownTaskStateSchema = z.object({
   version: versionSchema,
   state: taskStateSchema,
   heardAt: wallMsSchema,
-  story: z.array(storyEventSchema),
+  story: z.array(historyEventSchema),
   answers: z.array(rankedAnswerSchema),
   resolution: resolutionSchema.optional(),
 });
@@ -81,15 +90,16 @@ const peerSchema = z.object({
   heardAt: wallMsSchema.optional(),
 });
 const spendSchema = z.object({ usd: totalCostSchema });
+/** An executor's usage limit, which applies until the time `until`. */
 const quotaSchema = unavailableSchema.extend({ until: wallMsSchema });
 const countsSchema = z.object({ starts: z.int().positive(), writes: z.int().positive() });
 const envelopeSchema = z.object({ v: z.int().positive(), data: z.unknown() });
 
-const taskKinds = ['task', 'knowledge', 'submission'] as const;
+const perTaskRecordKinds = ['task', 'knowledge', 'submission'] as const;
 
 /**
- * Converts a batch of records to database operations. An elector often votes twice in one batch, so only the last write
- * to each register is included.
+ * Converts a batch of records to database operations. A batch often updates the same vote register twice, so only the
+ * last write to each register is included.
  */
 export function batchToOperations(records: readonly DurableRecord[]): readonly BatchOperation[] {
   const latestRegisters = new Map<string, DurableRecord>();
@@ -103,39 +113,39 @@ export function batchToOperations(records: readonly DurableRecord[]): readonly B
 export function recordToOperations(record: DurableRecord): readonly BatchOperation[] {
   switch (record.kind) {
     case 'task':
-      return [putOperation(taskKey(record.task), signedRecordSchema, record.record)];
+      return [createPutOperation(taskKey(record.task), signedRecordSchema, record.record)];
     case 'register':
-      return [putOperation(registerKey(record), registerSchema, record.register)];
+      return [createPutOperation(registerKey(record), registerSchema, record.register)];
     case 'knowledge':
-      return [putOperation(`knowledge!${record.task}`, knowledgeSchema, record.knowledge)];
+      return [createPutOperation(`knowledge!${record.task}`, knownTaskStateSchema, record.knowledge)];
     case 'submission':
       return record.pending
-        ? [putOperation(`submission!${record.task}`, submissionSchema, true)]
+        ? [createPutOperation(`submission!${record.task}`, submissionSchema, true)]
         : [{ type: 'del', key: `submission!${record.task}` }];
     case 'peer':
-      return [putOperation(`peer!${record.peer}`, peerSchema, peerSchema.parse(record))];
+      return [createPutOperation(`peer!${record.peer}`, peerSchema, peerSchema.parse(record))];
     case 'forget-peer':
       return [{ type: 'del', key: `peer!${record.peer}` }];
     case 'spend':
       return record.usd > 0
-        ? [putOperation(`spend!${record.day}`, spendSchema, { usd: record.usd })]
+        ? [createPutOperation(`spend!${record.day}`, spendSchema, { usd: record.usd })]
         : [{ type: 'del', key: `spend!${record.day}` }];
     case 'quota':
       return record.quota !== null
-        ? [putOperation(`quota!${record.executor}`, quotaSchema, record.quota)]
+        ? [createPutOperation(`quota!${record.executor}`, quotaSchema, record.quota)]
         : [{ type: 'del', key: `quota!${record.executor}` }];
     case 'forget':
       return [
-        ...taskKinds.map((kind) => `${kind}!${record.task}`),
-        ...record.generations.map((generation) => generationKey(record.task, generation)),
+        ...perTaskRecordKinds.map((kind) => `${kind}!${record.task}`),
+        ...record.generations.map((generation) => registerKeyFor(record.task, generation)),
       ].map((key) => ({ type: 'del', key }));
     case 'tombstone':
-      return [putOperation(`tombstone!${record.tombstone.task}`, tombstoneSchema, record.tombstone)];
+      return [createPutOperation(`tombstone!${record.tombstone.task}`, tombstoneSchema, record.tombstone)];
     case 'forget-tombstone':
       return [{ type: 'del', key: `tombstone!${record.task}` }];
     case 'watch':
       return record.entry !== null
-        ? [putOperation(`watch!${record.key}`, watchEntrySchema, record.entry)]
+        ? [createPutOperation(`watch!${record.key}`, watchEntrySchema, record.entry)]
         : [{ type: 'del', key: `watch!${record.key}` }];
   }
 }
@@ -143,15 +153,20 @@ export function recordToOperations(record: DurableRecord): readonly BatchOperati
 export const taskKey = (task: TaskId): string => `task!${task}`;
 
 export const registerKey = ({ task, register }: StoredState['registers'][number]): string =>
-  generationKey(task, register.initial?.generation?.id);
+  registerKeyFor(task, register.initial?.generation?.id);
 
-const generationKey = (task: TaskId, generation: GenerationId = originId): string =>
+/**
+ * Returns the key of a register. A task gets a new register, called a generation, whenever it moves to other electors.
+ * The key of the first generation has no suffix.
+ */
+const registerKeyFor = (task: TaskId, generation: GenerationId = originId): string =>
   generation === originId ? `register!${task}` : `register!${task}.${generation}`;
 
-export const countsOperation = (counts: StoreCounts): BatchOperation => putOperation(countsKey, countsSchema, counts);
+export const createCountsOperation = (counts: StoreCounts): BatchOperation =>
+  createPutOperation(countsKey, countsSchema, counts);
 
-/** Moves a record to a key that is never read, which preserves it for inspection. */
-export const quarantineOperations = (key: string, value: Uint8Array | undefined): readonly BatchOperation[] =>
+/** Returns the operations that move a record to a key that is never read. The record stays on disk for inspection. */
+export const createQuarantineOperations = (key: string, value: Uint8Array | undefined): readonly BatchOperation[] =>
   value === undefined
     ? []
     : [
@@ -160,12 +175,13 @@ export const quarantineOperations = (key: string, value: Uint8Array | undefined)
       ];
 
 /**
- * Builds a put operation. Validates the data first: a vote that cannot be read back would cost the peer its identity.
+ * Validates the data and builds a put operation. Validation matters: a peer that cannot read back a stored vote must
+ * give up its identity.
  */
-function putOperation(key: string, schema: z.ZodType, data: unknown): BatchOperation {
+function createPutOperation(key: string, schema: z.ZodType, data: unknown): BatchOperation {
   const parsed = schema.safeParse(data);
   if (!parsed.success) throw new Error(`bug: ${key} is not fit to be stored: ${z.prettifyError(parsed.error)}`);
-  return { type: 'put', key, value: encodeCbor({ v: minFormatFor(data), data }) };
+  return { type: 'put', key, value: encodeCbor({ v: getMinFormatVersion(data), data }) };
 }
 
 export interface ParsedStore {
@@ -189,54 +205,54 @@ export async function readContents(
   for await (const [key, value] of entries) {
     if (key.startsWith(quarantinePrefix)) continue;
     const envelope = envelopeSchema.safeParse(decodeCbor(value));
-    if (envelope.success && envelope.data.v > newestFormat) throw newerFormatError(folder);
+    if (envelope.success && envelope.data.v > newestFormatVersion) throw createNewerFormatError(folder);
     try {
       if (!envelope.success) throw envelope.error;
       if (key === countsKey) counts = countsSchema.parse(envelope.data.data);
       else addParsedRecord(stored, key, envelope.data.data);
     } catch (error) {
-      unreadable.push({ key, why: error instanceof z.ZodError ? z.prettifyError(error) : String(error) });
+      unreadable.push({ key, reason: error instanceof z.ZodError ? z.prettifyError(error) : String(error) });
     }
   }
   return { stored, unreadable, counts };
 }
 
-function newerFormatError(folder: string): StoreError {
+function createNewerFormatError(folder: string): StoreError {
   const message = `${folder} was written by a newer version of issue-mesh: update it here, or set another PEER_HOME`;
   return new StoreError('newer-format', folder, message);
 }
 
-function addParsedRecord(lists: MutableStoredState, key: string, data: unknown): void {
+function addParsedRecord(storedState: MutableStoredState, key: string, data: unknown): void {
   const separatorIndex = key.indexOf('!');
   const id = key.slice(separatorIndex + 1);
   switch (key.slice(0, separatorIndex)) {
     case 'task':
-      lists.tasks.push({ task: taskIdSchema.parse(id), record: signedRecordSchema.parse(data) });
+      storedState.tasks.push({ task: taskIdSchema.parse(id), record: signedRecordSchema.parse(data) });
       return;
     case 'register':
-      lists.registers.push({ task: taskIdSchema.parse(id.split('.')[0]), register: registerSchema.parse(data) });
+      storedState.registers.push({ task: taskIdSchema.parse(id.split('.')[0]), register: registerSchema.parse(data) });
       return;
     case 'knowledge':
-      lists.knowledge.push({ task: taskIdSchema.parse(id), knowledge: knowledgeSchema.parse(data) });
+      storedState.knowledge.push({ task: taskIdSchema.parse(id), knowledge: knownTaskStateSchema.parse(data) });
       return;
     case 'submission':
       submissionSchema.parse(data);
-      lists.submissions.push(taskIdSchema.parse(id));
+      storedState.submissions.push(taskIdSchema.parse(id));
       return;
     case 'peer':
-      lists.peers.push({ peer: peerIdSchema.parse(id), ...peerSchema.parse(data) });
+      storedState.peers.push({ peer: peerIdSchema.parse(id), ...peerSchema.parse(data) });
       return;
     case 'spend':
-      lists.spend.push({ day: z.coerce.number().int().nonnegative().parse(id), ...spendSchema.parse(data) });
+      storedState.spend.push({ day: z.coerce.number().int().nonnegative().parse(id), ...spendSchema.parse(data) });
       return;
     case 'quota':
-      lists.quotas.push({ executor: id, quota: quotaSchema.parse(data) });
+      storedState.quotas.push({ executor: id, quota: quotaSchema.parse(data) });
       return;
     case 'tombstone':
-      lists.tombstones.push(tombstoneSchema.parse(data));
+      storedState.tombstones.push(tombstoneSchema.parse(data));
       return;
     case 'watch':
-      lists.watches.push(watchEntrySchema.parse(data));
+      storedState.watches.push(watchEntrySchema.parse(data));
       return;
     default:
       throw new Error('a kind of record that this version does not know');

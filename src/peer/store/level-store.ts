@@ -8,27 +8,28 @@ import { diskErrorAdvice, errorCodeOf, freeDiskBytes, probeWriteError, syncFolde
 import {
   type BatchOperation,
   batchToOperations,
-  countsOperation,
-  quarantineOperations,
+  createCountsOperation,
+  createQuarantineOperations,
   readContents,
   type StoreCounts,
 } from './format.ts';
 import { type DataLoss, type Store, type StoreContents, StoreError } from './store.ts';
-import { WriteCount } from './write-count.ts';
+import { WriteCountFile } from './write-count.ts';
 
 /** Creates a store backed by a LevelDB folder. See format.ts for the record format. */
-export const createLevelStore = (folder: string, freeBytes = freeDiskBytes): Store => new LevelStore(folder, freeBytes);
+export const createLevelStore = (folder: string, getFreeBytes = freeDiskBytes): Store =>
+  new LevelStore(folder, getFreeBytes);
 
 /** In Node, `Level` is a `ClassicLevel`, but its type declarations list only the methods that browsers also support. */
 type Database = ClassicLevel<string, Uint8Array>;
 
 /** A key range that covers all keys, since every key starts with a lowercase letter. */
 const fullKeyRange = ['a', '~'] as const;
-/** A smaller store is not worth compacting. */
+/** A store below this size is not worth compacting. */
 const minCompactionBytes = 2 * 1024 * 1024;
 
 /**
- * Smaller than LevelDB's default of 12 MB, which would waste memory and disk space: the store is small and is read only
+ * LevelDB's default buffers total 12 MB, which would waste memory and disk space: the store is small and is read only
  * once, on open.
  */
 const bufferSizes = { writeBufferSize: 1024 * 1024, cacheSize: 256 * 1024 };
@@ -40,27 +41,27 @@ interface PendingWrite {
 }
 
 /**
- * Uses group commit: only one batch is written at a time, and writes requested meanwhile form the next batch. Writes
+ * A `Store` on LevelDB with group commit: writes requested while a batch is being written form the next batch. Writes
  * stay in order and share one fsync.
  */
 class LevelStore implements Store {
   readonly #folder: string;
-  readonly #freeBytes: typeof freeDiskBytes;
-  readonly #writeCount: WriteCount;
+  readonly #getFreeBytes: typeof freeDiskBytes;
+  readonly #writeCountFile: WriteCountFile;
   #database: Database | null = null;
   #counts: StoreCounts = { starts: 0, writes: 0 };
   #pendingWrites: PendingWrite[] = [];
-  #flushing: Promise<void> | null = null;
+  #flushPromise: Promise<void> | null = null;
   #writeError: StoreError | null = null;
 
-  constructor(folder: string, freeBytes: typeof freeDiskBytes) {
+  constructor(folder: string, getFreeBytes: typeof freeDiskBytes) {
     this.#folder = folder;
-    this.#freeBytes = freeBytes;
-    this.#writeCount = new WriteCount(folder);
+    this.#getFreeBytes = getFreeBytes;
+    this.#writeCountFile = new WriteCountFile(folder);
   }
 
   async open(): Promise<StoreContents> {
-    const expectedWrites = await this.#writeCount.read();
+    const expectedWrites = await this.#writeCountFile.read();
     try {
       return await this.#read(expectedWrites);
     } catch (error) {
@@ -68,7 +69,7 @@ class LevelStore implements Store {
     }
     const movedTo = await this.#moveCorruptFolder(expectedWrites);
     try {
-      return { ...(await this.#read(expectedWrites)), loss: { type: 'damaged', movedTo } };
+      return { ...(await this.#read(expectedWrites)), dataLoss: { type: 'damaged', movedTo } };
     } catch (error) {
       throw await toOpenError(this.#folder, error);
     }
@@ -77,7 +78,7 @@ class LevelStore implements Store {
   async begin(quarantineKeys: readonly string[]): Promise<number> {
     const values = await this.#requireDatabase().getMany([...quarantineKeys]);
     this.#counts = { ...this.#counts, starts: this.#counts.starts + 1 };
-    await this.#writeBatch(quarantineKeys.flatMap((key, index) => quarantineOperations(key, values[index])));
+    await this.#writeBatch(quarantineKeys.flatMap((key, index) => createQuarantineOperations(key, values[index])));
     return this.#counts.starts;
   }
 
@@ -87,7 +88,7 @@ class LevelStore implements Store {
     if (operations.length === 0) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#pendingWrites.push({ operations, resolve, reject });
-    this.#flushing ??= this.#flush();
+    this.#flushPromise ??= this.#flush();
     return promise;
   }
 
@@ -95,29 +96,29 @@ class LevelStore implements Store {
     const db = this.#requireDatabase();
     const bytes = await db.approximateSize(...fullKeyRange);
     if (bytes < minCompactionBytes) return;
-    // Compaction writes the new files before it deletes the old files. If the disk fills up, LevelDB rejects all later
-    // writes.
-    if ((await this.#freeBytes(this.#folder)) > 2 * bytes) await db.compactRange(...fullKeyRange);
+    // Compact only with enough free space: compaction writes the new files before it deletes the old files. If the disk
+    // fills up, LevelDB rejects all later writes.
+    if ((await this.#getFreeBytes(this.#folder)) > 2 * bytes) await db.compactRange(...fullKeyRange);
   }
 
   async close(): Promise<void> {
-    await this.#flushing;
+    await this.#flushPromise;
     await this.#database?.close();
-    await this.#writeCount.close();
+    await this.#writeCountFile.close();
   }
 
   async #read(expectedWrites: number | null): Promise<StoreContents> {
-    // Do not move this to the constructor: a new Level opens itself and locks its folder immediately.
+    // Create the database here, not in the constructor: `new Level` immediately opens and locks the folder.
     const options = { keyEncoding: 'utf8', valueEncoding: 'view', ...bufferSizes } as const;
     const db = new Level<string, Uint8Array>(this.#folder, options) as Level<string, Uint8Array> & Database;
     this.#database = db;
     await db.open();
     try {
       const { stored, unreadable, counts } = await readContents(this.#folder, db.iterator());
-      // Continue from the higher count. Otherwise a store that was behind once would appear behind at every later
-      // start.
+      // Continue from the higher of the two write counts. Otherwise, a store that lost writes once would report that
+      // loss at every later start.
       this.#counts = { ...counts, writes: Math.max(counts.writes, expectedWrites ?? 0) };
-      return { stored, unreadable, loss: detectLoss(counts.writes, expectedWrites) };
+      return { stored, unreadable, dataLoss: detectLoss(counts.writes, expectedWrites) };
     } catch (error) {
       await db.close();
       throw error;
@@ -125,8 +126,8 @@ class LevelStore implements Store {
   }
 
   /**
-   * Moves a corrupt store aside and returns its new path. The path contains the write count, so if two processes detect
-   * the corruption, only one rename succeeds.
+   * Renames a corrupt store folder and returns its new path. The path contains the write count, so if two processes
+   * detect the corruption, only one rename succeeds.
    */
   async #moveCorruptFolder(expectedWrites: number | null): Promise<string> {
     const movedTo = `${this.#folder}.damaged-${expectedWrites ?? 0}`;
@@ -151,15 +152,15 @@ class LevelStore implements Store {
       }
       for (const { resolve, reject } of batch) this.#writeError === null ? resolve() : reject(this.#writeError);
     }
-    this.#flushing = null;
+    this.#flushPromise = null;
   }
 
   async #writeBatch(operations: readonly BatchOperation[]): Promise<void> {
     const db = this.#requireDatabase();
     this.#counts = { ...this.#counts, writes: this.#counts.writes + 1 };
     try {
-      await db.batch([...operations, countsOperation(this.#counts)], { sync: true });
-      await this.#writeCount.set(this.#counts.writes);
+      await db.batch([...operations, createCountsOperation(this.#counts)], { sync: true });
+      await this.#writeCountFile.set(this.#counts.writes);
     } catch (error) {
       throw await toWriteError(this.#folder, error);
     }
@@ -195,7 +196,7 @@ async function toOpenError(folder: string, error: unknown): Promise<StoreError> 
   }
   // Opening a folder also writes to it, so the cause may be an unwritable disk.
   const writeError = await toWriteError(folder, cause);
-  if (writeError.refusal !== null) return writeError;
+  if (writeError.systemErrorCode !== null) return writeError;
   const fix = lacksLocks
     ? 'this network drive cannot lock files, so set PEER_HOME to a folder on another disk'
     : 'make it readable and writable, or move it away to start as a new peer';
@@ -206,7 +207,7 @@ async function toOpenError(folder: string, error: unknown): Promise<StoreError> 
  * Builds the error for a failed write. LevelDB gives no system error code, so this function gets one from a test write.
  */
 async function toWriteError(folder: string, cause: unknown): Promise<StoreError> {
-  const refusal = await probeWriteError(dirname(folder));
-  const message = `cannot write to ${folder}: ${messageOf(cause)}; ${diskErrorAdvice(refusal)}`;
-  return new StoreError('unwritable', folder, message, { cause, refusal });
+  const systemErrorCode = await probeWriteError(dirname(folder));
+  const message = `cannot write to ${folder}: ${messageOf(cause)}; ${diskErrorAdvice(systemErrorCode)}`;
+  return new StoreError('unwritable', folder, message, { cause, systemErrorCode });
 }

@@ -3,35 +3,36 @@ import type { DurableRecord, StoredState } from '../core/step/stored.ts';
 /** A stored record that could not be parsed or does not match its key. */
 export interface UnreadableRecord {
   readonly key: string;
-  readonly why: string;
+  readonly reason: string;
 }
 
-/** The reason why a store may be incomplete and may have lost votes. */
+/** Describes how a store may have lost data, including this peer's election votes. */
 export type DataLoss =
   | { readonly type: 'missing' }
-  /** The store lacks this many writes: it is an older copy, or its log was truncated. */
+  /** The store lacks its last `writes` writes: it is an older copy, or its log was truncated. */
   | { readonly type: 'behind'; readonly writes: number }
   | { readonly type: 'damaged'; readonly movedTo: string }
-  /** The write count file is missing, so completeness cannot be verified. */
+  /** The file that counts the store's writes is missing, so the store's completeness cannot be verified. */
   | { readonly type: 'uncounted' }
   | { readonly type: 'unreadable-votes' };
 
 export interface StoreContents {
   readonly stored: StoredState;
   readonly unreadable: readonly UnreadableRecord[];
-  readonly loss: DataLoss | null;
+  readonly dataLoss: DataLoss | null;
 }
 
 /** Durable storage for a peer's records. Every implementation must pass the tests in test/contracts/store.ts. */
 export interface Store {
   /**
-   * Locks the folder for this process and reads it. Until `begin` is called, a later start detects the same data loss.
+   * Locks the store folder for this process and reads its contents. Any data loss is reported again on every open until
+   * `begin` is called.
    * @throws StoreError `locked` if another process uses the folder, `unreadable` or `newer-format`.
    */
   open(): Promise<StoreContents>;
   /**
-   * Increments the start count and quarantines the records with the given keys, in one durable write. Quarantined
-   * records stay on disk but are never read again. Returns the new incarnation. Must be called before any write.
+   * Records a new start of the peer and returns the new start count. Must be called before any write. The same durable
+   * write quarantines the records in `quarantineKeys`: they stay on disk but are never read again.
    * @throws StoreError `unwritable`.
    */
   begin(quarantineKeys: readonly string[]): Promise<number>;
@@ -55,16 +56,16 @@ export class StoreError extends Error {
   readonly code: StoreErrorCode;
   readonly folder: string;
   /** The system error code of the failed write, such as `ENOSPC`. */
-  readonly refusal: string | null;
+  readonly systemErrorCode: string | null;
   constructor(
     code: StoreErrorCode,
     folder: string,
     message: string,
-    { refusal = null, ...options }: ErrorOptions & { readonly refusal?: string | null } = {},
+    { systemErrorCode = null, ...options }: ErrorOptions & { readonly systemErrorCode?: string | null } = {},
   ) {
     super(message, options);
     this.code = code;
     this.folder = folder;
-    this.refusal = refusal;
+    this.systemErrorCode = systemErrorCode;
   }
 }

@@ -3,20 +3,20 @@ import { isMac } from '../../base/systems/macos.ts';
 import { createAtomically, readIfExists, writeAtomically } from '../home/files.ts';
 
 /**
- * Tracks the number of batches written to a store, in a file next to the store folder. A store with fewer batches was
- * deleted, restored from an older copy or truncated.
+ * A file next to the store folder that counts the batches written to the store. If the store holds fewer batches than
+ * this count, the store was deleted, restored from an older copy or truncated.
  *
- * A batch is counted only after it is durable, so an intact store is never behind. Only the first count after a start
- * is fsynced. Later counts survive a process crash. A power failure can leave the count too low, but never too high.
+ * The count is never too high, because a batch is counted only after it is durable. A power failure can leave the count
+ * too low, because only the first update after a start is fsynced.
  */
-export class WriteCount {
+export class WriteCountFile {
   readonly #path: string;
   readonly #shouldFlushDrive: boolean;
   #file: FileHandle | null = null;
 
   /**
-   * On macOS, LevelDB's `fsync` leaves a batch in the drive's cache. Node's `fsync` uses `F_FULLFSYNC`, which flushes
-   * the whole cache. If `shouldFlushDrive` is true, `set` flushes the cache this way before it updates the count.
+   * If `shouldFlushDrive` is true, `set` flushes the drive's cache before it updates the count. macOS needs this:
+   * LevelDB's `fsync` leaves a batch in that cache, whereas Node's `fsync` (`F_FULLFSYNC`) flushes all of it.
    */
   constructor(storeFolder: string, shouldFlushDrive = isMac) {
     this.#shouldFlushDrive = shouldFlushDrive;
@@ -25,8 +25,7 @@ export class WriteCount {
 
   /** Returns null if the file is missing or corrupt. */
   async read(): Promise<number | null> {
-    // A corrupt file counts as missing. An I/O error is thrown instead, because the next start may be able to read the
-    // file.
+    // Treat a corrupt file as missing, but throw on an I/O error: the error may be gone at the next start.
     const text = await readFile(this.#path, 'latin1').catch(() => readIfExists(this.#path));
     return text !== null && /^\d+\n$/.test(text) ? Number(text) : null;
   }

@@ -10,18 +10,25 @@ export interface ProjectCommand {
   readonly folder: string;
   /** The executable that must be installed on this PC, or null if unknown. */
   readonly program: string | null;
-  /** A shell check that succeeds if the command can run without `program`. The check runs outside the clone. */
+  /**
+   * A shell test that succeeds if a substitute for the executable `program` is available. The test runs outside the
+   * clone.
+   */
   readonly substituteCheck?: string;
 }
 
 export interface InstallCommand extends ProjectCommand {
-  /** The output folder, such as `node_modules`, if it is inside the project. */
-  readonly result?: string;
+  /** The path that the install creates, such as `node_modules`, if it is inside the project. */
+  readonly outputPath?: string;
   /**
-   * Commands to try if the install already fails on the unchanged repository, for example due to an outdated lock file.
+   * More lenient commands to try if the install fails even on the unmodified repository, for example because of an
+   * outdated lock file.
    */
   readonly fallbacks?: readonly ProjectCommand[];
-  /** Regenerates source-dependent output after the install of an earlier commit was restored from the cache. */
+  /**
+   * Regenerates code that the install generates from the sources. Runs when a cached install from an earlier commit is
+   * restored.
+   */
   readonly refresh?: ProjectCommand;
 }
 
@@ -38,23 +45,29 @@ export interface TestSuite extends ProjectCommand {
 export interface Ecosystem {
   readonly name: string;
   /** Matches the name of a file that marks its folder as a project, such as `package.json`. */
-  readonly marker: RegExp;
-  /** Matches the source files that only this ecosystem's tests can verify. */
+  readonly markerFilePattern: RegExp;
+  /** Matches the source files of this ecosystem's language. */
   readonly sources: RegExp;
-  /** Matches the files that the install result depends on. */
+  /** Matches the files that the install depends on, such as manifests and lock files. */
   readonly inputs: RegExp;
   /** Whether the repository root is a project even without a marker file. */
-  readonly isImplied?: (root: Tree) => boolean;
-  /** Whether a nested folder with a marker is a separate project. By default, `outer` builds and tests it. */
-  readonly isSeparate?: (inner: Tree, outer: Tree) => Promise<boolean>;
-  /** If set, a change to one project runs the tests of all, because such projects usually depend on each other. */
+  readonly isImplicitRootProject?: (root: Tree) => boolean;
+  /**
+   * Whether a nested folder with a marker file is a separate project. By default, the `outer` project builds and tests
+   * the `inner` folder.
+   */
+  readonly isSeparateProject?: (inner: Tree, outer: Tree) => Promise<boolean>;
+  /**
+   * If set, a change to one project runs the tests of all projects of this ecosystem, because they usually depend on
+   * each other.
+   */
   readonly testsAllProjects?: true;
-  readonly install: (project: Tree) => Promise<InstallCommand | null>;
+  readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;
   /** Returns the test suites to run. `changedPaths` are relative to the project; null selects all suites. */
-  readonly suites: (project: Tree, changedPaths: readonly string[] | null) => Promise<readonly TestSuite[]>;
+  readonly findSuites: (project: Tree, changedPaths: readonly string[] | null) => Promise<readonly TestSuite[]>;
 }
 
-/** Creates a command. The first word of `name` is taken as the required executable. */
+/** Creates a command. Assumes that the first word of `name` is the required executable. */
 export const createCommand = ({ folder }: Pick<Tree, 'folder'>, name: string, line = name): ProjectCommand => ({
   name,
   line,

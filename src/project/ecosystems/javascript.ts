@@ -22,19 +22,19 @@ const lockFiles = {
   bun: ['bun.lock', 'bun.lockb'],
 } as const;
 type PackageManager = keyof typeof lockFiles;
-const managers: readonly PackageManager[] = ['npm', 'pnpm', 'yarn', 'bun'];
+const packageManagers: readonly PackageManager[] = ['npm', 'pnpm', 'yarn', 'bun'];
 
 export const javascript: Ecosystem = {
   name: 'JavaScript',
-  marker: /^package\.json$/,
+  markerFilePattern: /^package\.json$/,
   sources: /\.(?:[cm]?[jt]sx?|vue|svelte)$/,
-  // The install also compiles native addons.
+  // Includes the sources of native addons, because the install compiles them.
   inputs:
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
-  isSeparate: async (inner, outer) =>
+  isSeparateProject: async (inner, outer) =>
     !(await findMemberFolders(await readPackage(outer))).includes(posix.relative(outer.folder, inner.folder)),
-  install: async (project) => findInstallCommand(await readPackage(project)),
-  suites: async (project, changedPaths) =>
+  findInstallCommand: async (project) => findInstallCommand(await readPackage(project)),
+  findSuites: async (project, changedPaths) =>
     findSuites(await readPackage(project), changedPaths?.map((path) => posix.join(project.folder, path)) ?? null),
 };
 
@@ -42,13 +42,13 @@ export const javascript: Ecosystem = {
  * Detects the package manager. The `packageManager` field wins, because a repository may have a stray second lock file.
  */
 function detectPackageManager({ tree, manifest }: NodePackage): PackageManager {
-  const declaredManager = managers.find((manager) => manager === manifest.packageManager.split('@')[0]);
-  const lockFileManager = managers.find((manager) => tree.has(...lockFiles[manager]));
+  const declaredManager = packageManagers.find((manager) => manager === manifest.packageManager.split('@')[0]);
+  const lockFileManager = packageManagers.find((manager) => tree.has(...lockFiles[manager]));
   return declaredManager ?? lockFileManager ?? (tree.has('pnpm-workspace.yaml') ? 'pnpm' : 'npm');
 }
 
 /** Returns a strict and a lenient install command. The strict command rejects an outdated lock file, as CI would. */
-async function installCommandLines(
+async function getInstallCommandLines(
   root: NodePackage,
   manager: PackageManager,
 ): Promise<readonly [strict: string, lenient: string]> {
@@ -60,11 +60,11 @@ async function installCommandLines(
     case 'bun':
       return ['bun install --frozen-lockfile', 'bun install --no-save'];
     case 'yarn': {
-      const isClassic =
+      const isYarnClassic =
         !root.tree.has('.yarnrc.yml') &&
         !/^yarn@(?!1\.)/.test(root.manifest.packageManager) &&
         !(await root.tree.contains(['yarn.lock'], /^__metadata:/m));
-      return isClassic
+      return isYarnClassic
         ? ['yarn install --frozen-lockfile', 'yarn install --pure-lockfile']
         : ['yarn install --immutable', 'yarn install --no-immutable'];
     }
@@ -78,20 +78,20 @@ async function findInstallCommand(root: NodePackage): Promise<InstallCommand | n
   const hasDependencies =
     Object.keys(dependenciesOf(manifest)).length > 0 || (await findMemberFolders(root)).length > 0;
   if (!hasLockFile && !hasDependencies) return null;
-  const [strict, lenient] = await installCommandLines(root, manager);
-  const refresh = runScriptsCommand(root, manager, findCodegenScripts(manifest));
-  // Plug'n'Play has no node_modules.
+  const [strictLine, lenientLine] = await getInstallCommandLines(root, manager);
+  const refresh = createRunScriptsCommand(root, manager, findCodegenScripts(manifest));
+  // Yarn Plug'n'Play creates `.pnp.cjs` instead of node_modules.
   const isPnp =
     tree.has('.yarnrc.yml') && !(await tree.contains(['.yarnrc.yml'], /^nodeLinker:\s*["']?(?:node-modules|pnpm)/m));
   return {
-    ...createCommand(tree, hasLockFile ? strict : lenient),
-    result: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules',
-    ...(hasLockFile && { fallbacks: [createCommand(tree, lenient)] }),
+    ...createCommand(tree, hasLockFile ? strictLine : lenientLine),
+    outputPath: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules',
+    ...(hasLockFile && { fallbacks: [createCommand(tree, lenientLine)] }),
     ...(refresh !== null && { refresh }),
   };
 }
 
-const runScriptsCommand = (
+const createRunScriptsCommand = (
   { tree }: NodePackage,
   manager: PackageManager,
   names: readonly string[],
@@ -149,10 +149,10 @@ async function findBuildCommand(
   manager: PackageManager,
   members: readonly NodePackage[],
 ): Promise<ProjectCommand | null> {
-  const hasScript = ({ manifest }: NodePackage): boolean => manifest.scripts.build !== undefined;
-  const isNeeded = [pkg, ...members].some(hasScript) && (await needsBuild(pkg, members));
-  if (isNeeded && !hasScript(pkg)) return createCommand(pkg.tree, buildAllCommands[manager]);
-  return runScriptsCommand(pkg, manager, [...findCodegenScripts(pkg.manifest), ...(isNeeded ? ['build'] : [])]);
+  const hasBuildScript = ({ manifest }: NodePackage): boolean => manifest.scripts.build !== undefined;
+  const isNeeded = [pkg, ...members].some(hasBuildScript) && (await needsBuild(pkg, members));
+  if (isNeeded && !hasBuildScript(pkg)) return createCommand(pkg.tree, buildAllCommands[manager]);
+  return createRunScriptsCommand(pkg, manager, [...findCodegenScripts(pkg.manifest), ...(isNeeded ? ['build'] : [])]);
 }
 
 /** `find` expressions for the default test file names of jest and vitest. */
@@ -165,11 +165,12 @@ const testFileExpressions = [
 ];
 
 /**
- * Builds the shell check for "no tests". jest and vitest use the same exit code for a failing test and for no tests, so
- * the check reruns them with `--passWithNoTests`. It skips the rerun, which could be slow, if test files exist.
+ * Builds a shell check that succeeds if there are no tests. jest and vitest exit with code 1 both for a failing test
+ * and for no tests, so the check reruns them with `--passWithNoTests`. The check skips the slow rerun if test files
+ * exist.
  */
 function createNoTestsCheck(testCommand: string): string {
-  const find = `find . -name node_modules -prune -o -type f '(' ${testFileExpressions.join(' -o ')} ')' -print`;
-  const rerun = `${testCommand}${testCommand.startsWith('npm') ? ' --' : ''} --passWithNoTests`;
-  return `[ $code = 1 ] && ! ${find} | grep -q . && ${rerun}`;
+  const findCommand = `find . -name node_modules -prune -o -type f '(' ${testFileExpressions.join(' -o ')} ')' -print`;
+  const rerunCommand = `${testCommand}${testCommand.startsWith('npm') ? ' --' : ''} --passWithNoTests`;
+  return `[ $code = 1 ] && ! ${findCommand} | grep -q . && ${rerunCommand}`;
 }

@@ -3,25 +3,30 @@ import type { Tree } from '../tree.ts';
 import { type NodePackage, type PackageJson, tryParseYaml } from './node-package.ts';
 
 const buildStepPattern = /\b(?:build|compile|generate|tsc|tshy|tsup|tsdown|rollup|babel|unbuild)\b/;
-const outputFolder = '(?:dist|build|lib|out|cjs|esm)';
+const outputFolderPattern = '(?:dist|build|lib|out|cjs|esm)';
 
-/** Returns the install lifecycle scripts that generate output from the sources. A change makes that output stale. */
+/**
+ * Returns the install lifecycle scripts that generate code from the sources. They must run again after the sources
+ * change.
+ */
 export const findCodegenScripts = ({ scripts }: PackageJson): readonly string[] =>
   ['postinstall', 'prepare'].filter((name) => buildStepPattern.test(scripts[name] ?? ''));
 
 /**
- * Whether the `build` script must run before the tests. Many projects have a build that the tests do not need and that
- * takes minutes or requires network access.
+ * Whether the `build` script must run before the tests. Avoids needless builds, which can take minutes or require
+ * network access.
  */
 export async function needsBuild(pkg: NodePackage, members: readonly NodePackage[] = []): Promise<boolean> {
   const { scripts } = pkg.manifest;
-  const implicitScripts = [
+  const scriptsRunWithTests = [
     scripts.pretest,
     scripts.test,
     ...findCodegenScripts(pkg.manifest).map((name) => scripts[name]),
   ];
   if (
-    implicitScripts.some((script) => /\b(?:run|yarn|pnpm|run-s|npm-run-all)\s.*\bbuild(?![\w:/-])/.test(script ?? ''))
+    scriptsRunWithTests.some((scriptText) =>
+      /\b(?:run|yarn|pnpm|run-s|npm-run-all)\s.*\bbuild(?![\w:/-])/.test(scriptText ?? ''),
+    )
   )
     return false;
   return (
@@ -32,15 +37,17 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
 }
 
 /** Whether the package's entry points are build output that is not committed. */
-function hasBuiltEntry({ tree, manifest: { main, exports } }: NodePackage): boolean {
-  const entries = JSON.stringify([main, exports]).match(new RegExp(`(?<="(?:\\./)?)${outputFolder}/`, 'g')) ?? [];
+function hasGeneratedEntryPoint({ tree, manifest: { main, exports } }: NodePackage): boolean {
+  const entries =
+    JSON.stringify([main, exports]).match(new RegExp(`(?<="(?:\\./)?)${outputFolderPattern}/`, 'g')) ?? [];
   return entries.some((folder) => tree.matching(new RegExp(`^${folder}`)).length === 0);
 }
 
+/** Creates a predicate for workspace members that must be built because another member depends on them. */
 const isBuiltDependencyOf =
   (members: readonly NodePackage[]) =>
   (member: NodePackage): boolean =>
-    hasBuiltEntry(member) &&
+    hasGeneratedEntryPoint(member) &&
     members.some(
       ({ manifest }) =>
         member.manifest.name in manifest.dependencies || member.manifest.name in manifest.devDependencies,
@@ -49,8 +56,8 @@ const isBuiltDependencyOf =
 const workflowSchema = z.object({
   jobs: z.record(z.string(), z.object({ steps: z.array(z.object({ run: z.string().catch('') })).catch([]) })),
 });
-const script = (name: string): string => `\\b(?:npm|pnpm|yarn|bun|turbo)(?: run)? ${name}`;
-const buildThenTestPattern = new RegExp(`${script('build')}(?![\\w:-])[^]*${script('test')}`);
+const toRunScriptPattern = (name: string): string => `\\b(?:npm|pnpm|yarn|bun|turbo)(?: run)? ${name}`;
+const buildThenTestPattern = new RegExp(`${toRunScriptPattern('build')}(?![\\w:-])[^]*${toRunScriptPattern('test')}`);
 
 async function ciBuildsBeforeTests(root: Tree): Promise<boolean> {
   for (const path of root.matching(/^\.github\/workflows\/[^/]+\.ya?ml$/).slice(0, 30)) {
@@ -61,8 +68,8 @@ async function ciBuildsBeforeTests(root: Tree): Promise<boolean> {
 }
 
 /**
- * Whether the tests use build output: the test script names an output folder, or a test imports such a folder or the
- * built package.
+ * Whether the tests use build output: the test script names an output folder, or a test file imports an output folder
+ * or the package's generated entry point.
  */
 async function testsUseBuildOutput(pkg: NodePackage): Promise<boolean> {
   const { tree, manifest } = pkg;
@@ -71,7 +78,9 @@ async function testsUseBuildOutput(pkg: NodePackage): Promise<boolean> {
   );
   const folderPattern = `(?:${outputFolders.join('|')})`;
   if (new RegExp(`(?:^|[\\s'"])(?:\\./)?${folderPattern}/`).test(manifest.scripts.test ?? '')) return true;
-  const selfImportPattern = hasBuiltEntry(pkg) ? `|\\.\\./?['"]|${manifest.name.replaceAll(/\W/g, '\\$&')}['"]` : '';
+  const selfImportPattern = hasGeneratedEntryPoint(pkg)
+    ? `|\\.\\./?['"]|${manifest.name.replaceAll(/\W/g, '\\$&')}['"]`
+    : '';
   const importPattern = new RegExp(
     `(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folderPattern}['"/]${selfImportPattern})`,
   );

@@ -7,7 +7,10 @@ const dependencyMapSchema = z.record(z.string(), z.unknown()).catch({});
 const globsSchema = z.array(z.string());
 const packagesFieldSchema = z.object({ packages: globsSchema }).transform(({ packages }) => packages);
 
-/** Lenient schema of `package.json`. A field of the wrong type counts as absent; the package manager reports it. */
+/**
+ * Lenient schema of `package.json`. A field of the wrong type counts as absent, because the package manager reports
+ * such errors itself.
+ */
 const manifestSchema = z.object({
   name: z.string().catch(''),
   scripts: z.record(z.string(), z.string().catch('')).catch({}),
@@ -45,18 +48,20 @@ export function tryParseYaml(text: string): unknown {
 export async function findMemberFolders({ tree, manifest }: NodePackage): Promise<readonly string[]> {
   const pnpmGlobs = packagesFieldSchema.safeParse(tryParseYaml(await tree.read('pnpm-workspace.yaml'))).data ?? [];
   const globs = [...manifest.workspaces, ...pnpmGlobs];
-  const included = globs.filter((glob) => !glob.startsWith('!')).map(globToRegExp);
-  const excluded = globs.filter((glob) => glob.startsWith('!')).map((glob) => globToRegExp(glob.slice(1)));
+  const includePatterns = globs.filter((glob) => !glob.startsWith('!')).map(globToRegExp);
+  const excludePatterns = globs.filter((glob) => glob.startsWith('!')).map((glob) => globToRegExp(glob.slice(1)));
   return tree
     .matching(/\/package\.json$/)
     .map(folderOf)
     .filter(
-      (folder) => included.some((pattern) => pattern.test(folder)) && !excluded.some((pattern) => pattern.test(folder)),
+      (folder) =>
+        includePatterns.some((pattern) => pattern.test(folder)) &&
+        !excludePatterns.some((pattern) => pattern.test(folder)),
     );
 }
 
 function globToRegExp(glob: string): RegExp {
-  // Limit the number of wildcards to prevent catastrophic backtracking. No real workspace has more.
+  // Allow at most 4 wildcards (9 parts) to prevent catastrophic backtracking. No real workspace glob has more.
   const parts = glob.replaceAll(/^\.\/|\/$/g, '').split(/(\*+)/, 9);
   const source = parts.map((part) =>
     part === '*' ? '[^/]*' : part.startsWith('**') ? '.*' : part.replaceAll(/\W/g, '\\$&'),
@@ -64,14 +69,17 @@ function globToRegExp(glob: string): RegExp {
   return new RegExp(`^${source.join('')}$`);
 }
 
-/** Returns the members with changed files and their transitive dependents. A change outside all members affects all. */
+/**
+ * Returns the workspace members that contain changed files, and their transitive dependents. Returns all members if a
+ * changed file belongs to none.
+ */
 export function findAffectedMembers(
   members: readonly NodePackage[],
   changedPaths: readonly string[],
 ): readonly NodePackage[] {
-  const owners = changedPaths.map((path) => members.filter(({ tree }) => isInFolder(path, tree.folder)));
-  if (owners.some((pathOwners) => pathOwners.length === 0)) return members;
-  const affected = new Set(owners.flat());
+  const ownersByPath = changedPaths.map((path) => members.filter(({ tree }) => isInFolder(path, tree.folder)));
+  if (ownersByPath.some((pathOwners) => pathOwners.length === 0)) return members;
+  const affected = new Set(ownersByPath.flat());
   // A Set iterator also visits elements added during the loop, so this finds transitive dependents.
   for (const { manifest } of affected) {
     for (const member of members) if (manifest.name in dependenciesOf(member.manifest)) affected.add(member);

@@ -13,19 +13,19 @@ import { findMakeTestCommand } from './makefile.ts';
 const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
 const requirementsFilePattern =
   /^(?:[\w.-]*requirements[\w.-]*|requirements\/(?:base|tests?|testing|dev)|tests?\/requirements)\.txt$/;
-const manifests = ['pyproject.toml', 'setup.py', 'setup.cfg'];
+const manifestNames = ['pyproject.toml', 'setup.py', 'setup.cfg'];
 
 export const python: Ecosystem = {
   name: 'Python',
-  marker: /^(?:pyproject\.toml|setup\.(?:py|cfg)|requirements[\w.-]*\.txt|pytest\.ini|tox\.ini|manage\.py)$/,
+  markerFilePattern: /^(?:pyproject\.toml|setup\.(?:py|cfg)|requirements[\w.-]*\.txt|pytest\.ini|tox\.ini|manage\.py)$/,
   sources: /\.pyi?$/,
-  // The install also compiles extensions.
+  // Includes the sources of native extensions, because the install compiles them.
   inputs:
     /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
-  isImplied: (root) => root.matching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
-  isSeparate: async (inner) => inner.has('pyproject.toml', 'setup.py'),
-  install: findInstallCommand,
-  suites: async (project) => [await findSuite(project)].filter((suite) => suite !== null),
+  isImplicitRootProject: (root) => root.matching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
+  isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
+  findInstallCommand: findInstallCommand,
+  findSuites: async (project) => [await findSuite(project)].filter((suite) => suite !== null),
 };
 
 /** A dependency group as defined in PEP 735. */
@@ -68,11 +68,17 @@ async function findTestExtras(project: Tree, pyproject: Pyproject): Promise<read
   ]);
 }
 
-/** The members of a uv workspace share the lock file in the repository root. */
+/**
+ * Whether the project uses uv. Also checks the repository root, because the members of a uv workspace share the lock
+ * file there.
+ */
 const usesUv = (project: Tree): boolean =>
   project.has('uv.lock') || (project.has('pyproject.toml') && project.root.has('uv.lock'));
 
-/** Shell check for whether a virtual environment can be created. Debian's Python ships without `ensurepip`. */
+/**
+ * Shell check that succeeds if a virtual environment can be created. Debian's Python cannot create one by default: it
+ * lacks `ensurepip`.
+ */
 const canCreateVenvCheck = 'command -v uv || python3 -I -c "import ensurepip, venv"';
 
 async function findInstallCommand(project: Tree): Promise<InstallCommand | null> {
@@ -88,9 +94,9 @@ async function findInstallCommand(project: Tree): Promise<InstallCommand | null>
   }
   if (project.has('poetry.lock')) {
     const line = 'POETRY_VIRTUALENVS_IN_PROJECT=true poetry install --no-interaction --all-extras';
-    return { ...createCommand(project, 'poetry install', line), result: '.venv' };
+    return { ...createCommand(project, 'poetry install', line), outputPath: '.venv' };
   }
-  // The user started the peer in a virtual or conda environment, which probably already has the dependencies.
+  // Skip the install if the peer runs in a virtual or conda environment, which probably already has the dependencies.
   if (process.env.VIRTUAL_ENV !== undefined || process.env.CONDA_PREFIX !== undefined) return null;
   const isPackage =
     project.has('setup.py') || pyproject.project !== undefined || pyproject['build-system'] !== undefined;
@@ -114,20 +120,21 @@ function createPipInstall(
   needsPytest: boolean,
 ): InstallCommand {
   // Remove .venv on failure: a partial environment would hide the system packages. Leave a committed .venv alone.
-  const cleanUp = project.matching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
-  const pip = (name: string, args: readonly string[]): ProjectCommand => {
+  const cleanUpScript = project.matching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
+  const createPipCommand = (name: string, args: readonly string[]): ProjectCommand => {
     const uvScript = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${args.join(' ')};`;
     const pipScript = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${args.join(' ')};`;
     return createCommand(
       project,
       name,
-      `if command -v uv > /dev/null; then ${uvScript} else ${pipScript} fi || { ${cleanUp}exit 1; }`,
+      `if command -v uv > /dev/null; then ${uvScript} else ${pipScript} fi || { ${cleanUpScript}exit 1; }`,
     );
   };
-  // Many applications have a pyproject.toml and cannot be installed as a package.
-  const dependenciesOnly =
+  // Fall back to installing only the dependencies: many applications have a pyproject.toml but cannot be installed as a
+  // package.
+  const dependenciesOnlyFallbacks =
     dependencyArgs.length > 0 && projectArgs.length > 0
-      ? [pip('pip install, without the project itself', dependencyArgs)]
+      ? [createPipCommand('pip install, without the project itself', dependencyArgs)]
       : [];
   const systemPackagesCheck = createCommand(
     project,
@@ -135,56 +142,60 @@ function createPipInstall(
     needsPytest ? 'pytest --version' : 'python3 --version',
   );
   return {
-    ...pip('pip install', [...dependencyArgs, ...projectArgs]),
+    ...createPipCommand('pip install', [...dependencyArgs, ...projectArgs]),
     program: 'uv',
     substituteCheck: canCreateVenvCheck,
-    result: '.venv',
-    fallbacks: [...dependenciesOnly, systemPackagesCheck],
+    outputPath: '.venv',
+    fallbacks: [...dependenciesOnlyFallbacks, systemPackagesCheck],
   };
 }
 
-async function usesPytest(project: Tree, tests: readonly string[]): Promise<boolean> {
-  const configFiles = [...manifests, 'tox.ini', ...project.matching(requirementsFilePattern)];
+async function usesPytest(project: Tree, testFiles: readonly string[]): Promise<boolean> {
+  const configFiles = [...manifestNames, 'tox.ini', ...project.matching(requirementsFilePattern)];
   return (
     project.has('pytest.ini') ||
     project.matching(/(?:^|\/)conftest\.py$/).length > 0 ||
     (await project.contains(configFiles, /\bpytest\b/)) ||
-    (await project.contains(tests, /^(?:import pytest|from pytest|(?:async )?def test_)/m))
+    (await project.contains(testFiles, /^(?:import pytest|from pytest|(?:async )?def test_)/m))
   );
 }
 
 /**
- * Shell snippet that provides `python`. Makefiles expect it, but outside a virtual environment Debian and macOS have
- * only `python3`.
+ * Shell snippet that puts a `python` command on PATH. Makefiles expect that name, but outside a virtual environment
+ * Debian and macOS have only `python3`.
  */
 const pythonShim =
   'command -v python > /dev/null || { bin=$(mktemp -d); ln -s "$(command -v python3)" "$bin/python"; PATH="$bin:$PATH"; }';
 
 /** Finds the test command of a project that does not use pytest. */
-async function findCustomRunner(project: Tree, tests: readonly string[]): Promise<ProjectCommand | null> {
+async function findCustomRunner(project: Tree, testFiles: readonly string[]): Promise<ProjectCommand | null> {
   const [script] = project.matching(/^(?:tests\/)?runtests\.py$/);
   if (script !== undefined) return createCommand(project, `python3 ${script}`);
   if (project.has('manage.py')) return createCommand(project, 'python3 manage.py test');
   const makeCommand = await findMakeTestCommand(project);
   if (makeCommand?.name === 'make test')
     return usesUv(project) ? makeCommand : { ...makeCommand, line: `${pythonShim}; make test` };
-  if (!(await project.contains(tests, /\bunittest\b/))) return null;
+  if (!(await project.contains(testFiles, /\bunittest\b/))) return null;
   // unittest discovery descends only into packages, so a test folder without __init__.py must be named explicitly.
   const folder = ['tests', 'test'].find(
-    (name) => tests.some((path) => path.startsWith(`${name}/`)) && !project.has(`${name}/__init__.py`),
+    (name) => testFiles.some((path) => path.startsWith(`${name}/`)) && !project.has(`${name}/__init__.py`),
   );
   return createCommand(project, `python3 -m unittest${folder === undefined ? '' : ` discover -s ${folder}`}`);
 }
 
 async function findSuite(project: Tree): Promise<TestSuite | null> {
-  const tests = project.matching(testFilePattern);
-  const isPytest = await usesPytest(project, tests);
-  if (tests.length === 0 && !project.has('pytest.ini') && !(await project.contains(manifests, /^\[tool[.:]pytest/m)))
+  const testFiles = project.matching(testFilePattern);
+  const isPytest = await usesPytest(project, testFiles);
+  if (
+    testFiles.length === 0 &&
+    !project.has('pytest.ini') &&
+    !(await project.contains(manifestNames, /^\[tool[.:]pytest/m))
+  )
     return null;
-  const customRunner = isPytest ? null : await findCustomRunner(project, tests);
+  const customRunner = isPytest ? null : await findCustomRunner(project, testFiles);
   const runner = customRunner ?? { ...createCommand(project, 'pytest'), substituteCheck: canCreateVenvCheck };
   // pytest, and unittest since Python 3.12, exit with code 5 if they find no tests.
-  const noTests = '[ $code = 5 ]';
+  const noTestsCheck = '[ $code = 5 ]';
   if (usesUv(project))
     return {
       ...createCommand(
@@ -192,9 +203,9 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
         `uv run ${runner.name}`,
         `uv run --no-sync ${customRunner === null ? '--with pytest ' : ''}${runner.line}`,
       ),
-      noTestsCheck: noTests,
+      noTestsCheck: noTestsCheck,
     };
   // Put the clone first on PYTHONPATH, so the tests do not import another installed copy of the package.
-  const path = project.matching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
-  return { ...runner, line: `export PYTHONPATH="${path}"; ${runner.line}`, noTestsCheck: noTests };
+  const pythonPath = project.matching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
+  return { ...runner, line: `export PYTHONPATH="${pythonPath}"; ${runner.line}`, noTestsCheck: noTestsCheck };
 }

@@ -17,10 +17,10 @@ const readCargoWorkspace = async (project: Tree) =>
 
 const rust: Ecosystem = {
   name: 'Rust',
-  marker: /^Cargo\.toml$/,
+  markerFilePattern: /^Cargo\.toml$/,
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?)$/,
-  isSeparate: async (inner, outer) => {
+  isSeparateProject: async (inner, outer) => {
     const workspace = await readCargoWorkspace(outer);
     const folder = `${posix.relative(outer.folder, inner.folder)}/`;
     const isExcluded = workspace?.exclude.some((excluded) => folder.startsWith(posix.join(excluded, '/'))) ?? true;
@@ -28,8 +28,11 @@ const rust: Ecosystem = {
   },
   // Compile during the install: building the dependencies is most of the work, and the result is cached for the next
   // task.
-  install: async (project) => ({ ...createCommand(project, 'cargo test --workspace --no-run'), result: 'target' }),
-  suites: async (project) => [
+  findInstallCommand: async (project) => ({
+    ...createCommand(project, 'cargo test --workspace --no-run'),
+    outputPath: 'target',
+  }),
+  findSuites: async (project) => [
     {
       ...createCommand(project, 'cargo test --workspace', 'cargo test --workspace --no-fail-fast'),
       noTestsCheck:
@@ -40,16 +43,16 @@ const rust: Ecosystem = {
 
 const go: Ecosystem = {
   name: 'Go',
-  marker: /^go\.mod$/,
+  markerFilePattern: /^go\.mod$/,
   sources: /\.go$/,
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
-  isSeparate: alwaysSeparate,
+  isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
   // `go vet` warms the build cache. Its errors are ignored, because the tests report compile errors.
-  install: async (project) =>
+  findInstallCommand: async (project) =>
     createCommand(project, 'go mod download', 'go mod download && { go vet ./... > /dev/null 2>&1 || true; }'),
   // Run `go test` even without test files, because it still compiles the code.
-  suites: async (project) => [
+  findSuites: async (project) => [
     {
       ...createCommand(project, 'go test ./...'),
       ...(project.matching(/_test\.go$/).length === 0 && { noTestsCheck: '[ $code = 0 ]' }),
@@ -58,24 +61,31 @@ const go: Ecosystem = {
 };
 
 /** Creates a Maven or Gradle command. Prefers the project's wrapper script, which pins the tool version. */
-const jvmCommand = (project: Tree, tool: string, wrapper: string, goal: string, options: string): ProjectCommand =>
+const createJvmCommand = (
+  project: Tree,
+  tool: string,
+  wrapper: string,
+  goal: string,
+  options: string,
+): ProjectCommand =>
   project.has(wrapper)
     ? { ...createCommand(project, `./${wrapper} ${goal}`, `sh ./${wrapper} ${options} ${goal}`), program: 'java' }
     : createCommand(project, `${tool} ${goal}`, `${tool} ${options} ${goal}`);
 
-const jvmSources = /\.(?:java|kt|scala|groovy)$/;
+const jvmSourcePattern = /\.(?:java|kt|scala|groovy)$/;
 const hasJvmTests = (project: Tree): boolean =>
   project.matching(/(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|scala|groovy)$/).length > 0;
 
 const maven: Ecosystem = {
   name: 'Maven',
-  marker: /^pom\.xml$/,
-  sources: jvmSources,
+  markerFilePattern: /^pom\.xml$/,
+  sources: jvmSourcePattern,
   inputs: /(?:^|\/)pom\.xml$|^\.mvn\//,
-  install: async (project) => jvmCommand(project, 'mvn', 'mvnw', 'test-compile', '--batch-mode --quiet'),
-  suites: async (project) =>
+  findInstallCommand: async (project) =>
+    createJvmCommand(project, 'mvn', 'mvnw', 'test-compile', '--batch-mode --quiet'),
+  findSuites: async (project) =>
     hasJvmTests(project)
-      ? [jvmCommand(project, 'mvn', 'mvnw', 'test', '--batch-mode --no-transfer-progress --fail-at-end')]
+      ? [createJvmCommand(project, 'mvn', 'mvnw', 'test', '--batch-mode --no-transfer-progress --fail-at-end')]
       : [],
 };
 
@@ -83,38 +93,39 @@ const gradleOptions = '--no-daemon --console=plain --continue';
 /** Gradle is skipped if the project also has a pom.xml, because both builds run the same tests. */
 const gradle: Ecosystem = {
   name: 'Gradle',
-  marker: /^(?:build|settings)\.gradle(?:\.kts)?$/,
-  sources: jvmSources,
+  markerFilePattern: /^(?:build|settings)\.gradle(?:\.kts)?$/,
+  sources: jvmSourcePattern,
   inputs: /\.gradle(?:\.kts)?$|(?:^|\/)gradle(?:\.properties$|\/)/,
-  install: async (project) =>
+  findInstallCommand: async (project) =>
     project.has('pom.xml')
       ? null
-      : jvmCommand(project, 'gradle', 'gradlew', 'dependencies', `${gradleOptions} --quiet`),
-  suites: async (project) =>
+      : createJvmCommand(project, 'gradle', 'gradlew', 'dependencies', `${gradleOptions} --quiet`),
+  findSuites: async (project) =>
     hasJvmTests(project) && !project.has('pom.xml')
-      ? [jvmCommand(project, 'gradle', 'gradlew', 'test', gradleOptions)]
+      ? [createJvmCommand(project, 'gradle', 'gradlew', 'test', gradleOptions)]
       : [],
 };
 
 /**
- * CMake build folder. No project uses this name, and it matches the `.*cache` pattern that is excluded from commits.
+ * The CMake build folder. The name does not clash with project folders. Folders named `.*cache` are left out of
+ * commits.
  */
-const cmakeFolder = '.cmake-cache';
+const cmakeBuildFolder = '.cmake-cache';
 const cmake: Ecosystem = {
   name: 'CMake',
-  marker: /^CMakeLists\.txt$/,
+  markerFilePattern: /^CMakeLists\.txt$/,
   sources: /\.(?:c|cc|cpp|cxx|h|hh|hpp)$/,
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
-  install: noInstall,
-  suites: async (project) => {
+  findInstallCommand: noInstall,
+  findSuites: async (project) => {
     const cmakeFiles = ['CMakeLists.txt', ...project.matching(/\/CMakeLists\.txt$|\.cmake$/)];
     if (!(await project.contains(cmakeFiles, /enable_testing|include\s*\(\s*CTest/i))) return [];
-    const build = `cmake -S . -B ${cmakeFolder} && cmake --build ${cmakeFolder} --parallel "$(getconf _NPROCESSORS_ONLN)"`;
+    const build = `cmake -S . -B ${cmakeBuildFolder} && cmake --build ${cmakeBuildFolder} --parallel "$(getconf _NPROCESSORS_ONLN)"`;
     return [
       {
-        ...createCommand(project, 'ctest', `cd ${cmakeFolder} && ctest --output-on-failure`),
+        ...createCommand(project, 'ctest', `cd ${cmakeBuildFolder} && ctest --output-on-failure`),
         build: createCommand(project, 'cmake --build', build),
-        noTestsCheck: `(cd ${cmakeFolder} && ctest -N | grep -q '^Total Tests: 0')`,
+        noTestsCheck: `(cd ${cmakeBuildFolder} && ctest -N | grep -q '^Total Tests: 0')`,
       },
     ];
   },
@@ -122,18 +133,18 @@ const cmake: Ecosystem = {
 
 const ruby: Ecosystem = {
   name: 'Ruby',
-  marker: /^Gemfile$/,
+  markerFilePattern: /^Gemfile$/,
   sources: /\.rb$/,
   inputs: /(?:^|\/)Gemfile(?:\.lock)?$|\.gemspec$/,
-  isSeparate: alwaysSeparate,
+  isSeparateProject: alwaysSeparate,
   // Install into vendor/bundle, because only root can write to the system gem folder.
-  install: async (project) => ({
+  findInstallCommand: async (project) => ({
     ...createCommand(project, 'bundle install', 'bundle config set --local path vendor/bundle && bundle install'),
     fallbacks: [
       createCommand(project, 'bundle install --local', 'bundle config unset --local path && bundle install --local'),
     ],
   }),
-  suites: async (project) => {
+  findSuites: async (project) => {
     const hasSpecs = project.matching(/^spec\/.*_spec\.rb$/).length > 0;
     const hasTests = project.matching(/^test\/.*(?:_test\.rb|\btest_[^/]*\.rb)$/).length > 0;
     const runner = project.has('bin/rails') ? 'ruby bin/rails test' : 'rake test';
@@ -146,15 +157,15 @@ const ruby: Ecosystem = {
 
 const php: Ecosystem = {
   name: 'PHP',
-  marker: /^composer\.json$/,
+  markerFilePattern: /^composer\.json$/,
   sources: /\.php$/,
   inputs: /^composer\.(?:json|lock)$/,
-  isSeparate: async (inner) => inner.has('composer.lock'),
-  install: async (project) => ({
+  isSeparateProject: async (inner) => inner.has('composer.lock'),
+  findInstallCommand: async (project) => ({
     ...createCommand(project, 'composer install', 'composer install --no-interaction'),
-    result: 'vendor',
+    outputPath: 'vendor',
   }),
-  suites: async (project) => {
+  findSuites: async (project) => {
     if (await project.contains(['composer.json'], /"test"\s*:\s*["[]/))
       return [createCommand(project, 'composer test', 'composer run-script --timeout=0 --no-interaction test')];
     if (!project.has('phpunit.xml', 'phpunit.xml.dist', 'phpunit.dist.xml')) return [];
@@ -164,50 +175,59 @@ const php: Ecosystem = {
 };
 
 /** Picks the solution or project file explicitly: `dotnet` fails if a folder has several. */
-const dotnetTarget = (project: Tree): string =>
+const findDotnetTarget = (project: Tree): string =>
   shellQuote(`./${project.matching(/^[^/]+\.slnx?$/)[0] ?? project.matching(/^[^/]+\.[cf]sproj$/)[0]}`);
 
 const dotnet: Ecosystem = {
   name: '.NET',
-  marker: /\.(?:slnx?|[cf]sproj)$/,
+  markerFilePattern: /\.(?:slnx?|[cf]sproj)$/,
   sources: /\.[cf]s$/,
   inputs: /\.(?:slnx?|[cf]sproj|props|targets)$|(?:^|\/)(?:global\.json|packages\.lock\.json|nuget\.config)$/i,
   testsAllProjects: true,
-  install: async (project) => createCommand(project, 'dotnet restore', `dotnet restore ${dotnetTarget(project)}`),
-  suites: async (project) => {
+  findInstallCommand: async (project) =>
+    createCommand(project, 'dotnet restore', `dotnet restore ${findDotnetTarget(project)}`),
+  findSuites: async (project) => {
     const buildFiles = project.matching(/(?:test|spec)[^/]*\.[cf]sproj$|Directory\.Build\.props$/i);
     const hasTests = await project.contains(
       [...buildFiles, ...project.matching(/\.[cf]sproj$/)],
       /Test\.Sdk|IsTestProject|xunit|nunit|mstest|TUnit/i,
     );
-    return hasTests ? [createCommand(project, 'dotnet test', `dotnet test ${dotnetTarget(project)}`)] : [];
+    return hasTests ? [createCommand(project, 'dotnet test', `dotnet test ${findDotnetTarget(project)}`)] : [];
   },
 };
 
 const elixir: Ecosystem = {
   name: 'Elixir',
-  marker: /^mix\.exs$/,
+  markerFilePattern: /^mix\.exs$/,
   sources: /\.exs?$/,
   inputs: /(?:^|\/)mix\.(?:exs|lock)$/,
-  install: async (project) => {
+  findInstallCommand: async (project) => {
     if (!(await project.contains(project.matching(/(?:^|\/)mix\.exs$/), /^[^#\n]*\{:\w+,\s*(?:"|git)/m))) return null;
-    const tools = 'mix local.hex --force --if-missing && mix local.rebar --force --if-missing';
+    const installToolsScript = 'mix local.hex --force --if-missing && mix local.rebar --force --if-missing';
     return {
-      ...createCommand(project, 'mix deps.get', `${tools} && mix deps.get && MIX_ENV=test mix deps.compile`),
-      result: 'deps',
+      ...createCommand(
+        project,
+        'mix deps.get',
+        `${installToolsScript} && mix deps.get && MIX_ENV=test mix deps.compile`,
+      ),
+      outputPath: 'deps',
     };
   },
-  suites: async (project) => (project.matching(/_test\.exs$/).length > 0 ? [createCommand(project, 'mix test')] : []),
+  findSuites: async (project) =>
+    project.matching(/_test\.exs$/).length > 0 ? [createCommand(project, 'mix test')] : [],
 };
 
-/** Fallback for files that no other ecosystem tests. A Makefile often just wraps another ecosystem's commands. */
+/**
+ * The fallback ecosystem. Used only for files that no other ecosystem tests, because a Makefile often just wraps
+ * another ecosystem's commands.
+ */
 export const make: Ecosystem = {
   name: 'Make',
-  marker: /^(?:GNUm|m|M)akefile$/,
+  markerFilePattern: /^(?:GNUm|m|M)akefile$/,
   sources: matchNothing,
   inputs: matchNothing,
-  install: noInstall,
-  suites: async (project) => [await findMakeTestCommand(project)].filter((suite) => suite !== null),
+  findInstallCommand: noInstall,
+  findSuites: async (project) => [await findMakeTestCommand(project)].filter((suite) => suite !== null),
 };
 
 /** How each kind of project is installed, built and tested. */

@@ -10,7 +10,10 @@ import type { CommandFailure, Deadline, Shell } from '../shell/shell.ts';
 import { folderOf, type Tree } from '../tree.ts';
 import type { FreshFolders, WarmCache } from './warm-cache.ts';
 
-/** The outcome of one setup command. */
+/**
+ * The outcome of one setup command. `restored` means that its output came from the cache. `lacks-program` means that
+ * its executable is not installed.
+ */
 export type SetupStep = { readonly command: ProjectCommand } & (
   | { readonly type: 'ran' | 'restored' | 'lacks-program' }
   | { readonly type: 'failed'; readonly failure: CommandFailure }
@@ -22,37 +25,47 @@ export interface WarmCacheContext {
   readonly folders: FreshFolders;
   /** Part of the cache key: everything outside the repository that the install result depends on. */
   readonly fingerprint: string;
-  /** False if the clone contains code that no user has approved yet. Its install must not be cached. */
+  /** False if the clone contains code that no user has approved yet. An install of such code must not be cached. */
   readonly canSave: boolean;
 }
 
 export interface InstallerOptions {
   readonly shell: Shell;
-  /** The tracked files before the change. */
-  readonly baseline: Tree;
+  /** The tracked files before the agent's changes. */
+  readonly baselineTree: Tree;
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
-  /** The user's setup command, which replaces the detected installs. False: install nothing before the agent runs. */
-  readonly custom: ProjectCommand | false | null;
+  /**
+   * The user's setup command, which replaces the auto-detected install commands. Null uses auto-detection. False
+   * installs nothing before the agent runs.
+   */
+  readonly customCommand: ProjectCommand | false | null;
 }
 
 /** The result of a project's most recent install. */
 interface InstallState {
-  readonly inputs: string;
+  /** Hash of the files that the install depended on, such as manifests and lock files. */
+  readonly inputHash: string;
   readonly failure: CommandFailure | null;
-  /** Number of fallbacks that the unchanged project needs. The commands before them fail regardless of the change. */
-  readonly fallbacks: number;
+  /**
+   * How many fallback commands were tried until the unmodified project installed. Zero if the primary install command
+   * worked.
+   */
+  readonly neededFallbackCount: number;
 }
 
 const hashInputs = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem.inputs);
 
 /** Installs the dependencies of a clone's projects, and reinstalls them when their manifests change. */
 export class Installer {
-  /** Why a strict install failed. Tests may fail later because the fallback skipped something. */
+  /**
+   * The environment problem that made an install command fail. Kept even if a fallback command succeeds, because the
+   * problem may explain later test failures.
+   */
   obstacle: Obstacle | null = null;
   readonly #options: InstallerOptions;
-  readonly #states = new Map<string, InstallState>();
+  readonly #installStates = new Map<string, InstallState>();
   /** The input hashes of all projects at the last run of the custom command. Empty before the first run. */
-  #customInputs = '';
+  #customCommandInputHashes = '';
 
   constructor(options: InstallerOptions) {
     this.#options = options;
@@ -66,24 +79,24 @@ export class Installer {
     warmCache: WarmCacheContext | null,
     deadline: Deadline,
   ): Promise<readonly SetupStep[]> {
-    const { custom, canRun } = this.#options;
-    if (custom === false) return [];
-    if (custom !== null) return [await this.#setUpCustom(custom, root, allProjects, warmCache, deadline)];
+    const { customCommand, canRun } = this.#options;
+    if (customCommand === false) return [];
+    if (customCommand !== null) return [await this.#setUpCustom(customCommand, root, allProjects, warmCache, deadline)];
     const steps: SetupStep[] = [];
-    const runnable: (readonly [Project, InstallCommand])[] = [];
+    const runnableInstalls: (readonly [Project, InstallCommand])[] = [];
     for (const project of projectsToInstall) {
       if (project.install === null) continue;
-      if (await canRun(project.install)) runnable.push([project, project.install]);
+      if (await canRun(project.install)) runnableInstalls.push([project, project.install]);
       else steps.push({ type: 'lacks-program', command: project.install });
     }
-    return runnable.length === 0
+    return runnableInstalls.length === 0
       ? steps
-      : [...steps, ...(await this.#setUpDetected(runnable, root, warmCache, deadline))];
+      : [...steps, ...(await this.#setUpDetected(runnableInstalls, root, warmCache, deadline))];
   }
 
   /**
-   * Always runs the custom command, because it may have side effects such as starting a server. Only the package caches
-   * in the home folder are saved.
+   * Runs the user's setup command. The cache never replaces the run, because the command may have side effects such as
+   * starting a server. Only the package managers' caches are saved and restored.
    */
   async #setUpCustom(
     command: ProjectCommand,
@@ -113,46 +126,50 @@ export class Installer {
   ): Promise<CommandFailure | null> {
     await this.#options.shell.cleanUp();
     const failure = await this.#options.shell.run('install', command, deadline, true);
-    // Record the first run even if it fails, since the change did not cause that. Retry a later failure until it is
-    // fixed.
-    if (failure === null || this.#customInputs === '') this.#customInputs = `of ${allProjects.map(hashInputs)}`;
+    // Record the hashes after a failed first run too, because the agent's changes did not cause that failure. After a
+    // later failure, keep the old hashes so that the command is retried.
+    if (failure === null || this.#customCommandInputHashes === '')
+      this.#customCommandInputHashes = `of ${allProjects.map(hashInputs)}`;
     return failure;
   }
 
   async #setUpDetected(
-    runnable: readonly (readonly [Project, InstallCommand])[],
+    runnableInstalls: readonly (readonly [Project, InstallCommand])[],
     root: Tree,
     warmCache: WarmCacheContext | null,
     deadline: Deadline,
   ) {
     const keyParts = [
       warmCache?.fingerprint,
-      ...runnable.flatMap(([project, { line }]) => [project.id, line, hashInputs(project)]),
+      ...runnableInstalls.flatMap(([project, { line }]) => [project.id, line, hashInputs(project)]),
     ];
     const key = createHash('sha256').update(JSON.stringify(keyParts)).digest('hex');
     const untrackedBefore = warmCache?.canSave ? await listUntracked(root) : [];
-    const restored = (await warmCache?.cache.restore(warmCache.repository, key, warmCache.folders)) ?? null;
+    const restoredEntry = (await warmCache?.cache.restore(warmCache.repository, key, warmCache.folders)) ?? null;
     const steps: SetupStep[] = [];
-    for (const [project, install] of runnable) {
-      if (restored !== null && (install.result === undefined || hasInstallOutput(project))) {
-        this.#states.set(project.id, {
-          inputs: hashInputs(project),
+    for (const [project, install] of runnableInstalls) {
+      if (restoredEntry !== null && (install.outputPath === undefined || hasInstallOutput(project))) {
+        this.#installStates.set(project.id, {
+          inputHash: hashInputs(project),
           failure: null,
-          fallbacks: restored.fallbacks[project.id] ?? 0,
+          neededFallbackCount: restoredEntry.fallbacks[project.id] ?? 0,
         });
-        // Ignore a failure here: the build before the tests repeats this command and reports it.
-        if (install.refresh && restored.sources !== root.hash())
+        // Ignore a failed refresh: the build step before the tests repeats this command and reports the failure.
+        if (install.refresh && restoredEntry.sources !== root.hash())
           await this.#options.shell.run('install', install.refresh, deadline);
         steps.push({ type: 'restored', command: install });
         continue;
       }
       const failure = await this.#install(project, install, deadline);
-      const command = install.fallbacks?.[(this.#states.get(project.id)?.fallbacks ?? 0) - 1] ?? install;
+      const command =
+        install.fallbacks?.[(this.#installStates.get(project.id)?.neededFallbackCount ?? 0) - 1] ?? install;
       steps.push(failure === null ? { type: 'ran', command } : { type: 'failed', command: install, failure });
     }
-    if (warmCache?.canSave && restored === null && steps.every(({ type }) => type === 'ran')) {
+    if (warmCache?.canSave && restoredEntry === null && steps.every(({ type }) => type === 'ran')) {
       const outputs = (await listUntracked(root)).filter((path) => !untrackedBefore.includes(path));
-      const fallbacks = Object.fromEntries([...this.#states].map(([id, state]) => [id, state.fallbacks]));
+      const fallbacks = Object.fromEntries(
+        [...this.#installStates].map(([id, state]) => [id, state.neededFallbackCount]),
+      );
       await warmCache.cache.save(
         warmCache.repository,
         { key, sources: root.hash(), outputs, fallbacks },
@@ -163,35 +180,38 @@ export class Installer {
   }
 
   /** Reruns the custom command if a manifest changed. `allProjects` must reflect the current state of the clone. */
-  async updateCustom(allProjects: readonly Project[], deadline: Deadline): Promise<CommandFailure | null> {
-    const { custom } = this.#options;
-    const isStale = this.#customInputs !== '' && this.#customInputs !== `of ${allProjects.map(hashInputs)}`;
-    return custom && isStale ? this.#runCustom(custom, allProjects, deadline) : null;
+  async rerunCustomIfStale(allProjects: readonly Project[], deadline: Deadline): Promise<CommandFailure | null> {
+    const { customCommand } = this.#options;
+    const isStale =
+      this.#customCommandInputHashes !== '' && this.#customCommandInputHashes !== `of ${allProjects.map(hashInputs)}`;
+    return customCommand && isStale ? this.#runCustom(customCommand, allProjects, deadline) : null;
   }
 
   /**
-   * Whether the project needs a reinstall: its manifests changed since the last install, or that install failed after a
-   * change.
+   * Whether the project needs a reinstall: its manifests changed since the last install, or the last install failed
+   * with manifests that the agent had changed.
    */
   isStale(project: Project): boolean {
-    const state = this.#states.get(project.id);
+    const state = this.#installStates.get(project.id);
     return (
       state !== undefined &&
-      (state.inputs !== hashInputs(project) || (state.failure !== null && !this.#hasUnchangedInputs(project)))
+      (state.inputHash !== hashInputs(project) || (state.failure !== null && !this.#hasUnchangedInputs(project)))
     );
   }
 
   /** Installs a project before its tests, unless the install is up to date. */
-  async update(project: Project, deadline: Deadline): Promise<CommandFailure | null> {
+  async ensureInstalled(project: Project, deadline: Deadline): Promise<CommandFailure | null> {
     const { install } = project;
-    const { custom, canRun } = this.#options;
-    const state = this.#states.get(project.id);
+    const { customCommand, canRun } = this.#options;
+    const state = this.#installStates.get(project.id);
     if (install === null || !(await canRun(install))) return null;
-    const isCurrent = state?.inputs === hashInputs(project);
+    const isCurrent = state?.inputHash === hashInputs(project);
     if (isCurrent && state.failure === null) return null;
     // After a custom command, install only a project whose output folder is missing.
-    if (custom && state === undefined && (install.result === undefined || hasInstallOutput(project))) return null;
-    // The output exists and the manifests are unchanged, so the agent has installed the project some other way.
+    if (customCommand && state === undefined && (install.outputPath === undefined || hasInstallOutput(project)))
+      return null;
+    // Skip the install if its output exists and the manifests are unchanged: the agent has installed the project some
+    // other way.
     if (hasInstallOutput(project) && this.#hasUnchangedInputs(project) && (isCurrent || state === undefined))
       return null;
     if (isCurrent && state.failure?.obstacle) return state.failure;
@@ -199,39 +219,44 @@ export class Installer {
   }
 
   #hasUnchangedInputs({ ecosystem, tree }: Project): boolean {
-    return this.#options.baseline.subtree(tree.folder).hash(ecosystem.inputs) === tree.hash(ecosystem.inputs);
+    return this.#options.baselineTree.subtree(tree.folder).hash(ecosystem.inputs) === tree.hash(ecosystem.inputs);
   }
 
   async #install(project: Project, install: InstallCommand, deadline: Deadline): Promise<CommandFailure | null> {
     const { shell } = this.#options;
-    const neededFallbacks = this.#states.get(project.id)?.fallbacks ?? 0;
-    // If the manifests changed, allow only the fallbacks that were already needed, so they cannot mask a new failure.
+    const neededFallbackCount = this.#installStates.get(project.id)?.neededFallbackCount ?? 0;
+    // If the agent changed the manifests, allow only the fallbacks that the unmodified project needed. Further
+    // fallbacks could mask a failure that the agent caused.
     const allowedFallbacks = (install.fallbacks ?? []).slice(
       0,
-      this.#hasUnchangedInputs(project) ? undefined : neededFallbacks,
+      this.#hasUnchangedInputs(project) ? undefined : neededFallbackCount,
     );
-    const strictFailure = await shell.run('install', install, deadline);
-    let state: InstallState = { inputs: hashInputs(project), failure: strictFailure, fallbacks: neededFallbacks };
+    const primaryFailure = await shell.run('install', install, deadline);
+    let state: InstallState = {
+      inputHash: hashInputs(project),
+      failure: primaryFailure,
+      neededFallbackCount: neededFallbackCount,
+    };
     for (const [index, fallback] of allowedFallbacks.entries()) {
       // Stop on success, or if the command was killed: a fallback would hang too.
-      if (state.failure === null || state.failure.code === null) break;
+      if (state.failure === null || state.failure.exitCode === null) break;
       if ((await shell.run('install', fallback, deadline)) !== null) continue;
       this.obstacle ??= state.failure.obstacle ?? state.failure.suspectedObstacle;
-      state = { ...state, failure: null, fallbacks: index + 1 };
+      state = { ...state, failure: null, neededFallbackCount: index + 1 };
     }
-    this.#states.set(project.id, state);
+    this.#installStates.set(project.id, state);
     return state.failure;
   }
 
   /** Reruns the custom command to restart its servers. */
   async rerunCustom(deadline: Deadline): Promise<void> {
-    const { custom, shell } = this.#options;
-    if (custom) await shell.run('install', custom, deadline, true);
+    const { customCommand, shell } = this.#options;
+    if (customCommand) await shell.run('install', customCommand, deadline, true);
   }
 }
 
 const hasInstallOutput = ({ tree, install }: Project): boolean =>
-  install?.result !== undefined && existsSync(join(tree.clone, tree.folder, install.result));
+  install?.outputPath !== undefined && existsSync(join(tree.clone, tree.folder, install.outputPath));
 
 /** Lists the untracked paths of a clone. A fully untracked folder is listed as one entry. */
 async function listUntracked(root: Tree): Promise<readonly string[]> {
@@ -240,12 +265,12 @@ async function listUntracked(root: Tree): Promise<readonly string[]> {
     for (let parent = folderOf(path); !trackedFolders.has(parent); parent = folderOf(parent))
       trackedFolders.add(parent);
   const untracked: string[] = [];
-  // Do not follow symlinks: a setup may have replaced a folder with one.
-  const pending = [''];
-  for (const folder of pending) {
+  // Descend only into real directories: the setup may have replaced a tracked folder with a symlink.
+  const pendingFolders = [''];
+  for (const folder of pendingFolders) {
     for (const entry of await readdir(join(root.clone, folder), { withFileTypes: true }).catch(() => [])) {
       const path = posix.join(folder, entry.name);
-      if (trackedFolders.has(path)) pending.push(...(entry.isDirectory() ? [path] : []));
+      if (trackedFolders.has(path)) pendingFolders.push(...(entry.isDirectory() ? [path] : []));
       else if (!root.has(path) && path !== '.git') untracked.push(path);
     }
   }

@@ -2,26 +2,31 @@ import { appendFile, lstat, mkdir, readFile, rm, stat, writeFile } from 'node:fs
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
-import { isInside } from '../../git/folders.ts';
+import { isInsideClone } from '../../git/folders.ts';
 import { gitOutput } from '../../git/git-queries.ts';
 import { registerFileSecrets } from './register-file-secrets.ts';
 
-/** Size limit of a lent file. Ample for any config or key file. */
-const maxBytes = 1024 * 1024;
+/** Size limit of each copied file. Ample for any config or key file. */
+const maxFileBytes = 1024 * 1024;
 
+/** The result of lending, which means copying the user's local files into a clone for the duration of an attempt. */
 export interface LendResult {
   readonly files: readonly LentFile[];
+  /** The files that could not be copied, each with the reason. */
   readonly missing: readonly { readonly path: string; readonly why: string }[];
 }
 
 /**
- * Copies the user's files, such as `.env`, into a fresh clone and registers their contents as secrets. Copying protects
- * the originals from code that runs in the clone. `sources` maps a path in the clone to a path on this PC.
+ * Copies the user's local files, such as `.env`, into a fresh clone, and registers their contents as secrets to redact.
+ * Copying, unlike linking, protects the originals from code that runs in the clone.
  */
-export async function lendFiles(clone: string, sources: Readonly<Record<string, string>>): Promise<LendResult> {
+export async function lendFiles(
+  clone: string,
+  sourcePathsByClonePath: Readonly<Record<string, string>>,
+): Promise<LendResult> {
   const files: LentFile[] = [];
   const missing: { readonly path: string; readonly why: string }[] = [];
-  for (const [path, sourcePath] of Object.entries(sources)) {
+  for (const [path, sourcePath] of Object.entries(sourcePathsByClonePath)) {
     const why = await lendFile(clone, path, sourcePath.replace(/^~(?=\/)/, homedir()), files);
     if (why !== null) missing.push({ path, why });
   }
@@ -35,10 +40,10 @@ async function lendFile(clone: string, path: string, source: string, files: Lent
   const stats = await stat(source).catch(() => null);
   if (stats === null) return `this PC has no ${source}`;
   if (!stats.isFile()) return `${source} is not a file`;
-  if (stats.size > maxBytes) return `${source} has more than 1 MiB`;
+  if (stats.size > maxFileBytes) return `${source} has more than 1 MiB`;
   const target = join(clone, path);
   if ((await lstat(target).catch(() => null)) !== null) return 'the repository has a file with this name';
-  if (!(await isInside(clone, dirname(target)))) return 'the repository has a link in the place of its folder';
+  if (!(await isInsideClone(clone, dirname(target)))) return 'the repository has a link in the place of its folder';
   const content = await readFile(source).catch(() => null);
   if (content === null) return `${source} cannot be read`;
   registerFileSecrets(path, content.toString());
@@ -49,16 +54,20 @@ async function lendFile(clone: string, path: string, source: string, files: Lent
     return 'the repository has a file in the place of its folder';
   }
   const hashArgs = ['hash-object', '--no-filters', '--', target];
-  files.push({ path, blob: content.length === 0 ? null : await gitOutput(hashArgs, { gitDir: join(clone, '.git') }) });
+  files.push({
+    path,
+    blobId: content.length === 0 ? null : await gitOutput(hashArgs, { gitDir: join(clone, '.git') }),
+  });
   return null;
 }
 
 /**
- * Removes the lent files, because the clone may outlive the attempt. Call only after all agent processes have exited.
+ * Removes the copied files from the clone, which may outlive the agent's run. Call only after all agent processes have
+ * exited.
  */
 export async function removeLentFiles(clone: string, files: readonly LentFile[]): Promise<void> {
   for (const { path } of files) {
     const target = join(clone, path);
-    if (await isInside(clone, dirname(target))) await rm(target, { recursive: true, force: true });
+    if (await isInsideClone(clone, dirname(target))) await rm(target, { recursive: true, force: true });
   }
 }

@@ -5,13 +5,13 @@ const settingPattern = /^\s*(?:export\s+|-\s+)?["']?([\w./:@-]+?)["']?\s*[=:]\s*
 const privateKeyPattern = /-----BEGIN [\s\S]+?-----END [^-]+-----/g;
 
 /**
- * Registers the secrets in a config or key file for redaction. Uses the same rule as for environment variables, so
- * `NODE_ENV=production` is not a secret.
+ * Registers the secrets in a config or key file for redaction. Each setting is judged like an environment variable, so
+ * a harmless value such as `NODE_ENV=production` is not redacted.
  */
-export function registerFileSecrets(name: string, text: string): void {
-  for (const [key] of text.matchAll(privateKeyPattern)) secrets.register(name, key);
+export function registerFileSecrets(fileName: string, text: string): void {
+  for (const [key] of text.matchAll(privateKeyPattern)) secrets.register(fileName, key);
   for (const [, variable = '', value = ''] of text.matchAll(settingPattern))
     secrets.registerVariables({ [variable]: value });
-  // A single-line file may be a bare token.
-  if (!text.trim().includes('\n')) secrets.registerVariables({ [`${name}_KEY`]: text.trim() });
+  // A single-line file may be a bare token. The `_KEY` suffix makes its content look like a secret variable.
+  if (!text.trim().includes('\n')) secrets.registerVariables({ [`${fileName}_KEY`]: text.trim() });
 }

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { run } from '../../base/run.ts';
-import type { FreeBytes } from '../../git/disk-space.ts';
-import { isInside, removeFolder, sizeOnDisk } from '../../git/folders.ts';
+import type { FreeSpaceReader } from '../../git/disk-space.ts';
+import { isInsideClone, removeFolder, sizeOnDisk } from '../../git/folders.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
 
 /**
@@ -36,50 +36,52 @@ const maxBytes = { repository: 4 * gib, all: 20 * gib };
 const maxAgeMs = 30 * 24 * 60 * 60_000;
 /** Free disk space that must remain after a copy. */
 const minFreeBytes = 5 * gib;
-/** Caches that grew by less than this fraction are not saved again. */
+/** A package cache that grew by less than this fraction is not saved again. */
 const minGrowthRatio = 0.02;
 /** Copying hundreds of thousands of small files takes minutes. */
 const copyTimeoutMs = 10 * 60_000;
 
 const entrySchema = z.object({
-  /** Hash of everything that `outputs` depend on. Null if only the home folder's caches are saved. */
+  /** Hash of everything that `outputs` depend on. Null if the entry has no outputs, only package manager caches. */
   key: z.string().nullable(),
-  /** A hash of all tracked files. */
+  /** Hash of all tracked files at the time of the setup. */
   sources: z.string(),
   /** The paths that the setup added to the clone. */
   outputs: z.array(z.string()),
-  /** Number of install fallbacks that each project needed. */
+  /** By project id, the number of fallback install commands that the project needed. */
   fallbacks: z.record(z.string(), z.int()),
   bytes: z.number(),
 });
 export type WarmCacheEntry = z.infer<typeof entrySchema>;
 
-/** The folders of an attempt, before the agent has run in them. */
+/** The home folder and the clone of an attempt, before the agent has run in them. */
 export interface FreshFolders {
   readonly home: string;
   readonly clone: string;
 }
 
 /**
- * Caches the result of the last setup of each repository, in `downloads/<id>` of the peer's home.
+ * Caches the installed dependencies of each repository, in `downloads/<id>` of the peer's state folder.
  *
- * Attempts never use the `original` copy directly. An attempt takes the `spare` copy by renaming it, which is instant
- * and yields plain folders. The next spare is copied while the agent works. To prevent cache poisoning, nothing that an
- * agent touched is written back, and repositories never share files: pnpm, cargo and Go trust their caches.
+ * Each cache has two copies: `original` and `spare`. An attempt takes the spare by renaming it, which is instant. A new
+ * spare is then copied from the original while the agent works.
+ *
+ * pnpm, cargo and Go trust their caches. To prevent cache poisoning, nothing that an agent touched is written back, and
+ * repositories never share files.
  */
 export class WarmCache {
   readonly #folder: string;
-  /** Emptied at every start of the peer. */
-  readonly #scratch: string;
-  readonly #freeBytes: FreeBytes;
-  /** The tail of the operation queue of each cache. */
-  readonly #queues = new Map<string, Promise<void>>();
+  /** Holds incomplete copies. Emptied at every start of the peer. */
+  readonly #stagingFolder: string;
+  readonly #getFreeBytes: FreeSpaceReader;
+  /** By cache id, the promise of the last queued operation. */
+  readonly #queueTails = new Map<string, Promise<void>>();
   readonly #abortController = new AbortController();
 
-  constructor(home: string, freeBytes: FreeBytes) {
-    this.#folder = join(home, 'downloads');
-    this.#scratch = join(home, 'tmp');
-    this.#freeBytes = freeBytes;
+  constructor(stateFolder: string, freeBytes: FreeSpaceReader) {
+    this.#folder = join(stateFolder, 'downloads');
+    this.#stagingFolder = join(stateFolder, 'tmp');
+    this.#getFreeBytes = freeBytes;
   }
 
   /**
@@ -87,32 +89,32 @@ export class WarmCache {
    * clone and returns the cache entry.
    */
   async restore(repository: Repository, key: string | null, to: FreshFolders): Promise<WarmCacheEntry | null> {
-    let restored: WarmCacheEntry | null = null;
+    let restoredEntry: WarmCacheEntry | null = null;
     await this.#runExclusive(cacheIdOf(repository), async (cacheDir) => {
       const entry = await readEntry(cacheDir);
       if (entry === null) return;
       await utimes(cacheDir, new Date(), new Date());
       await this.#ensureSpare(cacheDir, entry);
-      // Rename the spare first, so that a crash cannot leave a partial spare behind.
+      // Rename the spare before moving files out of it, so that a crash cannot leave a partial spare behind.
       const claimedDir = join(cacheDir, 'taken');
       await removeFolder(claimedDir);
       await rename(join(cacheDir, 'spare'), claimedDir);
       await moveAll(await listCacheFolders(join(claimedDir, 'home')), join(claimedDir, 'home'), to.home);
       if (key === null || entry.key !== key) return;
       await moveAll(entry.outputs, join(claimedDir, 'clone'), to.clone);
-      restored = entry;
+      restoredEntry = entry;
     });
-    return restored;
+    return restoredEntry;
   }
 
   /**
-   * Saves a setup result. All later tasks reuse it, so call this only before the agent starts and only for trusted
-   * code.
+   * Saves the installed dependencies. All later tasks reuse them, so call this only before the agent starts and only
+   * for trusted code.
    */
   async save(repository: Repository, entry: Omit<WarmCacheEntry, 'bytes'>, from: FreshFolders): Promise<void> {
     await this.#runExclusive(cacheIdOf(repository), async (cacheDir) => {
-      const caches = await listCacheFolders(from.home);
-      const cacheBytes = await sizeOnDisk(caches.map((name) => join(from.home, name)));
+      const cacheFolderNames = await listCacheFolders(from.home);
+      const cacheBytes = await sizeOnDisk(cacheFolderNames.map((name) => join(from.home, name)));
       // Old package versions accumulate. Drop an oversized cache, so the next setup starts fresh.
       if (cacheBytes > maxBytes.repository) return removeFolder(cacheDir);
       const bytes = cacheBytes + (await sizeOnDisk(entry.outputs.map((path) => join(from.clone, path))));
@@ -121,7 +123,7 @@ export class WarmCache {
       const previousEntry = await readEntry(cacheDir);
       if (newEntry.key === null && newEntry.bytes <= (previousEntry?.bytes ?? 0) * (1 + minGrowthRatio)) return;
       await this.#replaceFolder(cacheDir, newEntry.bytes, async (stagingDir) => {
-        await this.#copy(caches, from.home, join(stagingDir, 'original', 'home'));
+        await this.#copy(cacheFolderNames, from.home, join(stagingDir, 'original', 'home'));
         await this.#copy(newEntry.outputs, from.clone, join(stagingDir, 'original', 'clone'));
         await writeFile(join(stagingDir, 'entry.json'), JSON.stringify(newEntry));
       });
@@ -163,7 +165,7 @@ export class WarmCache {
   /** Aborts running copies and waits for pending operations. */
   async close(): Promise<void> {
     this.#abortController.abort();
-    await Promise.all(this.#queues.values());
+    await Promise.all(this.#queueTails.values());
   }
 
   async #ensureSpare(cacheDir: string, { bytes }: WarmCacheEntry): Promise<void> {
@@ -175,13 +177,14 @@ export class WarmCache {
   }
 
   /**
-   * Replaces a folder with a fully written new one: some package managers mistake a partial package for a complete one.
+   * Fills a staging folder and then renames it to `folder`, because some package managers mistake a partly copied
+   * package for a complete package. Does nothing if disk space is low.
    */
   async #replaceFolder(folder: string, bytes: number, fill: (stagingDir: string) => Promise<void>): Promise<void> {
-    const stagingDir = join(this.#scratch, randomUUID());
+    const stagingDir = join(this.#stagingFolder, randomUUID());
     await mkdir(stagingDir, { recursive: true, mode: 0o700 });
     try {
-      if ((await this.#freeBytes(stagingDir)) < minFreeBytes + bytes) return;
+      if ((await this.#getFreeBytes(stagingDir)) < minFreeBytes + bytes) return;
       await fill(stagingDir);
       await removeFolder(folder);
       await mkdir(dirname(folder), { recursive: true, mode: 0o700 });
@@ -202,14 +205,14 @@ export class WarmCache {
 
   /** Serializes the operations on one cache. Errors are ignored, because the cache is only an optimization. */
   async #runExclusive(id: string, action: (cacheDir: string) => Promise<void>): Promise<void> {
-    const previous = this.#queues.get(id);
-    const done = (async () => {
+    const previous = this.#queueTails.get(id);
+    const operation = (async () => {
       await previous;
       await action(join(this.#folder, id)).catch(() => {});
     })();
-    this.#queues.set(id, done);
-    await done;
-    if (this.#queues.get(id) === done) this.#queues.delete(id);
+    this.#queueTails.set(id, operation);
+    await operation;
+    if (this.#queueTails.get(id) === operation) this.#queueTails.delete(id);
   }
 }
 
@@ -233,14 +236,14 @@ async function listCacheFolders(home: string): Promise<readonly string[]> {
 }
 
 /**
- * Moves the paths, skipping targets that exist or resolve outside `to`: a later commit may have a file or symlink
- * there.
+ * Moves `paths` from one folder to another. Skips a target that already exists or resolves outside `to`: a newer commit
+ * may have added a file or symlink at that path.
  */
 async function moveAll(paths: readonly string[], from: string, to: string): Promise<void> {
   await mkdir(to, { recursive: true, mode: 0o700 });
   for (const path of paths) {
     const target = join(to, path);
-    if ((await exists(target)) || !(await isInside(to, dirname(target)))) continue;
+    if ((await exists(target)) || !(await isInsideClone(to, dirname(target)))) continue;
     await mkdir(dirname(target), { recursive: true });
     await rename(join(from, path), target);
   }

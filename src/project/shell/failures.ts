@@ -4,7 +4,7 @@ import { oneLine } from '../../base/lines.ts';
 /** The output of a failed run, normalized for comparison with another run. */
 export interface FailureSummary {
   /** Maps each normalized failure line to the lines as they were printed. */
-  readonly lines: ReadonlyMap<string, readonly string[]>;
+  readonly failureLines: ReadonlyMap<string, readonly string[]>;
   /** Hash of the whole output, with durations and temporary paths removed. */
   readonly digest: string;
 }
@@ -25,21 +25,21 @@ const failurePatterns = [
 
 const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|duration_ms:? [\d.]+|\d\d:\d\d:\d\d/g;
 const tempPathPattern = /\/tmp\/\S+/g;
-const maxLines = 5_000;
+const maxFailureLines = 5_000;
 
 /** Extracts the failure lines from a command's output, line by line. */
 export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
   readonly #hash = createHash('sha256');
-  #count = 0;
+  #failureLineCount = 0;
 
   push(rawLine: string): void {
     const line = oneLine(rawLine, 500);
     const normalized = line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
     this.#hash.update(`${normalized}\n`);
-    if (this.#count >= maxLines || !failurePatterns.some((pattern) => pattern.test(line))) return;
-    this.#count += 1;
-    // Ignore numbers, because a change shifts line numbers and test numbers.
+    if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some((pattern) => pattern.test(line))) return;
+    this.#failureLineCount += 1;
+    // Replace all numbers with 0, because a code change shifts line numbers and test numbers.
     const key = normalized.replaceAll(/\d+/g, '0');
     const linesForKey = this.#lines.get(key) ?? [];
     linesForKey.push(line);
@@ -47,7 +47,7 @@ export class FailureCollector {
   }
 
   end(): FailureSummary {
-    return { lines: this.#lines, digest: this.#hash.digest('hex') };
+    return { failureLines: this.#lines, digest: this.#hash.digest('hex') };
   }
 }
 
@@ -55,12 +55,12 @@ export type FailureComparison =
   | { readonly type: 'same' | 'unclear' }
   | { readonly type: 'worse'; readonly added: readonly string[] };
 
-/** Compares two failed runs of one command. */
-export function compareFailures(change: FailureSummary, base: FailureSummary): FailureComparison {
-  if (change.digest === base.digest) return { type: 'same' };
-  if (change.lines.size === 0 || base.lines.size === 0) return { type: 'unclear' };
-  const added = [...change.lines].flatMap(([key, lines]) => {
-    const baseLines = base.lines.get(key) ?? [];
+/** Compares a command's failure on the changed code with its failure on the base commit. */
+export function compareFailures(changeRun: FailureSummary, baseRun: FailureSummary): FailureComparison {
+  if (changeRun.digest === baseRun.digest) return { type: 'same' };
+  if (changeRun.failureLines.size === 0 || baseRun.failureLines.size === 0) return { type: 'unclear' };
+  const added = [...changeRun.failureLines].flatMap(([key, lines]) => {
+    const baseLines = baseRun.failureLines.get(key) ?? [];
     return lines.length > baseLines.length ? lines.filter((line) => !baseLines.includes(line)) : [];
   });
   return added.length === 0 ? { type: 'same' } : { type: 'worse', added };

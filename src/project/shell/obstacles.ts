@@ -9,24 +9,26 @@ const localPortPattern = /(?:localhost|127\.0\.0\.1|::1\]?|\bport|PGSQL)\W{1,3}(
 const maxLinesWithPaths = 2_000;
 
 /**
- * Detects whether a command failed because of its sandbox. Hosts, ports and paths in the output are only candidates. A
- * candidate counts if the sandbox actually blocked the host, or if the file or service actually exists on this PC.
+ * Detects whether a command failed because the sandbox denied it a host, a local service or a file. Collects hosts,
+ * ports and paths from the output, and reports one only after confirming that the host was blocked, or that the service
+ * or file exists on this PC.
  */
 export class ObstacleFinder {
-  readonly #ports = new Set<number>();
-  readonly #hosts = new Set<string>();
+  readonly #mentionedPorts = new Set<number>();
+  readonly #mentionedHosts = new Set<string>();
   readonly #linesWithPaths: string[] = [];
   readonly #home = homedir();
-  readonly #blockedHosts: () => readonly string[];
+  readonly #getBlockedHosts: () => readonly string[];
 
-  constructor(blockedHosts: () => readonly string[]) {
-    this.#blockedHosts = blockedHosts;
+  constructor(getBlockedHosts: () => readonly string[]) {
+    this.#getBlockedHosts = getBlockedHosts;
   }
 
   push(line: string): void {
     const text = line.slice(0, 1_000);
-    for (const [, port] of text.matchAll(localPortPattern)) this.#ports.add(Number(port));
-    for (const entry of this.#blockedHosts()) if (text.includes(entry.replace(/:\d+$/, ''))) this.#hosts.add(entry);
+    for (const [, port] of text.matchAll(localPortPattern)) this.#mentionedPorts.add(Number(port));
+    for (const entry of this.#getBlockedHosts())
+      if (text.includes(entry.replace(/:\d+$/, ''))) this.#mentionedHosts.add(entry);
     if (text.includes(`${this.#home}/`) && this.#linesWithPaths.length < maxLinesWithPaths)
       this.#linesWithPaths.push(text);
   }
@@ -36,11 +38,12 @@ export class ObstacleFinder {
    * the folder that replaces the user's home.
    */
   async find(visiblePaths: readonly string[], sandboxHome: string): Promise<Obstacle | null> {
-    const [host] = this.#hosts;
-    const listening = this.#ports.size === 0 ? [] : await readListeningPorts();
-    const port = [...this.#ports].find((candidate) => listening.includes(candidate));
+    const [host] = this.#mentionedHosts;
+    const listeningPorts = this.#mentionedPorts.size === 0 ? [] : await readListeningPorts();
+    const port = [...this.#mentionedPorts].find((candidate) => listeningPorts.includes(candidate));
     const path = await findHiddenHomePath(this.#linesWithPaths, visiblePaths);
-    // Ignore a path that also exists in the sandbox's home: compilers print cache paths that the user has too.
+    // A path that also exists in the sandbox's home is not hidden. For example, compilers print cache paths that exist
+    // in both homes.
     const isHidden = path !== null && !existsSync(join(sandboxHome, path.slice(this.#home.length)));
     const candidates: readonly (Obstacle | false)[] = [
       host !== undefined && { code: 'blocked-host', subject: host },

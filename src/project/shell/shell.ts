@@ -12,7 +12,7 @@ import {
   runWithTimeLimits,
   type TimeLimits,
 } from '../../sandbox/limits/time-limits.ts';
-import { agentEnvironment } from '../../sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import type { OutputStream } from '../../sandbox/processes/supervised.ts';
@@ -37,12 +37,16 @@ export interface CommandFailure {
   /** Describes the exit, as a phrase that follows the command name: "ended with exit code 1". */
   readonly exitDescription: string;
   /** Exit code, or null if the command did not exit on its own. */
-  readonly code: number | null;
+  readonly exitCode: number | null;
+  /** The last lines of the output. */
   readonly tail: string;
-  readonly failures: FailureSummary;
-  /** What the sandbox denied, if the output mentions it. */
+  readonly summary: FailureSummary;
+  /** The host, service or file that the sandbox denied, if the output mentions one. */
   readonly obstacle: Obstacle | null;
-  /** A host that was blocked during an install. This may be unrelated to the failure, for example telemetry. */
+  /**
+   * A host that the sandbox blocked during an install. The host may be unrelated to the failure, such as a telemetry
+   * server.
+   */
   readonly suspectedObstacle: Obstacle | null;
 }
 
@@ -51,23 +55,26 @@ export type ShellEvent = { readonly stage: CommandStage; readonly command: Proje
   | { readonly type: 'output'; readonly line: string; readonly stream: OutputStream }
   | {
       readonly type: 'ended';
-      readonly tookMs: number;
+      readonly durationMs: number;
       readonly failure: CommandFailure | null;
+      /** Whether the command left background processes running. */
       readonly hasLeftServers: boolean;
     }
 );
 
 export interface ShellOptions {
   readonly sandbox: Sandbox;
-  readonly places: AttemptPaths;
-  /** Prefix of the process tag of every process that this shell starts. */
+  readonly paths: AttemptPaths;
+  /**
+   * Prefix of the process tags. A tag identifies all processes of one command, so that they can be found and killed.
+   */
   readonly tagPrefix: string;
   readonly onEvent: (event: ShellEvent) => void;
 }
 
-/** The remaining time limits for commands, and the signal that aborts them. */
+/** Supplies the remaining time limits for a command, and the signal that aborts the command. */
 export interface Deadline {
-  readonly limits: () => TimeLimits;
+  readonly remainingLimits: () => TimeLimits;
   readonly signal: AbortSignal;
 }
 
@@ -76,8 +83,8 @@ const setupTimeoutMs = 10 * 60_000;
 /** Creates one deadline that all setup steps share. */
 export function createSetupDeadline({ wallMs, idleMs }: TimeLimits, signal: AbortSignal): Deadline {
   const endsAt = performance.now() + Math.min(setupTimeoutMs, wallMs);
-  // A limit of 0 would mean no limit.
-  return { limits: () => ({ wallMs: Math.max(1, endsAt - performance.now()), idleMs }), signal };
+  // Return at least 1 ms, because 0 means no limit.
+  return { remainingLimits: () => ({ wallMs: Math.max(1, endsAt - performance.now()), idleMs }), signal };
 }
 
 /** The time limit of one test command. */
@@ -87,11 +94,11 @@ export const testTimeoutMs = 15 * 60_000;
 export class Shell {
   readonly #options: ShellOptions;
   /**
-   * Background processes that the setup left running. They are suspended unless a command or an agent runs, because
-   * they could change the clone while the peer reads it.
+   * Background processes, such as a database, that a setup command left running. These servers are suspended while no
+   * command or agent runs, because they could modify the clone while the peer reads it.
    */
   #servers: { readonly tree: ProcessTree; resume: () => void } | null = null;
-  #tmp: string | null = null;
+  #tempDir: string | null = null;
 
   constructor(options: ShellOptions) {
     this.#options = options;
@@ -115,46 +122,47 @@ export class Shell {
     deadline: Deadline,
     mayLeaveServers = false,
   ): Promise<CommandFailure | null> {
-    // Only needed without a sandbox, which has its own /tmp. Keep the path short: a socket path is limited to 103
-    // bytes.
-    if (!this.isConfined) this.#tmp ??= await mkdtemp(join(tmpdir(), 'peer-'));
-    return this.withServers(() => this.#run(stage, command, deadline, mayLeaveServers));
+    // A sandbox has its own /tmp, so create a temp folder only without one. Keep the path short: a Unix socket path is
+    // limited to 103 bytes.
+    if (!this.isConfined) this.#tempDir ??= await mkdtemp(join(tmpdir(), 'peer-'));
+    return this.withServersResumed(() => this.#run(stage, command, deadline, mayLeaveServers));
   }
 
   async #run(
     stage: CommandStage,
     command: ProjectCommand,
-    { limits: currentLimits, signal }: Deadline,
+    { remainingLimits: currentLimits, signal }: Deadline,
     mayLeaveServers: boolean,
   ) {
-    const { sandbox, places, tagPrefix, onEvent } = this.#options;
+    const { sandbox, paths, tagPrefix, onEvent } = this.#options;
     const processTag = `${tagPrefix}${randomUUID()}`;
     const limits = currentLimits();
     const startedAt = performance.now();
     onEvent({ type: 'started', stage, command });
-    const confined = await sandbox.confine(
+    const confinedCommand = await sandbox.confine(
       {
         file: '/bin/sh',
         args: ['-c', `PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
-        cwd: join(places.clone, command.folder),
+        cwd: join(paths.clone, command.folder),
         // Without CI=true, some tools prompt for input or start in watch mode.
-        env: { ...agentEnvironment(this.#tmp ?? '/tmp'), CI: 'true', ...noBytecodeEnv },
-        mark: processTag,
+        env: { ...buildAgentEnvironment(this.#tempDir ?? '/tmp'), CI: 'true', ...noBytecodeEnv },
+        processTag: processTag,
         stdin: '/dev/null',
         mayLeaveServers,
       },
-      { readable: [], writable: [], hosts: [] },
-      places,
+      { readablePaths: [], writablePaths: [], hosts: [] },
+      paths,
     );
     const tail = new Tail(maxTailLength);
-    const failures = new FailureCollector();
-    const obstacles = new ObstacleFinder(() => sandbox.blockedHosts());
+    const failureCollector = new FailureCollector();
+    const obstacleFinder = new ObstacleFinder(() => sandbox.blockedHosts());
     let hasEnded = false;
-    const exit = await runWithTimeLimits(confined, limits, signal, (line, stream) => {
+    const exit = await runWithTimeLimits(confinedCommand, limits, signal, (line, stream) => {
       if (hasEnded) return;
-      // Strip the clone's path so outputs are comparable: without a sandbox, the base commit is tested at another path.
-      for (const reader of [failures, obstacles])
-        reader.push(stripControlCharacters(line).replaceAll(places.clone, ''));
+      // Strip the clone's path so that outputs are comparable. Without a sandbox, the base commit is tested in another
+      // folder.
+      for (const collector of [failureCollector, obstacleFinder])
+        collector.push(stripControlCharacters(line).replaceAll(paths.clone, ''));
       tail.push(line);
       onEvent({ type: 'output', stage, command, line, stream });
     });
@@ -172,18 +180,20 @@ export class Shell {
             stage,
             command: command.name,
             exitDescription: exitDescription,
-            code: exit.type === 'exited' ? exit.code : null,
+            exitCode: exit.type === 'exited' ? exit.code : null,
             tail: tail.text,
-            failures: failures.end(),
-            obstacle: this.isConfined ? await obstacles.find(confined.visible ?? [], sandboxHomeOf(places)) : null,
+            summary: failureCollector.end(),
+            obstacle: this.isConfined
+              ? await obstacleFinder.find(confinedCommand.visiblePaths ?? [], sandboxHomeOf(paths))
+              : null,
             suspectedObstacle: blockedHost === undefined ? null : { code: 'blocked-host', subject: blockedHost },
           };
-    onEvent({ type: 'ended', stage, command, tookMs: performance.now() - startedAt, failure, hasLeftServers });
+    onEvent({ type: 'ended', stage, command, durationMs: performance.now() - startedAt, failure, hasLeftServers });
     return failure;
   }
 
   /** Resumes the suspended servers while `action` runs. */
-  async withServers<T>(action: () => Promise<T>): Promise<T> {
+  async withServersResumed<T>(action: () => Promise<T>): Promise<T> {
     this.#servers?.resume();
     try {
       return await action();
@@ -196,8 +206,8 @@ export class Shell {
   async cleanUp(): Promise<void> {
     await this.#servers?.tree.kill();
     this.#servers = null;
-    if (this.#tmp !== null) await tryRemoveFolder(this.#tmp);
-    this.#tmp = null;
+    if (this.#tempDir !== null) await tryRemoveFolder(this.#tempDir);
+    this.#tempDir = null;
   }
 }
 
@@ -214,7 +224,10 @@ function describeFailedExit(exit: Exclude<LimitedExit, { type: 'interrupted' }>,
   }
 }
 
-/** Whether the command's executable is available. Also asks the shell, to cover builtins. Runs no file of the clone. */
+/**
+ * Whether the command's executable is on PATH, is a shell builtin or has a substitute. Never executes a file from the
+ * clone.
+ */
 export async function canRun(
   { program, substituteCheck, folder }: ProjectCommand,
   clone: string,

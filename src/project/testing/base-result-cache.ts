@@ -5,8 +5,8 @@ const failureTtlMs = 60 * 60_000;
 const maxResults = 200;
 
 /**
- * Caches suite results on the base commit, keyed by commit and command. Null means that the suite did not fail, and
- * undefined is a cache miss.
+ * Caches test suite results for the base commit, keyed by commit and command. `get` returns null if the suite did not
+ * fail, and undefined on a cache miss.
  */
 export class BaseResultCache {
   readonly #results = new Map<string, { readonly failure: CommandFailure | null; readonly atMs: number }>();

@@ -9,15 +9,15 @@ import { type SuiteReport, toProblemSubject, type Verdict } from './verdict.ts';
 /** The shell's exit code for an unknown command. */
 export const commandNotFoundCode = 127;
 
-const stages: readonly CommandStage[] = ['install', 'build', 'test'];
+const stageOrder: readonly CommandStage[] = ['install', 'build', 'test'];
 
 export interface VerdictInput {
-  readonly plan: Pick<TestPlan, 'untouched' | 'untested'>;
+  readonly plan: Pick<TestPlan, 'unaffectedSuites' | 'untestedPaths'>;
   readonly results: readonly SuiteResult[];
   /** Failures on the base commit, by suite id. A suite that did not fail there has no entry. */
-  readonly base: ReadonlyMap<string, CommandFailure>;
-  /** See `Checkout.suspectedObstacle`. */
-  readonly suspect: Obstacle | null;
+  readonly baseFailures: ReadonlyMap<string, CommandFailure>;
+  /** An environment problem that may explain failures although the test output does not mention it. */
+  readonly suspectedObstacle: Obstacle | null;
 }
 
 interface SuiteVerdict {
@@ -25,7 +25,10 @@ interface SuiteVerdict {
   readonly verdict: Verdict;
 }
 
-/** The first result in this list that any suite has decides the verdict. A suite without tests proves nothing. */
+/**
+ * Suite results by precedence: the earliest entry that occurs in any suite decides the overall verdict. `no-tests`
+ * comes last because it proves nothing.
+ */
 const resultPriority: readonly SuiteReport['result'][] = [
   'failed',
   'not-comparable',
@@ -36,36 +39,43 @@ const resultPriority: readonly SuiteReport['result'][] = [
 ];
 
 /** Combines the suite results into a verdict. A change is verified only if every affected suite ran and passed. */
-export function computeVerdict({ plan, results, base, suspect }: VerdictInput): Verdict {
-  const suiteVerdicts = results.map((result) => computeSuiteVerdict(result, base.get(result.id), suspect));
-  const untouched = plan.untouched.map(({ name, folder }): SuiteReport => ({ name, folder, result: 'untouched' }));
-  const suites = [...suiteVerdicts.map(({ report }) => report), ...untouched];
-  const [decisive] = resultPriority.flatMap((result) => suiteVerdicts.filter(({ report }) => report.result === result));
-  if (decisive === undefined)
+export function computeVerdict({ plan, results, baseFailures, suspectedObstacle }: VerdictInput): Verdict {
+  const suiteVerdicts = results.map((result) =>
+    computeSuiteVerdict(result, baseFailures.get(result.id), suspectedObstacle),
+  );
+  const unaffectedReports = plan.unaffectedSuites.map(
+    ({ name, folder }): SuiteReport => ({ name, folder, result: 'untouched' }),
+  );
+  const suites = [...suiteVerdicts.map(({ report }) => report), ...unaffectedReports];
+  const [decidingSuite] = resultPriority.flatMap((result) =>
+    suiteVerdicts.filter(({ report }) => report.result === result),
+  );
+  if (decidingSuite === undefined)
     return { type: 'not-run', reason: 'no test command was given, and none was found in the repository', suites };
-  if (decisive.verdict.type !== 'passed') return { ...decisive.verdict, suites };
-  const [untestedPath] = [...plan.untested, ...findUntestedSources(results)];
+  if (decidingSuite.verdict.type !== 'passed') return { ...decidingSuite.verdict, suites };
+  const [untestedPath] = [...plan.untestedPaths, ...findUntestedSources(results)];
   if (untestedPath !== undefined)
     return {
       type: 'not-run',
       reason: `no tests were found for \`${oneLine(untestedPath, 200).replaceAll('`', "'")}\``,
       suites,
     };
-  return { type: 'passed', command: suiteVerdicts.length === 1 ? decisive.report.name : null, suites };
+  return { type: 'passed', command: suiteVerdicts.length === 1 ? decidingSuite.report.name : null, suites };
 }
 
 /** Returns the changed source files of projects that turned out to have no tests. */
 const findUntestedSources = (results: readonly SuiteResult[]): readonly string[] =>
-  results.flatMap(({ project, source }) =>
-    source !== undefined && results.every((result) => result.project !== project || result.type === 'no-tests')
-      ? [source]
+  results.flatMap(({ project, changedSourceFile }) =>
+    changedSourceFile !== undefined &&
+    results.every((result) => result.project !== project || result.type === 'no-tests')
+      ? [changedSourceFile]
       : [],
   );
 
 function computeSuiteVerdict(
   result: SuiteResult,
   baseFailure: CommandFailure | undefined,
-  suspect: Obstacle | null,
+  suspectedObstacle: Obstacle | null,
 ): SuiteVerdict {
   const { name, folder } = result.suite;
   const toSuiteVerdict = (outcome: SuiteReport['result'], verdict: Verdict): SuiteVerdict => ({
@@ -80,25 +90,26 @@ function computeSuiteVerdict(
 
   const { failure } = result;
   const { command, exitDescription, tail, stage } = failure;
-  const obstructed = (obstacle: Obstacle): SuiteVerdict =>
+  const toObstructedVerdict = (obstacle: Obstacle): SuiteVerdict =>
     toSuiteVerdict('obstructed', { type: 'not-run', reason: null, obstacle, tail });
-  const failed = { type: 'failed', command, how: exitDescription, tail } as const;
-  // Do not blame the change: it may legitimately need a dependency from a blocked host.
-  if (stage === 'install' && failure.obstacle?.code === 'blocked-host') return obstructed(failure.obstacle);
-  if (baseFailure === undefined || stages.indexOf(stage) < stages.indexOf(baseFailure.stage))
-    return toSuiteVerdict('failed', failed);
+  const failedVerdict = { type: 'failed', command, exitDescription, tail } as const;
+  // A blocked host during the install is not a test failure: the change may legitimately need a dependency from that
+  // host.
+  if (stage === 'install' && failure.obstacle?.code === 'blocked-host') return toObstructedVerdict(failure.obstacle);
+  if (baseFailure === undefined || stageOrder.indexOf(stage) < stageOrder.indexOf(baseFailure.stage))
+    return toSuiteVerdict('failed', failedVerdict);
   const comparison =
     stage === baseFailure.stage
-      ? compareFailures(failure.failures, baseFailure.failures)
+      ? compareFailures(failure.summary, baseFailure.summary)
       : ({ type: 'unclear' } as const);
-  if (comparison.type === 'worse') return toSuiteVerdict('failed', { ...failed, added: comparison.added });
-  const isNotFound = failure.code === commandNotFoundCode && baseFailure.code === commandNotFoundCode;
+  if (comparison.type === 'worse') return toSuiteVerdict('failed', { ...failedVerdict, newFailures: comparison.added });
+  const isNotFound = failure.exitCode === commandNotFoundCode && baseFailure.exitCode === commandNotFoundCode;
   const obstacle =
     failure.obstacle ??
     baseFailure.obstacle ??
     baseFailure.suspectedObstacle ??
-    (isNotFound ? missingExecutable : suspect);
-  if (obstacle !== null) return obstructed(obstacle);
-  const onBase = comparison.type === 'same' ? 'fails-on-base' : 'not-comparable';
-  return toSuiteVerdict(onBase, { ...failed, onBase });
+    (isNotFound ? missingExecutable : suspectedObstacle);
+  if (obstacle !== null) return toObstructedVerdict(obstacle);
+  const baseComparison = comparison.type === 'same' ? 'fails-on-base' : 'not-comparable';
+  return toSuiteVerdict(baseComparison, { ...failedVerdict, baseComparison });
 }

@@ -4,13 +4,13 @@ import { findAffectedProjects, type Project } from '../projects.ts';
 import { isInFolder, type Tree } from '../tree.ts';
 
 export interface PlannedSuite {
-  /** Stable across commits. */
+  /** Identifies the suite. The id is the same on every commit. */
   readonly id: string;
   readonly suite: TestSuite;
-  /** Null if no current project owns the suite, as with the user's own test command. */
+  /** The project that defines the suite. Null for a custom test command, and for a suite that the change removed. */
   readonly project: Project | null;
   /** One of the project's changed source files, if any. */
-  readonly source?: string | undefined;
+  readonly changedSourceFile?: string | undefined;
 }
 
 /** The test suites to run for a change. */
@@ -18,20 +18,22 @@ export interface TestPlan {
   readonly projects: readonly Project[];
   readonly suites: readonly PlannedSuite[];
   /** Suites that the change does not affect. */
-  readonly untouched: readonly TestSuite[];
+  readonly unaffectedSuites: readonly TestSuite[];
   /** Changed source files that no project tests. */
-  readonly untested: readonly string[];
+  readonly untestedPaths: readonly string[];
 }
 
-export const createCustomPlan = (projects: readonly Project[], line: string, folder: string): TestPlan => ({
+/** Creates a plan that runs only the user's own test command. */
+export const createCustomPlan = (projects: readonly Project[], commandLine: string, folder: string): TestPlan => ({
   projects,
-  suites: [{ id: line, suite: createCommand({ folder }, line), project: null }],
-  untouched: [],
-  untested: [],
+  suites: [{ id: commandLine, suite: createCommand({ folder }, commandLine), project: null }],
+  unaffectedSuites: [],
+  untestedPaths: [],
 });
 
 /**
- * Plans the tests for changed paths in the clone. A path with a trailing slash means a whole folder, and `/` the root.
+ * Selects the test suites that the changed paths affect. A path with a trailing slash means a whole folder, and `/`
+ * means the repository root.
  */
 export async function createTestPlan(projects: readonly Project[], changedPaths: readonly string[]): Promise<TestPlan> {
   const affected = findAffectedProjects(projects, changedPaths);
@@ -41,29 +43,31 @@ export async function createTestPlan(projects: readonly Project[], changedPaths:
     const relativePaths = changedPaths
       .filter((path) => isInFolder(path, tree.folder))
       .map((path) => (tree.folder === '' ? path : path.slice(tree.folder.length + 1)));
-    const source = changedPaths.find((path) => isInFolder(path, tree.folder) && ecosystem.sources.test(path));
-    for (const suite of await ecosystem.suites(tree, relativePaths.length === 0 ? null : relativePaths)) {
-      // Deduplicate: another ecosystem may also use the Makefile as its runner.
-      if (!suites.has(idOf(suite))) suites.set(idOf(suite), { id: idOf(suite), suite, project, source });
+    const changedSourceFile = changedPaths.find(
+      (path) => isInFolder(path, tree.folder) && ecosystem.sources.test(path),
+    );
+    for (const suite of await ecosystem.findSuites(tree, relativePaths.length === 0 ? null : relativePaths)) {
+      // Deduplicate: two ecosystems may yield the same suite, for example if both run their tests through the Makefile.
+      if (!suites.has(idOf(suite))) suites.set(idOf(suite), { id: idOf(suite), suite, project, changedSourceFile });
     }
   }
-  // Do not list Makefile suites as untouched: they usually run the same tests as another project.
+  // Do not list Makefile suites as unaffected: they usually run the same tests as another project.
   const nonMakeSuites = projects.filter(({ ecosystem }) => ecosystem !== make).flatMap((project) => project.suites);
-  const untouched = nonMakeSuites.filter((suite) => !suites.has(idOf(suite)));
-  return { projects, suites: [...suites.values()], untouched, untested: affected.untested };
+  const unaffectedSuites = nonMakeSuites.filter((suite) => !suites.has(idOf(suite)));
+  return { projects, suites: [...suites.values()], unaffectedSuites, untestedPaths: affected.untestedPaths };
 }
 
 const idOf = ({ folder, name }: TestSuite): string => `${folder} ${name}`;
 
 /** Returns the suites that a change removed from a folder that still exists. Removed tests must not count as passed. */
 export function findRemovedSuites(
-  before: readonly Project[],
-  after: readonly Project[],
+  projectsBefore: readonly Project[],
+  projectsAfter: readonly Project[],
   changedPaths: readonly string[],
   tree: Tree,
 ): readonly PlannedSuite[] {
-  return before.flatMap(({ ecosystem, suites }) => {
-    const remainingSuites = after
+  return projectsBefore.flatMap(({ ecosystem, suites }) => {
+    const remainingSuites = projectsAfter
       .filter((project) => project.ecosystem === ecosystem)
       .flatMap((project) => project.suites);
     const isRemoved = ({ folder }: TestSuite): boolean =>

@@ -13,39 +13,48 @@ export interface ProtocolRange {
   readonly highest: number;
 }
 
-/** The protocol versions that this release supports. Within one version, unknown fields are ignored or forwarded. */
+/**
+ * The protocol versions that this release supports. Adding a field needs no new version, because peers ignore or
+ * forward unknown fields.
+ */
 export const supportedProtocols: ProtocolRange = { lowest: 1, highest: 1 };
 
 /** Returns the highest protocol version that both peers support, or null if they must reject each other. */
 export function negotiateProtocol(a: ProtocolRange, b: ProtocolRange): number | null {
-  const common = Math.min(a.highest, b.highest);
-  return common >= Math.max(a.lowest, b.lowest) ? common : null;
+  const highestCommon = Math.min(a.highest, b.highest);
+  return highestCommon >= Math.max(a.lowest, b.lowest) ? highestCommon : null;
 }
 
 /** Why a peer currently takes no work. */
 export const unavailableSchema = z.object({ until: wallMsSchema.nullable(), why: causeSchema });
 
-/** A usage limit of an account, and when it ends. */
+/** A usage limit that an account has reached: when the limit ends, and its cause. */
 const usageLimitSchema = z.object({ until: wallMsSchema, why: causeSchema });
 
 /** The cost of a peer's agents on one UTC day. `day` counts from the epoch. */
 export const daySpendSchema = z.object({ day: z.int().nonnegative(), usd: totalCostSchema });
 export type DaySpend = z.infer<typeof daySpendSchema>;
 
-/** The status that a peer gossips about itself, on change and periodically. A higher `seq` is newer. */
+/**
+ * An advert is the status that a peer gossips about itself, on change and periodically. An advert with a higher `seq`
+ * is newer.
+ */
 export const advertSchema = extensible({
   peer: peerIdSchema,
   name: nameSchema,
+  /** Increases each time the peer starts. */
   incarnation: z.int().nonnegative(),
   seq: z.int().nonnegative(),
   specialties: z.array(specialtySchema).max(Limits.specialties),
+  /** Maximum number of concurrent attempts. `running` is the current number. */
   capacity: z.int().min(0).max(1_000),
   running: z.int().nonnegative(),
-  /** The peer's executor. If the peer has several, this is the executor that takes new work. */
+  /** Name of the executor that runs the peer's agent. If the peer has several, the one that takes new work. */
   executor: z.string().max(100).nullable(),
   /**
-   * All agents of the peer in order of use, each with the time until which it is unavailable. Absent if there is only
-   * one agent. Must stay small: see `Limits.unknownFields`.
+   * The peer's agents in order of preference. `until` is when an unavailable agent becomes available again. Absent if
+   * there is only one agent. Keep this field small: older peers accept only `Limits.unknownFields` bytes of unknown
+   * fields.
    */
   agents: z
     .array(z.object({ name: z.string().max(20), until: wallMsSchema.nullable() }))
@@ -58,20 +67,27 @@ export const advertSchema = extensible({
   /** Why the peer cannot work on GitHub tasks. Absent if it can. */
   noGitHub: causeSchema.optional(),
   /**
-   * The account whose usage limits the peer's agents share with other peers: its hashed id and the active limit, if
-   * any. Absent if there is no such account.
+   * The model account that the peer's agents use. Peers with the same account share its usage limits. `id` is a hash,
+   * and `limit` is the limit currently reached, if any. Absent if there is no such account.
    */
   account: z.object({ id: z.string().max(100), limit: usageLimitSchema.nullable() }).optional(),
-  /** Changes with every model call, so a change of this field alone does not trigger an advert. */
+  /**
+   * Today's spending. The value changes with every model call, so a change of this field alone does not trigger a new
+   * advert.
+   */
   spentToday: daySpendSchema.optional(),
   /**
-   * Membership hash: covers the peer and all peers that it is connected to. If they all report the same hash, gossip is
-   * unnecessary. Absent in a large mesh and in the first release.
+   * Hash of the peer's "circle": its own id and the ids of all peers connected to it. If all of these peers report the
+   * same hash, they are fully connected and need no gossip. Absent in a large mesh. The oldest issue-mesh release never
+   * sends it.
    */
   circle: z.string().max(16).optional(),
-  /** Set if the peer supports notes. Older versions omit it and cannot store notes. */
+  /**
+   * Set if the peer supports notes (users' messages to a running task). Older peers omit the flag and cannot store
+   * notes.
+   */
   notes: z.literal(true).optional(),
-  /** The watched repositories that the peer can poll. Absent if there are none. */
+  /** Ids of the watched GitHub repositories that the peer can poll. Absent if there are none. */
   polls: z.array(pollIdSchema).max(Limits.watches).readonly().optional(),
   version: z.string().max(50),
   /** The sender's wall clock time. Receivers compare it with their own to detect clock skew. */
@@ -86,23 +102,30 @@ export const Roles = ['peer', 'client'] as const;
 const processInstanceSchema = z.object({ startedAt: z.int().nonnegative(), host: z.string().max(100) });
 export type ProcessInstance = z.infer<typeof processInstanceSchema>;
 
-/**
- * The first frame on every connection. A hello must be valid in every protocol version that its sender supports. A
- * sender with the role `client` has the mesh key, but is never an elector or worker and sends no adverts.
- */
+/** The first frame on every connection. A hello must be valid in every protocol version that its sender supports. */
 export const helloSchema = extensible({
   /** The lowest protocol version that the sender supports. */
   protocol: z.int(),
-  /** Absent only from the first release, which supports a single protocol version. */
+  /**
+   * The highest protocol version that the sender supports. Absent if the sender runs the oldest issue-mesh release,
+   * which supports only one.
+   */
   highestProtocol: z.int().optional(),
-  /** An unknown role is treated as a client, so the sender becomes neither elector nor worker. */
+  /**
+   * A `client` has the mesh key, but never votes, runs tasks or sends adverts. An unknown role is parsed as `client`.
+   */
   role: z.enum(Roles).or(z.string().transform(() => 'client' as const)),
   advert: advertSchema,
-  /** Proves which member a client belongs to. Absent if the PC has no identity yet or runs the first release. */
+  /**
+   * A member's signature that proves that this client belongs to the member. Absent if the client's PC has no identity
+   * yet or runs the oldest issue-mesh release.
+   */
   voucher: voucherSchema.optional(),
-  /** The sender's process. */
+  /** Identifies the sender's running process. */
   run: processInstanceSchema.optional(),
-  /** The last process with the receiver's identity that the sender accepted. */
+  /**
+   * The receiver's process as the sender last saw it. Lets the receiver detect that another process uses its identity.
+   */
   met: processInstanceSchema.optional(),
 });
 export type Hello = z.infer<typeof helloSchema>;
@@ -124,16 +147,16 @@ export const introductionSchema = z.object({
     .catch({ name: null, version: null, polls: [] }),
 });
 
-/** The introduction of a peer that shares no protocol version with this peer. */
+/** Describes a remote peer that shares no protocol version with this peer. */
 export interface IncompatiblePeer extends ProtocolRange {
   readonly role: string;
   /**
-   * Whether the peer yields polling of watched repositories to newer versions. False for the first release, which sent
-   * no `highestProtocol`.
+   * Whether the remote peer stops polling watched repositories when it meets a newer peer. The oldest issue-mesh
+   * release does not.
    */
   readonly givesWay: boolean;
   readonly name: string | null;
   readonly version: string | null;
-  /** The watched repositories that the peer can poll. */
+  /** Ids of the watched repositories that the remote peer can poll. */
   readonly polls: readonly string[];
 }

@@ -9,25 +9,26 @@ import { nameSchema } from '../values/schemas.ts';
 
 const signatureSchema = bytesSchema.refine((bytes) => bytes.length === 64, 'not an Ed25519 signature');
 
-/** An admission of one peer to the mesh, or its removal. */
+/** An entry of the member list: the admission of one peer to the mesh, or its removal. */
 const memberSchema = extensible({
   peer: peerIdSchema,
   name: nameSchema,
   isMember: z.boolean(),
+  /** The entry's logical timestamp and its author (`edit.by`). */
   edit: editSchema,
-  /** When `edit.by` made this edit. */
+  /** When the author made this edit. */
   at: wallMsSchema,
   /**
-   * For an admission: short hashes of the peer's removals that the author knew of and overrides. Older versions omit
-   * it.
+   * Only in an admission: short hashes of the earlier removals of this peer that the admission cancels. Older
+   * issue-mesh versions omit the field.
    */
-  overrides: z.array(z.string().max(12)).max(Limits.overrides).readonly().optional(),
+  overrides: z.array(z.string().max(12)).max(Limits.overriddenRemovals).readonly().optional(),
 });
 export type MemberBody = Readonly<z.infer<typeof memberSchema>>;
 
-/** A member entry as sent and stored: canonical bytes, and the signature of `edit.by`. */
+/** A member entry as sent and stored: its canonical bytes, signed by the entry's author. */
 export const signedMemberSchema = z.object({
-  bytes: bytesSchema.refine((bytes) => bytes.length <= Limits.member, 'entry too large'),
+  bytes: bytesSchema.refine((bytes) => bytes.length <= Limits.memberEntry, 'entry too large'),
   signature: signatureSchema,
 });
 export type SignedMember = Readonly<z.infer<typeof signedMemberSchema>>;
@@ -51,17 +52,19 @@ export function verifyMember(signed: SignedMember, verify: Verify, now: WallMs):
 }
 
 /**
- * A peer's membership status. An `unknown` peer is not on the member list; it may be a member's client, but must prove
- * that with a voucher.
+ * A peer's membership status. `unknown` means that the peer is not on the member list. Such a peer can still connect as
+ * a member's client by presenting a voucher.
  */
 export type MembershipStatus = 'member' | 'removed' | 'unknown';
 
-/** The edit that rotated the key, signed by its author so that a faulty member cannot rotate the key by accident. */
+/**
+ * A rotation of the mesh key. The author signs the rotation, so that a faulty member cannot rotate the key by accident.
+ */
 const keyChangeSchema = z.object({ edit: editSchema, signature: signatureSchema });
 
 /**
- * A mesh key. `change` is null for the initial key. Under the initial key, every key holder is a member unless the
- * member list says otherwise. After a rotation, only listed peers are members.
+ * The mesh's shared secret key. `change` is null until the key is first rotated. Before that, every peer with the key
+ * is a member unless it was removed. After a rotation, only peers on the member list are members.
  */
 export const meshKeySchema = z.object({
   key: bytesSchema.refine((key) => key.length === 32, 'not 32 bytes'),
@@ -80,8 +83,8 @@ export const isValidMeshKey = ({ key, change }: MeshKey, verify: Verify): boolea
   change === null || verify(change.edit.by, keyChangePayload(key, change.edit), change.signature);
 
 /**
- * Proves that a client belongs to a member. A CLI command on a PC without a running peer has its own identity, which
- * the PC's identity signs.
+ * A member's signature over a client's peer id, which proves that the client belongs to that member. A client is a CLI
+ * command that connects under its own identity because no peer runs on its PC.
  */
 export const voucherSchema = z.object({
   by: peerIdSchema,
@@ -91,8 +94,8 @@ export type Voucher = Readonly<z.infer<typeof voucherSchema>>;
 
 const voucherPayload = (client: PeerId): Uint8Array => encodeCbor(['issue-mesh client', client]);
 
-export const createVoucher = (client: PeerId, by: PeerId, sign: Sign): Voucher => ({
-  by,
+export const createVoucher = (client: PeerId, member: PeerId, sign: Sign): Voucher => ({
+  by: member,
   signature: sign(voucherPayload(client)),
 });
 

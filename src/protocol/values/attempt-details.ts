@@ -3,13 +3,15 @@ import { peerIdSchema } from './ids.ts';
 import { costSchema, modelSchema } from './schemas.ts';
 
 /**
- * What a worker reports about an attempt besides its cost. Together with `agent`, this must fit in
- * `Limits.unknownFields`.
+ * Optional details that a worker reports about an attempt. Keep them small: older peers treat these fields and the
+ * attempt's `agent` field as unknown, and accept only `Limits.unknownFields` bytes of them.
  */
 export const attemptDetailsShape = {
   /** The last model that the agent used, if it reported one. */
   model: modelSchema.optional().catch(undefined),
-  /** The reviewing agent's share of the cost. `peer` is absent if the review ran on the worker's PC. */
+  /**
+   * The agent that reviewed the work, and its share of the cost. `peer` is absent if the review ran on the worker's PC.
+   */
   review: z.object({ agent: z.string().max(20), peer: peerIdSchema.optional(), costUsd: costSchema }).optional(),
 };
 export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;

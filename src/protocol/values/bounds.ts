@@ -3,7 +3,7 @@ import { encodeCbor } from './cbor.ts';
 import { Limits } from './limits.ts';
 
 /** Whether no number in `value` exceeds `maxMagnitude`, and `value` is nested at most `maxDepth` levels deep. */
-export function isBounded(value: unknown, maxMagnitude: number, maxDepth: number = Limits.levels): boolean {
+export function isBounded(value: unknown, maxMagnitude: number, maxDepth: number = Limits.nestingDepth): boolean {
   if (typeof value === 'number') return Math.abs(value) <= maxMagnitude;
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return typeof value !== 'bigint';
   return maxDepth > 0 && Object.values(value).every((child) => isBounded(child, maxMagnitude, maxDepth - 1));

@@ -1,13 +1,13 @@
 import { decode, encode, objectToTokens, type TypeEncoder } from 'cborg';
 
 /**
- * Key under which a placeholder holds the original value that only newer versions know. The encoder writes that value
- * instead of the placeholder. See `newer.ts`.
+ * A value that only newer issue-mesh versions know is parsed as a placeholder object, which holds the original value
+ * under this key. The encoder writes the original, so the value is forwarded unchanged. See `newer.ts`.
  */
-export const originalValue = Symbol('original');
+export const originalValueKey = Symbol('original');
 
 const encodeOriginal: TypeEncoder = (value, _type, options, references) =>
-  originalValue in value ? objectToTokens(value[originalValue], options, references) : null;
+  originalValueKey in value ? objectToTokens(value[originalValueKey], options, references) : null;
 
 /**
  * Encodes a value as canonical CBOR: map keys are sorted and lengths are minimal, so equal values have equal bytes.
@@ -19,9 +19,9 @@ export const encodeCbor = (value: unknown): Uint8Array =>
 /** Decodes CBOR. Returns undefined unless the bytes are exactly one well-formed value. */
 export function decodeCbor(bytes: Uint8Array): unknown {
   // Use a plain Uint8Array. Given a Buffer, the decoder returns views, each of which keeps the whole input in memory.
-  const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const plainBytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   try {
-    return decode(plain, { allowUndefined: false, strict: true, rejectDuplicateMapKeys: true });
+    return decode(plainBytes, { allowUndefined: false, strict: true, rejectDuplicateMapKeys: true });
   } catch {
     return undefined;
   }

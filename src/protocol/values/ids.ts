@@ -19,9 +19,9 @@ export type RunId = Branded<string, 'RunId'>;
 export type HostId = Branded<string, 'HostId'>;
 /** Links a local command to its reply. */
 export type CommandId = Branded<string, 'CommandId'>;
-/** Identifies a generation of a task's register: `origin`, or 16 hex digits. */
+/** Identifies a generation (one set of electors) of a task: `origin` for the first, otherwise 16 hex digits. */
 export type GenerationId = Branded<string, 'GenerationId'>;
-/** Milliseconds on the monotonic clock. Used for leases and grants. Never stored or sent. */
+/** Milliseconds on the monotonic clock. Used for leases and other deadlines. Never stored or sent. */
 export type MonoMs = Branded<number, 'MonoMs'>;
 /** Milliseconds since the epoch. Used for display, quotas and pruning, never for leases. */
 export type WallMs = Branded<number, 'WallMs'>;

@@ -9,7 +9,8 @@ export const namePattern = /^\P{C}+$/u;
  * no CLI mistakes it for an option.
  */
 export const modelPattern = /^[A-Za-z0-9][\w.:@/[\]-]{0,99}$/;
-export const expectedModel = 'the name of a model such as opus or gpt-6-sol, with up to 100 characters';
+/** Describes a valid model name, for error messages. */
+export const modelNameHint = 'the name of a model such as opus or gpt-6-sol, with up to 100 characters';
 
 /** The GitHub events that start work on an issue. */
 export const TriggerEvents = ['label', 'comment'] as const;
@@ -18,7 +19,7 @@ export const Priorities = ['low', 'normal', 'high'] as const;
 export type Priority = (typeof Priorities)[number];
 
 declare const brand: unique symbol;
-/** An enum value that only newer versions know. See `newer.ts`. */
+/** An enum value that only newer issue-mesh versions know. See `newer.ts`. */
 export type NewerEnumValue = string & { readonly [brand]: 'NewerWord' };
 
 /** Returns the rank of a priority. Higher ranks start earlier. An unknown priority counts as `normal`. */
@@ -26,10 +27,10 @@ export const priorityRank = (priority: string): number =>
   Priorities.indexOf(Priorities.find((candidate) => candidate === priority) ?? 'normal');
 
 /** Returns the next higher priority. `high` and unknown priorities are unchanged. */
-export const raisePriority = <Given extends string>(priority: Given): Given | Priority =>
+export const raisePriority = <Input extends string>(priority: Input): Input | Priority =>
   priority === 'low' ? 'normal' : priority === 'normal' ? 'high' : priority;
 
-/** Returns the value if it is known, otherwise `newer`. */
+/** Returns the value if it is one of `knownValues`, otherwise the placeholder `newer`. */
 export const knownOrNewer = <Known extends string>(
   value: Known | NewerEnumValue,
   knownValues: readonly Known[],

@@ -1,20 +1,20 @@
 import { z } from 'zod';
-import { encodeCbor, originalValue } from './cbor.ts';
+import { encodeCbor, originalValueKey } from './cbor.ts';
 import { Limits } from './limits.ts';
 import type { NewerEnumValue } from './names.ts';
 
 const enumValuePattern = /^[a-z][a-z0-9-]{0,39}$/;
 
 /**
- * Creates a forward-compatible enum schema. Later versions may add values to any enum that is stored or forwarded. An
+ * Creates a forward-compatible enum schema, which also accepts values that newer issue-mesh versions may add. An
  * unknown value is preserved, forwarded unchanged and displayed as "newer", but never acted on.
  */
 export const openEnum = <Known extends string>(knownValues: readonly Known[]): z.ZodType<Known | NewerEnumValue> =>
   z.union([z.enum(knownValues), z.string().regex(enumValuePattern)]) as unknown as z.ZodType<Known | NewerEnumValue>;
 
 /**
- * Creates a forward-compatible discriminated union. An object of an unknown kind is parsed as `placeholder`, with the
- * original attached so that it is encoded unchanged.
+ * Creates a forward-compatible discriminated union. An object of an unknown kind is parsed as `placeholder`. The
+ * original object is attached to the placeholder, so that the encoder can write it unchanged.
  */
 export function openUnion<Known extends object>(
   knownSchema: z.ZodType<Known>,
@@ -29,8 +29,8 @@ export function openUnion<Known extends object>(
     return isUnknownKind && encodeCbor(value).length <= Limits.newerValue;
   };
   const newerSchema = z.custom<Readonly<Record<string, string>>>(isNewerVariant);
-  return z.union([knownSchema, newerSchema.transform((value) => ({ ...placeholder, [originalValue]: value }))]);
+  return z.union([knownSchema, newerSchema.transform((value) => ({ ...placeholder, [originalValueKey]: value }))]);
 }
 
 /** Whether the object is a placeholder for a value that only newer versions know. */
-export const isNewerPlaceholder = (value: object): boolean => originalValue in value;
+export const isNewerPlaceholder = (value: object): boolean => originalValueKey in value;

@@ -11,7 +11,7 @@ const noteKeySchema = z
 /** A user's message to a running task. */
 export const noteSchema = z.object({
   key: noteKeySchema,
-  /** A GitHub login, or null if the note was sent with the mesh's own commands. */
+  /** The author's GitHub login, or null if the note was sent with an issue-mesh command. */
   by: z.string().min(1).max(100).nullable(),
   at: wallMsSchema,
   text: z.string().min(1).max(Limits.answer),
@@ -19,14 +19,14 @@ export const noteSchema = z.object({
 export type Note = Readonly<z.infer<typeof noteSchema>>;
 
 /**
- * Notes as stored in the register. Older peers without note support preserve only small unknown fields, so they get
- * only the keys.
+ * Notes as stored in a task's state. An entry may be only a key: older peers without note support accept only small
+ * unknown fields, so the text is stripped for them.
  */
 export const storedNotesSchema = z.array(z.union([noteSchema, z.object({ key: noteKeySchema })])).max(Limits.notes);
 export const noteKeysSchema = z.array(noteKeySchema).max(Limits.notes);
 
 /** Returns the note key for a GitHub comment. */
-export const commentKey = (comment: number): string => `comment-${comment}`;
+export const commentKey = (commentId: number): string => `comment-${commentId}`;
 
 /** Returns the id of the comment that a note came from, or null if the note did not come from GitHub. */
 export function parseCommentKey(key: string): number | null {

@@ -15,10 +15,12 @@ export const reviewRequestSchema = z.object({
   prompt: z.string().max(2 * Limits.prompt),
   limits: z.object({ wallMs: durationSchema, idleMs: durationSchema, costUsd: costSchema.nullable() }),
 });
-/** The reviewing PC adds `leftTodayUsd`, its remaining daily budget, if it has a budget. */
+/** A review request. The receiving PC adds `leftTodayUsd`, its own remaining daily budget, if it has a daily budget. */
 export type ReviewRequest = z.infer<typeof reviewRequestSchema> & { readonly leftTodayUsd?: number };
 
-/** A progress update that the reviewing PC sends every few seconds. The final update includes `end`. */
+/**
+ * A progress update that the reviewing PC sends every few seconds. Only the final update includes `end`, the result.
+ */
 export const reviewUpdateSchema = z.object({
   progress: z.string().max(Limits.line),
   /** The reviewing PC. Filled in by the requester. */
@@ -26,9 +28,9 @@ export const reviewUpdateSchema = z.object({
   costUsd: costSchema.nullable(),
   end: z
     .object({
-      /** The agent's last message. */
+      /** The text of the reviewing agent's last message. */
       said: z.string().max(Limits.prompt).nullable(),
-      /** Why the review failed, or null if it succeeded. */
+      /** The error message if the review failed, or null if it succeeded. */
       trouble: z.string().max(Limits.reason).nullable(),
     })
     .optional(),

@@ -1,17 +1,17 @@
 import { z } from 'zod';
 import { Limits } from './limits.ts';
-import { expectedModel, modelPattern, namePattern, specialtyPattern } from './names.ts';
+import { modelNameHint, modelPattern, namePattern, specialtyPattern } from './names.ts';
 
 /**
- * Schemas of simple values. Their patterns and helper functions live in other files, because shell completion needs
- * those without the cost of loading zod.
+ * A specialty name, such as `backend`. The patterns for these schemas are in `names.ts`, so that shell completion can
+ * use them without loading zod.
  */
 
 export const specialtySchema = z.string().regex(specialtyPattern);
 
 export const nameSchema = z.string().max(100).regex(namePattern, 'a name without control characters expected');
 
-export const modelSchema = z.string().regex(modelPattern, `${expectedModel} expected`);
+export const modelSchema = z.string().regex(modelPattern, `${modelNameHint} expected`);
 
 /** The cost of one attempt, in US dollars. */
 export const costSchema = z.number().min(0).max(Limits.attemptUsd);

@@ -6,17 +6,20 @@ import type { TaskKey } from './ids.ts';
  */
 export type ParsedTaskKey =
   | { readonly type: 'prompt' }
-  /** `repository`: `owner/name` in lower case. */
+  /** In this variant and the next, `repository` is `owner/name` in lower case. */
   | { readonly type: 'issue'; readonly repository: string; readonly number: number }
   | { readonly type: 'pull'; readonly repository: string; readonly number: number; readonly event: PullEvent };
 
-/** A pull request event that needs a follow-up. `id` identifies the review, or the head commit that has the problem. */
+/**
+ * A pull request event that needs a follow-up task. `id` is the review's id, or the head commit that has failed checks
+ * or a conflict.
+ */
 export interface PullEvent {
-  readonly need: (typeof FollowUpNeeds)[number];
+  readonly kind: (typeof PullEventKinds)[number];
   readonly id: string;
 }
 
-const FollowUpNeeds = ['review', 'checks', 'conflict'] as const;
+const PullEventKinds = ['review', 'checks', 'conflict'] as const;
 
 interface RepositoryName {
   readonly owner: string;
@@ -30,28 +33,29 @@ export const issueKey = ({ owner, name }: RepositoryName, number: number): TaskK
   `github:${owner}/${name}#${number}`.toLowerCase() as TaskKey;
 
 /** Builds a key such as `github:acme/widgets!12:checks:<head commit>`. */
-export const pullKey = (repository: RepositoryName, number: number, { need, id }: PullEvent): TaskKey =>
-  `${pullKeyPrefix(repository, number)}${need}:${id}`.toLowerCase() as TaskKey;
+export const pullKey = (repository: RepositoryName, number: number, { kind, id }: PullEvent): TaskKey =>
+  `${pullKeyPrefix(repository, number)}${kind}:${id}`.toLowerCase() as TaskKey;
 
 /** Returns the common prefix of all follow-up keys of a pull request. */
 export const pullKeyPrefix = ({ owner, name }: RepositoryName, number: number): string =>
   `github:${owner}/${name}!${number}:`.toLowerCase();
 
 /**
- * Adds a timestamp to get a new key for the same event: `github:acme/widgets!12:1767225600000:checks:<head commit>`.
+ * Inserts a timestamp into a follow-up key, so that the same event can start a new task:
+ * `github:acme/widgets!12:1767225600000:checks:<head commit>`.
  */
 export const renewKey = (key: TaskKey, at: number): TaskKey => key.replace(/!\d+:/, `$&${at}:`) as TaskKey;
 
 const gitHubKeyPattern = /^github:([^#!]+)([#!])(\d+)(?::(?:\d+:)?([a-z]+):(.*))?$/;
 
-/** Parses a task key. Returns null for a key format of a newer version. */
+/** Parses a task key. Returns null for an unknown format, which a newer issue-mesh version may have created. */
 export function parseTaskKey(key: string): ParsedTaskKey | null {
   if (key.startsWith('prompt:')) return { type: 'prompt' };
-  const [, repository = '', separator, digits, needName, id = ''] = gitHubKeyPattern.exec(key) ?? [];
+  const [, repository = '', separator, digits, kindName, id = ''] = gitHubKeyPattern.exec(key) ?? [];
   const number = Number(digits);
   if (separator === '#') return { type: 'issue', repository, number };
-  const need = FollowUpNeeds.find((candidate) => candidate === needName);
-  return need === undefined ? null : { type: 'pull', repository, number, event: { need, id } };
+  const kind = PullEventKinds.find((candidate) => candidate === kindName);
+  return kind === undefined ? null : { type: 'pull', repository, number, event: { kind, id } };
 }
 
 /** Returns the issue that the key refers to, or null for other keys. */

@@ -5,10 +5,16 @@ import { type AllowList, isLoopback } from '../network/allow-list.ts';
 import { resolverAddress } from '../network/gateway.ts';
 import type { Mount } from './visible-files.ts';
 
-/** Writes the sandbox's resolv.conf and hosts files into `folder`, and returns mounts that cover the system's files. */
+/**
+ * Writes the sandbox's resolv.conf and hosts files into `folder`, and returns mounts that put them in place of the
+ * files in /etc.
+ */
 export async function createDnsMounts(folder: string, allowList: AllowList): Promise<readonly Mount[]> {
-  const hosts = await readFile('/etc/hosts', 'utf8').catch(() => '');
-  const fileContents = { 'resolv.conf': `nameserver ${resolverAddress}\n`, hosts: buildHostsFile(hosts, allowList) };
+  const systemHostsFile = await readFile('/etc/hosts', 'utf8').catch(() => '');
+  const fileContents = {
+    'resolv.conf': `nameserver ${resolverAddress}\n`,
+    hosts: buildHostsFile(systemHostsFile, allowList),
+  };
   const mounts: Mount[] = [];
   for (const [name, text] of Object.entries(fileContents)) {
     // With systemd-resolved and on WSL, resolv.conf is a symlink to a file outside /etc.
@@ -21,11 +27,11 @@ export async function createDnsMounts(folder: string, allowList: AllowList): Pro
 }
 
 /**
- * Builds the sandbox's hosts file with only loopback entries. Allowed hosts are left out so that they go to the
- * sandbox's resolver: their real addresses have no route in the sandbox.
+ * Builds the sandbox's hosts file, keeping only loopback entries. Names on the allow-list are omitted, so that the
+ * sandbox's DNS resolver answers for them: their real addresses are unreachable from the sandbox.
  */
-export function buildHostsFile(hosts: string, allowList: AllowList): string {
-  const lines = `127.0.0.1 localhost\n${hosts}\n127.0.0.1 ${hostname()}`.split('\n').flatMap((line) => {
+export function buildHostsFile(systemHostsFile: string, allowList: AllowList): string {
+  const lines = `127.0.0.1 localhost\n${systemHostsFile}\n127.0.0.1 ${hostname()}`.split('\n').flatMap((line) => {
     const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/);
     const localNames = names.filter(
       (name) => name === 'localhost' || allowList.portsOf(name.toLowerCase()).length === 0,

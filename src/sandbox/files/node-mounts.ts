@@ -9,7 +9,7 @@ import { bindMounts, type Mount } from './visible-files.ts';
  * Node from conda or Homebrew ships its own libraries and finds them relative to itself.
  */
 export async function nodeMounts(libraries: readonly string[] = loadedLibraries()): Promise<readonly Mount[]> {
-  // Skip native addons: they belong to this peer, and an update may have removed their files.
+  // Skip native addons: only the peer needs them, and an update may have removed their files.
   const nodeLibraries = libraries.filter((path) => isAbsolute(path) && !path.endsWith('.node')).map(normalize);
   const files = [await realpath(findNodeExecutable()), ...nodeLibraries].filter((path) => !isSystemPath(path));
   return (await Promise.all(files.map((path) => bindMounts('read-only', path)))).flat();
@@ -17,7 +17,8 @@ export async function nodeMounts(libraries: readonly string[] = loadedLibraries(
 
 /** Lists this process's shared libraries. The paths come from the dynamic linker and may contain `..`. */
 function loadedLibraries(): readonly string[] {
-  // Otherwise the report does a reverse DNS lookup for every open connection. The type declarations lack this option.
+  // Without `excludeNetwork`, `getReport` does a reverse DNS lookup for every open connection. Node's type declarations
+  // lack this option.
   Object.assign(process.report, { excludeNetwork: true });
   const { sharedObjects } = process.report.getReport() as { readonly sharedObjects: readonly string[] };
   return sharedObjects;

@@ -3,15 +3,18 @@ import { dirname, join } from 'node:path';
 import { run } from '../../base/run.ts';
 import type { RegistrySettings } from './registry-settings.ts';
 
-/** Writes the config files that tools expect into a new sandbox home. Call this before any command has run in it. */
+/**
+ * Writes the config files that tools expect into a new sandbox home. Call this before the first command runs in the
+ * sandbox.
+ */
 export async function populateHome(sandboxHome: string, userHome: string, registries: RegistrySettings): Promise<void> {
-  // Pin pnpm's store. Otherwise pnpm sees the project on another disk and puts the store next to it. Versions before 11
-  // read `rc`.
-  const store = join(userHome, '.local', 'share', 'pnpm', 'store');
+  // Set pnpm's store path. By default, pnpm would see the project on another file system and create a store next to the
+  // project. pnpm 11 reads `config.yaml`, and older versions read `rc`.
+  const pnpmStore = join(userHome, '.local', 'share', 'pnpm', 'store');
   const files = {
     ...registries.files,
-    '.config/pnpm/rc': `${registries.files['.config/pnpm/rc'] ?? ''}store-dir=${store}\n`,
-    '.config/pnpm/config.yaml': `storeDir: ${JSON.stringify(store)}\n`,
+    '.config/pnpm/rc': `${registries.files['.config/pnpm/rc'] ?? ''}store-dir=${pnpmStore}\n`,
+    '.config/pnpm/config.yaml': `storeDir: ${JSON.stringify(pnpmStore)}\n`,
     '.gitconfig': await buildGitConfig(),
   };
   for (const [path, text] of Object.entries(files)) {
@@ -20,7 +23,9 @@ export async function populateHome(sandboxHome: string, userHome: string, regist
   }
 }
 
-/** Copies the user's git name, email and default branch, because tests that create commits need an identity. */
+/**
+ * Builds a .gitconfig with the user's name, email and default branch. Tests that create commits need a git identity.
+ */
 async function buildGitConfig(): Promise<string> {
   const keyPattern = '^(user\\.(name|email)|init\\.defaultbranch)$';
   const { stdout } = await run('git', ['config', '--global', '--includes', '--get-regexp', keyPattern], { cwd: '/' });

@@ -5,14 +5,14 @@ import { parse as parseYaml, stringify as yamlText } from 'yaml';
 import { parseJson } from '../../base/parse-json.ts';
 
 /**
- * The user's package registry settings, with tokens removed. Without them, the sandbox would look up a private package
- * in a public registry and could install a malicious package (dependency confusion).
+ * The user's package registry settings, with tokens removed. Without these settings, a package manager in the sandbox
+ * would look up a private package in a public registry and could install a malicious one (dependency confusion).
  */
 export interface RegistrySettings {
   /** File contents, keyed by path relative to the home folder. */
   readonly files: Readonly<Record<string, string>>;
   readonly variables: Readonly<Record<string, string>>;
-  /** Entries for the allow-list. */
+  /** The registries' `host:port` entries for the sandbox's network allow-list. */
   readonly hosts: readonly string[];
 }
 
@@ -31,13 +31,15 @@ const lineFilter =
 /** Picks the values at the given key paths. `*` matches any key or index. */
 function pick(value: unknown, paths: readonly (readonly string[])[]): unknown {
   if (typeof value !== 'object' || value === null) return paths.some((path) => path.length === 0) ? value : undefined;
-  const picked = Object.entries(value).flatMap(([key, child]) => {
-    const remainingPaths = paths.filter(([first]) => first === key || first === '*').map((path) => path.slice(1));
+  const pickedEntries = Object.entries(value).flatMap(([key, child]) => {
+    const remainingPaths = paths
+      .filter(([firstKey]) => firstKey === key || firstKey === '*')
+      .map((path) => path.slice(1));
     const pickedValue = remainingPaths.length === 0 ? undefined : pick(child, remainingPaths);
     return pickedValue === undefined ? [] : [[key, pickedValue] as const];
   });
-  if (picked.length === 0) return undefined;
-  return Array.isArray(value) ? picked.map(([, child]) => child) : Object.fromEntries(picked);
+  if (pickedEntries.length === 0) return undefined;
+  return Array.isArray(value) ? pickedEntries.map(([, child]) => child) : Object.fromEntries(pickedEntries);
 }
 
 const structuredFilter =
@@ -73,14 +75,17 @@ const findPrivateUrl = (urls: string, netrcHosts: readonly string[]): string | u
   urls.match(urlPattern)?.find((url) => /:\/\/[^/]*@/.test(url) || netrcHosts.includes(URL.parse(url)?.hostname ?? ''));
 
 /**
- * Makes a private extra index the only index. Otherwise, when that index rejects the login, pip installs the same name
- * from PyPI.
+ * Filters pip's config. If an extra index is private, it becomes the only index. Otherwise pip would fall back to a
+ * PyPI package of the same name when the private index rejects the login.
  */
 const pipFilter: ConfigFilter = (text, netrcHosts) => {
-  const unfolded = text.replaceAll(/\r?\n[ \t]+(?=[a-z+]+:\/\/)/g, ' ');
-  const privateIndex = findPrivateUrl(lineFilter(/^\s*extra[-_]index[-_]url\b/)(unfolded, netrcHosts), netrcHosts);
+  const textWithJoinedLines = text.replaceAll(/\r?\n[ \t]+(?=[a-z+]+:\/\/)/g, ' ');
+  const privateIndex = findPrivateUrl(
+    lineFilter(/^\s*extra[-_]index[-_]url\b/)(textWithJoinedLines, netrcHosts),
+    netrcHosts,
+  );
   if (privateIndex !== undefined) return `[global]\nindex-url = ${privateIndex}\n`;
-  return lineFilter(/^\s*(?:\[|(?:extra[-_])?index[-_]url\b|trusted[-_]host\b)/)(unfolded, netrcHosts);
+  return lineFilter(/^\s*(?:\[|(?:extra[-_])?index[-_]url\b|trusted[-_]host\b)/)(textWithJoinedLines, netrcHosts);
 };
 
 const npmFilter = lineFilter(/^\s*(?:@[^\s:]+:)?registry\s*=/);
@@ -88,7 +93,7 @@ const cargoFilter = tomlFilter('registries.*.index', 'registry.default', 'source
 const goVariables = ['GOPROXY', 'GOPRIVATE', 'GONOPROXY', 'GONOSUMDB', 'GOSUMDB'];
 const composerFilter = jsonFilter('repositories.*.type', 'repositories.*.url');
 
-const filters: Readonly<Record<string, ConfigFilter>> = {
+const filtersByConfigPath: Readonly<Record<string, ConfigFilter>> = {
   '.npmrc': npmFilter,
   '.config/pnpm/rc': npmFilter,
   '.yarnrc': lineFilter(/^\s*"?(?:@[^\s:]+:)?registry"?\s/),
@@ -124,8 +129,8 @@ export async function readRegistrySettings(home: string, env: Environment): Prom
   const netrc = await readFile(join(home, '.netrc'), 'utf8').catch(() => '');
   const netrcHosts = netrc.match(/(?<=\bmachine\s)\S+/g) ?? [];
   const files: Record<string, string> = {};
-  for (const [path, filter] of Object.entries(filters)) {
-    // Skip a missing or malformed file. The tool would reject a malformed file outside the sandbox too.
+  for (const [path, filter] of Object.entries(filtersByConfigPath)) {
+    // Skip a missing or malformed file. The package manager would reject a malformed file outside the sandbox too.
     const text = await readFile(resolve(home, pathOverrides[path] ?? path), 'utf8')
       .then((content) => filter(content, netrcHosts))
       .catch(() => null);
@@ -147,7 +152,10 @@ function registryVariables(env: Environment, netrcHosts: readonly string[]): Rea
 }
 
 const urlPattern = /https?:\/\/[^\s"'<>,|]+/g;
-/** Some registries take a token in the URL path. These patterns match key-like segments and known token positions. */
+/**
+ * Patterns for tokens in a URL path, where some registries expect them: segments that look like API keys, and the token
+ * positions of known registries.
+ */
 const pathTokenPatterns = [
   /(?<=[^/]\/)(?=[^/]*\d)[\w-]*[A-Za-z0-9]{16}[\w-]*(?=\/|$)/g,
   /(?<=\/(?:auth|t)\/)[^/]{12,}/g,
@@ -159,19 +167,20 @@ const redactTokens = (text: string): string =>
     .replaceAll(/(?<=:\/\/)[^\s/]*@/g, '')
     .replaceAll(urlPattern, (url) =>
       pathTokenPatterns.reduce(
-        (cleanedUrl, token) => cleanedUrl.replaceAll(token, 'no-token'),
+        (cleanedUrl, tokenPattern) => cleanedUrl.replaceAll(tokenPattern, 'no-token'),
         url.replace(/\?.*/, ''),
       ),
     );
 
 /**
- * Returns `host:port` for each URL in the text. The explicit port lets the entry match hosts on the user's local
- * network.
+ * Returns `host:port` for each URL in the text. The allow-list permits a host on the user's local network only if the
+ * entry has an explicit port.
  */
 function extractHosts(text: string): readonly string[] {
   const urls = (text.match(urlPattern) ?? [])
     .flatMap((url) => URL.parse(url) ?? [])
-    // Maven's default settings block plain HTTP with a dummy mirror at 0.0.0.0, which would lead to this PC.
+    // Skip 0.0.0.0, which would connect to this PC. Maven's default settings use that address as a dummy mirror to
+    // block plain HTTP.
     .filter(({ hostname }) => hostname !== '0.0.0.0');
   return [
     ...new Set(urls.map(({ hostname, port, protocol }) => `${hostname}:${port || (protocol === 'http:' ? 80 : 443)}`)),

@@ -24,13 +24,13 @@ const systemRoots = [
 const certificatesDir = '/var/lib/ca-certificates';
 const configDir = '/etc';
 /**
- * Folders where users install software, often with config files. Only the top levels are scanned for restricted files,
- * because a full scan is too slow.
+ * Folders where users install software, often with config files. These folders are scanned for files that are not
+ * world-readable, but only to a limited depth, because a full scan is too slow.
  */
 const localInstallRoots = ['/opt', '/usr/local'];
 const localInstallScanDepth = 3;
 
-/** Whether the path is inside a system folder that is already mounted. */
+/** Whether the path is inside a system folder, which every sandbox mounts. */
 export const isSystemPath = (path: string): boolean =>
   systemRoots.some((root) => path === root || path.startsWith(`${root}/`));
 
@@ -38,14 +38,14 @@ export const isSystemPath = (path: string): boolean =>
  * Returns the system mounts of a sandbox: world-readable executables and config files, and private temporary folders.
  */
 export async function systemMounts(): Promise<readonly Mount[]> {
-  const [roots, ...hidden] = await Promise.all([
+  const [mountsPerRoot, ...maskingMounts] = await Promise.all([
     Promise.all([...systemRoots, certificatesDir, configDir].map(rootMounts)),
-    hideRestricted([configDir]),
-    hideRestricted(localInstallRoots, localInstallScanDepth),
+    maskNonPublicFiles([configDir]),
+    maskNonPublicFiles(localInstallRoots, localInstallScanDepth),
   ]);
   return [
-    ...roots.flat(),
-    ...hidden.flat(),
+    ...mountsPerRoot.flat(),
+    ...maskingMounts.flat(),
     { type: 'proc', path: '/proc' },
     { type: 'dev', path: '/dev' },
     ...['/tmp', '/run', '/var/tmp'].map((path): Mount => ({ type: 'empty', path })),
@@ -65,7 +65,7 @@ async function rootMounts(path: string): Promise<readonly Mount[]> {
  * `find` expression for files and folders that are not world-readable. Skips symlinks, which have no permissions of
  * their own.
  */
-const restrictedExpression = [
+const nonPublicFindExpression = [
   ...['-type', 'd', '!', '-perm', '-005', '-prune', '-print0'],
   ...['-o', '!', '-type', 'd', '!', '-type', 'l', '!', '-perm', '-004', '-print0'],
 ];
@@ -74,14 +74,14 @@ const restrictedExpression = [
  * Returns mounts that hide everything that is not world-readable, such as `shadow` and private keys. Agents must not
  * see these files even if the peer runs as root. Uses `find`, because there are thousands of files.
  */
-export async function hideRestricted(folders: readonly string[], maxDepth = 1_000): Promise<readonly Mount[]> {
+export async function maskNonPublicFiles(folders: readonly string[], maxDepth = 1_000): Promise<readonly Mount[]> {
   const existingFolders = folders.filter((folder) => existsSync(folder));
   if (existingFolders.length === 0) return [];
-  // `-H`: /opt may be a symlink to another disk.
-  const args = ['-H', ...existingFolders, '-mindepth', '1', '-maxdepth', `${maxDepth}`, ...restrictedExpression];
+  // `-H` follows symlinks in the arguments: /opt may be a symlink to another disk.
+  const args = ['-H', ...existingFolders, '-mindepth', '1', '-maxdepth', `${maxDepth}`, ...nonPublicFindExpression];
   const { exitCode, errno, stdout, reason } = await run('find', args);
-  // Exit code 1 with output means that a file vanished during the scan. A `find` that lacks one of the options prints
-  // nothing.
+  // Tolerate exit code 1 with output, which means that a file vanished during the scan. Exit code 1 without output may
+  // mean that `find` does not support one of the options.
   if (exitCode !== 0 && (exitCode !== 1 || stdout === '')) {
     const fix = errno === 'ENOENT' ? '; install findutils' : '';
     throw new SandboxError(

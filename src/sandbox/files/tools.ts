@@ -2,7 +2,7 @@ import { type Dirent, existsSync } from 'node:fs';
 import { glob, readdir, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
 import { run } from '../../base/run.ts';
-import { createWindowsPathTest } from '../../base/systems/wsl.ts';
+import { createWindowsPathPredicate } from '../../base/systems/wsl.ts';
 import { isSystemPath } from './system-files.ts';
 
 export interface PathTools {
@@ -16,7 +16,7 @@ export interface PathTools {
  * Folders, relative to the home folder, where version managers and installers keep tools. They contain no settings or
  * credentials.
  */
-const toolHomes = [
+const toolInstallDirs = [
   '.pyenv',
   '.rbenv',
   '.nodenv',
@@ -38,8 +38,8 @@ const toolHomes = [
 ];
 
 /**
- * Globs for downloads that tools manage themselves, one version per match. The parent folder stays writable, so a tool
- * can add another version.
+ * Globs for downloads that tools manage themselves. Each match is one downloaded version. Only the matches are mounted
+ * read-only, so a tool can still add another version next to them.
  */
 const toolDownloadGlobs = [
   '.cache/node/corepack/v1/*/*',
@@ -55,16 +55,20 @@ const toolDownloadGlobs = [
 /** Environment variables that point to a toolchain folder. */
 const toolVariables = ['JAVA_HOME', 'GOROOT', 'DOTNET_ROOT', 'RUSTUP_HOME', 'PYENV_ROOT', 'PLAYWRIGHT_BROWSERS_PATH'];
 
+/** The environment variables that point to toolchains, and the folders that the sandbox must expose for them. */
 export interface Toolchains {
   readonly variables: Readonly<Record<string, string>>;
   readonly roots: readonly string[];
 }
 
-/** Finds the parts of the user's toolchains that are not on PATH. `home` must be a real path. */
+/**
+ * Finds the toolchain folders that are not on PATH, such as `JAVA_HOME` and cached downloads. `home` must be a real
+ * path.
+ */
 export async function findToolchains(home: string, env: NodeJS.ProcessEnv): Promise<Toolchains> {
   const variables: Record<string, string> = {};
   for (const name of toolVariables) {
-    const folder = await realFolder(env[name] ?? '');
+    const folder = await resolveFolder(env[name] ?? '');
     if (folder !== null && isAbsolute(folder) && !isTooBroad(folder, home)) variables[name] = folder;
   }
   const downloadPaths: string[] = [];
@@ -73,25 +77,29 @@ export async function findToolchains(home: string, env: NodeJS.ProcessEnv): Prom
   return { variables, roots: roots.filter((root) => !isSystemPath(root)) };
 }
 
-/** asdf reads the user's default versions from this file, which contains nothing else. */
+/** asdf reads the user's default versions from this file. The file contains only versions, so it is safe to expose. */
 const toolVersionsFile = '.tool-versions';
 
 /** Finds the non-system folders on PATH and the installations that they belong to. `home` must be a real path. */
 export async function findPathTools(
-  path: string,
+  pathVariable: string,
   home: string,
-  isWindowsPath = createWindowsPathTest(),
+  isWindowsPath = createWindowsPathPredicate(),
 ): Promise<PathTools> {
-  const expandedPath = await Promise.all(path.split(delimiter).map((folder) => expandMiseShims(folder, home)));
+  const expandedPath = await Promise.all(pathVariable.split(delimiter).map((folder) => expandMiseShims(folder, home)));
   // WSL appends the Windows PATH. Skip those folders: their executables cannot run in a sandbox, and they expose the
   // Windows user's files.
-  const realFolders = await Promise.all(expandedPath.flat().map(realFolder));
+  const realFolders = await Promise.all(expandedPath.flat().map(resolveFolder));
   const pathFolders = realFolders.filter((folder) => folder !== null).filter((folder) => !isWindowsPath(folder));
   const folders = [...new Set(pathFolders.filter(isAbsolute))];
-  const homes = toolHomes.map((name) => realFolder(join(home, name)));
-  const versions = join(home, toolVersionsFile);
-  const hasVersions = (await stat(versions).catch(() => null))?.isFile() === true;
-  const roots = await Promise.all([...folders.map(findFolderRoots), Promise.all(homes), hasVersions ? [versions] : []]);
+  const realInstallDirs = toolInstallDirs.map((name) => resolveFolder(join(home, name)));
+  const toolVersionsPath = join(home, toolVersionsFile);
+  const hasToolVersionsFile = (await stat(toolVersionsPath).catch(() => null))?.isFile() === true;
+  const roots = await Promise.all([
+    ...folders.map(findFolderRoots),
+    Promise.all(realInstallDirs),
+    hasToolVersionsFile ? [toolVersionsPath] : [],
+  ]);
   const candidateRoots = roots.flat().filter((root) => root !== null);
   const allowedRoots = new Set(
     candidateRoots.filter((root) => !isSystemPath(root) && !isWindowsPath(root) && !isTooBroad(root, home)),
@@ -101,32 +109,35 @@ export async function findPathTools(
 }
 
 /**
- * Appends the folders of the user's default versions after a mise shims folder. The shims choose a version from config
- * files that the sandbox hides, because they may contain tokens. Without those files, a shim runs the next match on
- * PATH.
+ * Returns the PATH folder. If it holds the shims of the version manager mise, also returns the bin folders of the
+ * user's default versions. The shims need these as a fallback: the sandbox hides mise's config files, which may contain
+ * tokens, so a shim runs the next match on PATH.
  */
 async function expandMiseShims(folder: string, home: string): Promise<readonly string[]> {
   if (!/\/\.?mise\/shims\/?$/.test(folder)) return [folder];
   const [shim] = await readdir(folder).catch((): string[] => []);
-  const mise = shim === undefined ? null : await realpath(join(folder, shim)).catch(() => null);
+  const misePath = shim === undefined ? null : await realpath(join(folder, shim)).catch(() => null);
   // Stop mise from checking the network for newer versions.
   const env = { ...process.env, MISE_OFFLINE: '1' };
-  const result = mise === null ? null : await run(mise, ['bin-paths'], { cwd: home, env });
+  const result = misePath === null ? null : await run(misePath, ['bin-paths'], { cwd: home, env });
   return result === null || result.failed ? [folder] : [folder, ...result.stdout.split('\n').filter(isAbsolute)];
 }
 
 /**
- * Finds the files that a user's command line names, with their installations, because a custom agent command may call
- * an executable in any folder. Its other dependencies must be in the system folders or in allowPaths.
+ * Finds the files that a command line names by absolute path, and their installation folders. A custom agent command
+ * may call an executable in any folder. Any other files that the command needs must be in a system folder or in the
+ * `allowPaths` setting.
  */
 export async function findCommandLinePaths(commandLine: string, home: string): Promise<readonly string[]> {
-  const words = [...commandLine.matchAll(/"([^"]*)"|'([^']*)'|[^\s"';|&<>()]+/g)].map(([word, a, b]) => a ?? b ?? word);
+  const words = [...commandLine.matchAll(/"([^"]*)"|'([^']*)'|[^\s"';|&<>()]+/g)].map(
+    ([word, doubleQuoted, singleQuoted]) => doubleQuoted ?? singleQuoted ?? word,
+  );
   const paths = words.map((word) => word.replace(/^(?:~|\$HOME|\$\{HOME\})(?=\/)/, home)).filter(isAbsolute);
-  const roots = await Promise.all([...new Set(paths)].map(withInstallation));
+  const roots = await Promise.all([...new Set(paths)].map(findFileAndInstallation));
   return [...new Set(roots.flat())].filter((root) => !isSystemPath(root) && !isTooBroad(root, home));
 }
 
-async function withInstallation(path: string): Promise<readonly string[]> {
+async function findFileAndInstallation(path: string): Promise<readonly string[]> {
   const stats = await stat(path).catch(() => null);
   if (stats === null || !stats.isFile()) return [];
   const installation = await findInstallation(dirname(path));
@@ -136,13 +147,13 @@ async function withInstallation(path: string): Promise<readonly string[]> {
 /**
  * Resolves symlinks in an absolute path. Leaves a relative path unchanged, since it is relative to the agent's folder.
  */
-async function realFolder(folder: string): Promise<string | null> {
+async function resolveFolder(folder: string): Promise<string | null> {
   return isAbsolute(folder) ? realpath(folder).catch(() => null) : folder || null;
 }
 
 /**
- * Returns the folder, its installation, and the installations that its symlinks point to: `~/.local/bin` contains
- * mostly symlinks.
+ * Returns the folders to expose for one PATH folder: the folder, its installation root, and the installations that its
+ * symlinks point to. For example, `~/.local/bin` contains mostly symlinks.
  */
 async function findFolderRoots(folder: string): Promise<readonly string[]> {
   if (isSystemPath(folder)) return [];
@@ -159,21 +170,21 @@ async function findFolderRoots(folder: string): Promise<readonly string[]> {
  * installation.
  */
 async function findInstallation(folder: string): Promise<string | null> {
-  const modules = /^.*?\/node_modules(?=\/|$)/.exec(folder)?.[0];
-  if (modules !== undefined) return modules;
+  const nodeModulesDir = /^.*?\/node_modules(?=\/|$)/.exec(folder)?.[0];
+  if (nodeModulesDir !== undefined) return nodeModulesDir;
   if (!binFolderNames.includes(basename(folder))) return null;
   const siblings = await readdir(dirname(folder)).catch((): string[] => []);
   // A git checkout is the user's work, not an installation.
   if (siblings.includes('.git')) return null;
-  return siblings.some((name) => installationSiblings.includes(name)) ? dirname(folder) : null;
+  return siblings.some((name) => installationMarkers.includes(name)) ? dirname(folder) : null;
 }
 
 const binFolderNames = ['bin', 'sbin', 'shims'];
-const installationSiblings = ['lib', 'lib64', 'libexec', 'share', 'include', 'pkg', 'gems'];
+const installationMarkers = ['lib', 'lib64', 'libexec', 'share', 'include', 'pkg', 'gems'];
 
 /**
- * Whether the folder is the home folder, one of its parents or `~/.local`. These contain too much else to expose, even
- * if they are on PATH.
+ * Whether the folder is the home folder, one of its parents or `~/.local`. These folders contain private files, so they
+ * are never exposed, even if they are on PATH.
  */
 const isTooBroad = (folder: string, home: string): boolean =>
   folder === join(home, '.local') || `${home}/`.startsWith(folder === '/' ? '/' : `${folder}/`);

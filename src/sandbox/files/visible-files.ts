@@ -24,15 +24,17 @@ interface VisibleFilesOptions {
   readonly sandboxHome: string;
   /** The peer's state folder, which is always hidden. */
   readonly peerHome: string;
-  readonly readable: readonly string[];
-  readonly writable: readonly string[];
+  readonly readablePaths: readonly string[];
+  readonly writablePaths: readonly string[];
 }
 
-export const visibleFileMounts = async (files: VisibleFilesOptions): Promise<readonly Mount[]> => [
-  ...(await pathAliases(files.peerHome)).map((path): Mount => ({ type: 'empty', path })),
-  ...(await pathAliases(files.userHome)).map((path): Mount => ({ type: 'writable', path, source: files.sandboxHome })),
-  ...(await Promise.all(files.readable.map((path) => bindMounts('read-only', path)))).flat(),
-  ...(await Promise.all(files.writable.map((path) => bindMounts('writable', path)))).flat(),
+export const visibleFileMounts = async (options: VisibleFilesOptions): Promise<readonly Mount[]> => [
+  ...(await pathAliases(options.peerHome)).map((path): Mount => ({ type: 'empty', path })),
+  ...(await pathAliases(options.userHome)).map(
+    (path): Mount => ({ type: 'writable', path, source: options.sandboxHome }),
+  ),
+  ...(await Promise.all(options.readablePaths.map((path) => bindMounts('read-only', path)))).flat(),
+  ...(await Promise.all(options.writablePaths.map((path) => bindMounts('writable', path)))).flat(),
 ];
 
 /** Returns the host paths that the mounts expose. */
@@ -49,18 +51,19 @@ const pathAliases = async (path: string): Promise<readonly string[]> => [...new 
  * wins.
  */
 export function mountArgs(mounts: readonly Mount[]): readonly string[] {
-  const sorted = mounts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
-  return sorted.filter((mount) => !isVisibleSymlink(mount, sorted)).flatMap(toBubblewrapArgs);
+  const sortedMounts = mounts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
+  return sortedMounts.filter((mount) => !isVisibleSymlink(mount, sortedMounts)).flatMap(toBubblewrapArgs);
 }
 
 /**
- * Whether the mount's path is a symlink inside a folder that is mounted at its host path. Such a mount is skipped:
- * bubblewrap 0.12 cannot mount over a symlink, and the symlink already leads to the separately mounted source.
+ * Whether the mount's path is a symlink that the sandbox already sees through a mounted parent folder. Such a mount
+ * must be skipped, because bubblewrap 0.12 cannot mount over a symlink. Skipping is safe, because the symlink's target
+ * is mounted separately.
  */
-function isVisibleSymlink(mount: Mount, sorted: readonly Mount[]): boolean {
+function isVisibleSymlink(mount: Mount, sortedMounts: readonly Mount[]): boolean {
   if (!('isLinked' in mount)) return false;
-  const folder = sorted.findLast(({ path }) => mount.path.startsWith(path === '/' ? path : `${path}/`));
-  return folder !== undefined && 'source' in folder && folder.source === folder.path;
+  const parentMount = sortedMounts.findLast(({ path }) => mount.path.startsWith(path === '/' ? path : `${path}/`));
+  return parentMount !== undefined && 'source' in parentMount && parentMount.source === parentMount.path;
 }
 
 const depthOf = (path: string): number => path.split('/').filter((part) => part !== '').length;

@@ -2,8 +2,8 @@
 const sleepGapMs = 10_000;
 
 /**
- * Measures elapsed time, excluding sleep and suspension. Call `tick` every second. On macOS, the other clocks keep
- * running during sleep.
+ * Measures elapsed time, excluding sleep and suspension. Call `tick` every second. The system's clocks cannot do this,
+ * because on macOS they keep running during sleep.
  */
 export class AwakeClock {
   #awakeMs = 0;

@@ -4,20 +4,20 @@ import type { ProcessTree } from '../processes/process-tree.ts';
 import { sendSignal } from '../processes/processes.ts';
 import {
   findViolation,
-  hardTaskLimit,
+  hardThreadLimit,
   isCausingShortage,
   isLowOnMemory,
-  limitNewTasks,
+  limitNewThreads,
   type ProcessLimits,
 } from './limits.ts';
-import { type MemoryKills, type ProcessUsage, readProcessUsage, readSystemMemory } from './usage.ts';
+import { type OomCounters, type ProcessUsage, readProcessUsage, readSystemMemory } from './usage.ts';
 
 /** How often to check the PC's memory. A process can allocate several GiB per second. */
 const memoryCheckIntervalMs = 250;
 
 /**
- * Makes the OOM killer prefer the agent's processes over the user's, such as a browser. A score of 500 counts like
- * using half of the PC's memory.
+ * Makes the OOM killer kill the agent's processes before the user's, such as a browser. A score of 500 ranks a process
+ * as if it used an extra half of the PC's memory.
  */
 const agentOomScore = '500';
 
@@ -26,23 +26,23 @@ export class LimitMonitor {
   readonly #tree: ProcessTree;
   readonly #limits: ProcessLimits;
   readonly #killAll: () => void;
-  readonly #readKills: () => MemoryKills;
-  #kills: MemoryKills;
+  readonly #readOomCounters: () => OomCounters;
+  #oomCounters: OomCounters;
   #usages: readonly ProcessUsage[] = [];
-  /** The process that was last sent SIGKILL. Its memory is not freed until it has exited. */
+  /** The process that was last sent SIGKILL. Nothing else is killed until it has exited and freed its memory. */
   #killedPid: number | null = null;
   #hasKilledAll = false;
   /**
    * Whether the last OOM kill happened because the whole PC was out of memory, rather than because of a cgroup limit.
    */
-  #isOutOfMemory = false;
+  #wasHostOutOfMemory = false;
 
-  constructor(tree: ProcessTree, limits: ProcessLimits, killAll: () => void, readKills: () => MemoryKills) {
+  constructor(tree: ProcessTree, limits: ProcessLimits, killAll: () => void, readOomCounters: () => OomCounters) {
     this.#tree = tree;
     this.#limits = limits;
     this.#killAll = killAll;
-    this.#readKills = readKills;
-    this.#kills = readKills();
+    this.#readOomCounters = readOomCounters;
+    this.#oomCounters = readOomCounters();
     setInterval(() => {
       const memory = readSystemMemory();
       if (memory !== null && isLowOnMemory(memory)) this.check();
@@ -51,7 +51,7 @@ export class LimitMonitor {
 
   /** Starts the command with a process limit and an OOM score, which its child processes inherit. */
   launch(start: () => ChildProcess): ChildProcess {
-    limitNewTasks(hardTaskLimit(this.#limits));
+    limitNewThreads(hardThreadLimit(this.#limits));
     const previousScore = setOomScore(agentOomScore);
     try {
       return start();
@@ -62,34 +62,36 @@ export class LimitMonitor {
 
   check(): void {
     if (this.#hasKilledAll) return;
-    this.#recordKills();
+    this.#recordOomKills();
     const pids = this.#tree.scan();
     this.#usages = pids.map(readProcessUsage).filter((usage) => usage !== null);
     if (this.#killedPid !== null && pids.includes(this.#killedPid)) return;
     const violation = findViolation(this.#usages, readSystemMemory(), this.#limits);
     if (violation === null) return;
-    console.error(`[mesh] ${violation.why}`);
-    this.#isOutOfMemory = false;
+    console.error(`[mesh] ${violation.explanation}`);
+    this.#wasHostOutOfMemory = false;
     this.#killedPid = violation.pid;
     if (violation.pid !== null) return sendSignal(violation.pid, 'SIGKILL');
     this.#hasKilledAll = true;
     this.#killAll();
   }
 
-  /** Whether the OOM killer struck because the PC was out of memory, although this command used little. */
+  /**
+   * Whether the last OOM kill was caused by a memory shortage on the whole PC, for which this command is not to blame.
+   */
   isOomVictim(): boolean {
     const memory = readSystemMemory();
-    this.#recordKills();
-    return memory !== null && this.#isOutOfMemory && !isCausingShortage(this.#usages, memory);
+    this.#recordOomKills();
+    return memory !== null && this.#wasHostOutOfMemory && !isCausingShortage(this.#usages, memory);
   }
 
-  #recordKills(): void {
-    const kills = this.#readKills();
-    // The kernel counts a reached limit before it kills a process, so keep the old counts until a kill appears.
-    if (kills.killed === this.#kills.killed) return;
-    this.#isOutOfMemory = kills.limitsReached === this.#kills.limitsReached;
-    this.#kills = kills;
-    const reason = this.#isOutOfMemory ? 'this PC was out of memory' : 'a memory limit was reached';
+  #recordOomKills(): void {
+    const counters = this.#readOomCounters();
+    // Keep the old counters until a kill appears: the kernel increments the cgroup's limit counter before it kills.
+    if (counters.killCount === this.#oomCounters.killCount) return;
+    this.#wasHostOutOfMemory = counters.limitHitCount === this.#oomCounters.limitHitCount;
+    this.#oomCounters = counters;
+    const reason = this.#wasHostOutOfMemory ? 'this PC was out of memory' : 'a memory limit was reached';
     console.error(`[mesh] ${reason}, and the system has ended a program`);
   }
 }

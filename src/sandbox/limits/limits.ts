@@ -1,29 +1,33 @@
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { isLinux } from '../../base/systems/linux.ts';
-import { countUserTasks, type ProcessUsage, readProportionalMemory, type SystemMemory } from './usage.ts';
+import { countUserThreads, type ProcessUsage, readProportionalMemory, type SystemMemory } from './usage.ts';
 
 /** Resource limits for the whole process tree of one command. */
 export interface ProcessLimits {
   /** Maximum number of processes and threads. */
   readonly tasks: number;
-  /** Null: limited only by the PC's available memory. */
+  /** Maximum total memory. If null, only the PC's available memory is the limit. */
   readonly memoryBytes: number | null;
 }
 
 /**
- * Far more than a build or test suite needs. Scales with the cores, because both start more processes on a larger PC.
+ * Default limit on processes and threads, far above what a build or test suite needs. The limit scales with the cores,
+ * because builds and tests start more processes on a larger PC.
  */
-export const defaultMaxTasks = Math.max(4_096, 512 * availableParallelism());
+export const defaultMaxThreads = Math.max(4_096, 512 * availableParallelism());
 
-/** The kernel's hard limit, twice the soft limit. It stops a fork bomb that outruns the periodic check. */
-export const hardTaskLimit = ({ tasks }: ProcessLimits): number => 2 * tasks;
+/**
+ * Returns the limit on processes and threads that the kernel enforces: twice the configured limit. It stops a fork bomb
+ * that outruns the periodic check.
+ */
+export const hardThreadLimit = ({ tasks }: ProcessLimits): number => 2 * tasks;
 
 /** A limit violation: which process to kill, and an explanation for users and agents. */
 export interface LimitViolation {
-  /** Null: kill the whole process tree. */
+  /** The process to kill, or null to kill the whole process tree. */
   readonly pid: number | null;
-  readonly why: string;
+  readonly explanation: string;
 }
 
 const gib = 1024 ** 3;
@@ -46,10 +50,10 @@ export function findViolation(
   systemMemory: SystemMemory | null,
   limits: ProcessLimits,
 ): LimitViolation | null {
-  const tasks = processes.reduce((sum, usage) => sum + usage.tasks, 0);
-  if (tasks > limits.tasks) {
-    const why = `everything was stopped here: there were ${tasks} processes and threads, and at most ${limits.tasks} are allowed`;
-    return { pid: null, why };
+  const threadCount = processes.reduce((sum, usage) => sum + usage.threadCount, 0);
+  if (threadCount > limits.tasks) {
+    const explanation = `everything was stopped here: there were ${threadCount} processes and threads, and at most ${limits.tasks} are allowed`;
+    return { pid: null, explanation };
   }
   const victim = pickProcessToKill(processes);
   if (victim === null) return null;
@@ -60,22 +64,25 @@ export function findViolation(
     totalMemory(processes) > memoryBytes &&
     sumOf(processes, readProportionalMemory) > memoryBytes
   )
-    return { pid: victim.pid, why: `${killNotice}: all programs here may use ${formatGib(memoryBytes)} together` };
+    return {
+      pid: victim.pid,
+      explanation: `${killNotice}: all programs here may use ${formatGib(memoryBytes)} together`,
+    };
   return systemMemory !== null && isLowOnMemory(systemMemory) && isCausingShortage(processes, systemMemory)
-    ? { pid: victim.pid, why: `${killNotice}: this PC had only ${formatGib(systemMemory.availableBytes)} left` }
+    ? { pid: victim.pid, explanation: `${killNotice}: this PC had only ${formatGib(systemMemory.availableBytes)} left` }
     : null;
 }
 
 /**
- * Picks the process to kill. If no process uses most of the memory, picks the largest leaf process: many small children
- * may together use more than the agent, which must survive.
+ * Picks the process that uses more than half of the tree's memory, or else the largest process without children.
+ * Preferring a leaf spares the agent when many small child processes cause the shortage.
  */
 function pickProcessToKill(processes: readonly ProcessUsage[]): ProcessUsage | null {
   const sorted = processes.toSorted((a, b) => b.memoryBytes - a.memoryBytes);
   const [largest = null] = sorted;
   if (largest === null || largest.memoryBytes > totalMemory(processes) / 2) return largest;
-  const parents = new Set(processes.map(({ parent }) => parent));
-  return sorted.find(({ pid }) => !parents.has(pid)) ?? largest;
+  const parentPids = new Set(processes.map(({ parentPid }) => parentPid));
+  return sorted.find(({ pid }) => !parentPids.has(pid)) ?? largest;
 }
 
 const sumOf = (processes: readonly ProcessUsage[], bytesOf: (usage: ProcessUsage) => number): number =>
@@ -84,16 +91,16 @@ const totalMemory = (processes: readonly ProcessUsage[]): number => sumOf(proces
 const formatGib = (bytes: number): string => `${(bytes / gib).toFixed(1)} GiB`;
 
 /**
- * Sets RLIMIT_NPROC for this process and its children to the user's current task count plus `additionalTasks`. The
- * kernel does not enforce it for root. Does nothing if `prlimit` is missing.
+ * Lets this process and its children start at most `additionalThreads` more processes and threads, by setting
+ * RLIMIT_NPROC. The kernel does not enforce the limit for root. Does nothing if `prlimit` is missing.
  */
-export function limitNewTasks(additionalTasks: number): void {
+export function limitNewThreads(additionalThreads: number): void {
   const uid = process.getuid?.();
   if (!isLinux || uid === undefined) return;
-  const maxTasks = countUserTasks(uid) + additionalTasks;
+  const maxThreads = countUserThreads(uid) + additionalThreads;
   try {
     const env = { PATH: '/usr/bin:/bin' };
-    execFileSync('prlimit', ['--pid', String(process.pid), `--nproc=${maxTasks}`], { env, stdio: 'ignore' });
+    execFileSync('prlimit', ['--pid', String(process.pid), `--nproc=${maxThreads}`], { env, stdio: 'ignore' });
   } catch {
     // The limit is already lower, or `prlimit` is missing.
   }

@@ -1,10 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { run } from '../../base/run.ts';
-import { hardTaskLimit, type ProcessLimits } from './limits.ts';
+import { hardThreadLimit, type ProcessLimits } from './limits.ts';
 import { parseCgroup } from './usage.ts';
 
-/** Locates the socket of the user's systemd instance. May be unset, for example after `su`. */
+/**
+ * The variable through which `systemd-run` finds the user's systemd instance. It may be unset, for example after `su`.
+ */
 const runtimeDirVariable = 'XDG_RUNTIME_DIR';
 
 /**
@@ -19,17 +21,18 @@ const optionVariants: readonly (readonly string[])[] = [
 
 export interface SystemdScope {
   /** Command line prefix that runs a command in the scope. */
-  readonly line: readonly string[];
-  /** Environment variables that `systemd-run` needs. The command gets its original values back. */
+  readonly commandPrefix: readonly string[];
+  /** Environment variables that `systemd-run` needs. `commandPrefix` restores their original values for the command. */
   readonly env: Readonly<Record<string, string>>;
   /** The cgroup that contains all agent scopes. Unlike a scope's cgroup, it remains after the last process exits. */
   readonly slice: string;
 }
 
 /**
- * Prepares a systemd scope in which the kernel enforces the limits. Under memory pressure systemd may kill a whole
- * scope, so an agent without its own scope could take down the terminal or the peer. Returns null if the peer does not
- * run under the user's systemd instance, which may stop at logout and take its scopes with it.
+ * Prepares a systemd scope in which the kernel enforces the limits. The scope also protects the terminal and the peer:
+ * under memory pressure, systemd kills whole scopes.
+ * Returns null unless the peer itself runs under the user's systemd instance, because that instance may stop at logout
+ * and kill its scopes.
  */
 export async function prepareSystemdScope(
   limits: ProcessLimits,
@@ -42,7 +45,7 @@ export async function prepareSystemdScope(
   const { memoryBytes } = limits;
   const args = [
     ...['--user', '--scope', '--quiet', '--collect', '--description=An agent of issue-mesh'],
-    `--property=TasksMax=${hardTaskLimit(limits)}`,
+    `--property=TasksMax=${hardThreadLimit(limits)}`,
     ...(memoryBytes === null ? [] : [`--property=MemoryMax=${memoryBytes}`]),
   ];
   const env = { [runtimeDirVariable]: runtimeDir };
@@ -53,13 +56,17 @@ export async function prepareSystemdScope(
     });
     if (trial.failed) continue;
     const slice = dirname(parseCgroup(trial.stdout));
-    return { line: ['systemd-run', ...scopeArgs, ...restoreRuntimeDir(commandEnv[runtimeDirVariable])], env, slice };
+    return {
+      commandPrefix: ['systemd-run', ...scopeArgs, ...buildRestorePrefix(commandEnv[runtimeDirVariable])],
+      env,
+      slice,
+    };
   }
   return null;
 }
 
 /** Returns a prefix that restores the command's own XDG_RUNTIME_DIR after `systemd-run` has used another value. */
-const restoreRuntimeDir = (originalValue: string | undefined): readonly string[] =>
+const buildRestorePrefix = (originalValue: string | undefined): readonly string[] =>
   originalValue === undefined
     ? ['/bin/sh', '-c', `unset ${runtimeDirVariable}; exec "$@"`, 'sh']
     : ['/bin/sh', '-c', `${runtimeDirVariable}=$1; shift; exec "$@"`, 'sh', originalValue];

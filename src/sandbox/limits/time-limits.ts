@@ -6,16 +6,16 @@ import { type OutputStream, type SupervisedCommand, supervise } from '../process
 import { AwakeClock } from './awake-clock.ts';
 
 export interface TimeLimits {
+  /** Maximum total running time. Time in which the PC sleeps does not count. */
   readonly wallMs: number;
   /** Maximum time without a line of output. */
   readonly idleMs: number;
 }
 
+/** How a command with time limits ended: by itself, by an abort (`interrupted`), or by a timeout. */
 export type LimitedExit =
-  | CommandExit
-  | { readonly type: 'interrupted' }
-  | { readonly type: 'over-time' }
-  | { readonly type: 'silent' };
+  /** The command reached `idleMs`. */
+  CommandExit | { readonly type: 'interrupted' } | { readonly type: 'over-time' } | { readonly type: 'silent' };
 
 /** Matches the warning that Node 22 prints at every start because the sandbox sets proxy variables. */
 const proxyWarningPattern = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-warnings /;
@@ -52,10 +52,10 @@ export async function runWithTimeLimits(
   if (signal.aborted) onAbort();
   const timer = setInterval(
     () => {
-      const ranMs = clock.tick();
-      if (isActive()) lastProgressMs = ranMs;
-      if (ranMs >= limits.wallMs) kill({ type: 'over-time' });
-      if (ranMs - lastProgressMs >= limits.idleMs) kill({ type: 'silent' });
+      const elapsedMs = clock.tick();
+      if (isActive()) lastProgressMs = elapsedMs;
+      if (elapsedMs >= limits.wallMs) kill({ type: 'over-time' });
+      if (elapsedMs - lastProgressMs >= limits.idleMs) kill({ type: 'silent' });
     },
     Math.min(limits.idleMs / 4, limits.wallMs / 4, 1_000),
   );

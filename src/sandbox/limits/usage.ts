@@ -3,12 +3,12 @@ import { readOrNull } from '../processes/processes.ts';
 
 export interface ProcessUsage {
   readonly pid: number;
-  readonly parent: number;
-  /** Chosen by the process itself, up to 15 characters. */
+  readonly parentPid: number;
+  /** The process name, up to 15 characters. A process can set any name. */
   readonly name: string;
-  readonly user: number;
-  /** Number of threads, including the main thread. The kernel counts each as a task. */
-  readonly tasks: number;
+  readonly uid: number;
+  /** Number of threads, including the main thread. */
+  readonly threadCount: number;
   /** Anonymous memory, including swap. Excludes file-backed pages. */
   readonly memoryBytes: number;
 }
@@ -27,17 +27,17 @@ export function readProcessUsage(pid: number): ProcessUsage | null {
   if (status === null) return null;
   return {
     pid,
-    parent: parseField(status, 'PPid'),
+    parentPid: parseField(status, 'PPid'),
     name: (/^Name:\t(.*)/m.exec(status)?.[1] ?? '').replaceAll(/[^\x20-\x7e]/g, '?'),
-    user: parseField(status, 'Uid'),
-    tasks: parseField(status, 'Threads'),
+    uid: parseField(status, 'Uid'),
+    threadCount: parseField(status, 'Threads'),
     memoryBytes: 1024 * (parseField(status, 'RssAnon') + parseField(status, 'VmSwap')),
   };
 }
 
 /**
- * Returns the proportional memory (PSS), which divides shared pages between their processes. Slower than `memoryBytes`:
- * up to several milliseconds.
+ * Returns the proportional set size (PSS), which divides shared pages among the processes that use them. The read is
+ * slow: up to several milliseconds.
  */
 export function readProportionalMemory({ pid, memoryBytes }: ProcessUsage): number {
   const rollup = readOrNull(`/proc/${pid}/smaps_rollup`);
@@ -45,44 +45,44 @@ export function readProportionalMemory({ pid, memoryBytes }: ProcessUsage): numb
   return 1024 * (parseField(rollup, 'Pss_Anon') + parseField(rollup, 'SwapPss'));
 }
 
-export const countUserTasks = (user: number): number =>
+export const countUserThreads = (uid: number): number =>
   readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .map((name) => readProcessUsage(Number(name)))
-    .reduce((sum, usage) => sum + (usage?.user === user ? usage.tasks : 0), 0);
+    .reduce((sum, usage) => sum + (usage?.uid === uid ? usage.threadCount : 0), 0);
 
 /** Returns null on systems without /proc/meminfo. */
 export function readSystemMemory(): SystemMemory | null {
   const info = readOrNull('/proc/meminfo');
   if (info === null) return null;
-  const bytes = (name: string): number => 1024 * parseField(info, name);
+  const parseBytes = (name: string): number => 1024 * parseField(info, name);
   // Count the ZFS cache (ARC) as available: it shrinks when processes need memory.
-  const zfs = readOrNull('/proc/spl/kstat/zfs/arcstats') ?? '';
-  const cacheBytes = Math.max(0, parseField(zfs, 'size +\\d+') - parseField(zfs, 'c_min +\\d+'));
+  const arcStats = readOrNull('/proc/spl/kstat/zfs/arcstats') ?? '';
+  const cacheBytes = Math.max(0, parseField(arcStats, 'size +\\d+') - parseField(arcStats, 'c_min +\\d+'));
   return {
-    totalBytes: bytes('MemTotal'),
-    availableBytes: bytes('MemAvailable') + cacheBytes,
-    swapBytes: bytes('SwapTotal'),
-    freeSwapBytes: bytes('SwapFree'),
+    totalBytes: parseBytes('MemTotal'),
+    availableBytes: parseBytes('MemAvailable') + cacheBytes,
+    swapBytes: parseBytes('SwapTotal'),
+    freeSwapBytes: parseBytes('SwapFree'),
   };
 }
 
 /** Out-of-memory counters since boot. */
-export interface MemoryKills {
+export interface OomCounters {
   /** Processes that the OOM killer has killed. */
-  readonly killed: number;
-  /** How often a cgroup hit its memory limit. */
-  readonly limitsReached: number;
+  readonly killCount: number;
+  /** Number of times that the cgroup hit its memory limit. */
+  readonly limitHitCount: number;
 }
 
 /**
- * Reads the OOM counters. The global kill count does not tell whether the PC ran out of memory or a cgroup hit its
- * limit, so this also reads the limit count of `cgroup` and its descendants. The kernel increments that count before it
- * kills, so it is read last.
+ * Reads the system-wide OOM kill count, and how often `cgroup` and its descendants hit a memory limit. Together they
+ * show whether a kill came from a cgroup limit or from a shortage on the whole PC. The limit count is read last,
+ * because the kernel increments it before it kills.
  */
-export function readMemoryKills(cgroup: string): MemoryKills {
-  const killed = parseField(readOrNull('/proc/vmstat') ?? '', 'oom_kill');
-  return { killed, limitsReached: parseField(readOrNull(`/sys/fs/cgroup${cgroup}/memory.events`) ?? '', 'oom') };
+export function readOomCounters(cgroup: string): OomCounters {
+  const killCount = parseField(readOrNull('/proc/vmstat') ?? '', 'oom_kill');
+  return { killCount, limitHitCount: parseField(readOrNull(`/sys/fs/cgroup${cgroup}/memory.events`) ?? '', 'oom') };
 }
 
 /** Parses the cgroup path, such as `/user.slice/user-1000.slice/…`, from the content of `/proc/<pid>/cgroup`. */

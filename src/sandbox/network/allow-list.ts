@@ -7,11 +7,13 @@ export interface NetworkTarget {
 }
 
 /**
- * How a target is allowed. `named`: the user or an executor listed this exact machine, so any address is allowed.
- * `public`: only public internet addresses are allowed. `registry`: one of the user's registries, at any address, also
- * behind the user's proxy.
+ * Says which addresses an allowed target may resolve to.
+ * - `public`: only public internet addresses.
+ * - `named`: any address, because the user or an executor listed this exact machine.
+ * - `registry`: any address, because the target is one of the user's package registries. The user's proxy is used if
+ *   there is one.
  */
-export type Permit = 'named' | 'public' | 'registry';
+export type TargetPermission = 'named' | 'public' | 'registry';
 
 interface AllowListEntry {
   readonly host: string;
@@ -37,7 +39,8 @@ export class AllowList {
     this.#entries = [...entries.flatMap((text) => parseEntry(text) ?? []), ...this.#registries];
   }
 
-  permit({ host, port }: NetworkTarget): Permit | null {
+  /** Returns how the target is allowed, or null if it is denied. */
+  permissionFor({ host, port }: NetworkTarget): TargetPermission | null {
     const matches = this.#entries.filter((entry) => matchesHost(entry, host) && portsOf(entry).includes(port));
     const exactMatches = matches.filter(isSpecificMachine);
     if (exactMatches.length === 0) return matches.length === 0 ? null : 'public';
@@ -66,7 +69,8 @@ const matchesHost = (entry: AllowListEntry, host: string): boolean =>
 const portsOf = ({ port }: AllowListEntry): readonly number[] => (port === null ? defaultPorts : [port]);
 
 /**
- * An entry with a port or an IP address names a specific service. A bare host name points wherever its owner chooses.
+ * Whether the entry names one specific service, by a port or an IP address. A bare host name does not qualify, because
+ * the domain's owner can point it at any address.
  */
 const isSpecificMachine = ({ host, port, isWildcard }: AllowListEntry): boolean =>
   !isWildcard && (port !== null || ipaddr.isValid(host));
@@ -82,16 +86,16 @@ function parseEntry(text: string): AllowListEntry | null {
   return name === null ? null : { host: name, isWildcard, port: port === undefined ? null : Number(port) };
 }
 
-/** Parses `host:port`, as in CONNECT; null if it has another form. */
+/** Parses `host:port`, as in an HTTP CONNECT request. Returns null for any other form. */
 export function parseTarget(authority: string): NetworkTarget | null {
-  const { host: raw, port } = /^(?<host>\[[^\]]*\]|[^:]*):(?<port>\d{1,5})$/.exec(authority)?.groups ?? {};
-  const host = raw === undefined ? null : normalizeHost(raw);
+  const { host: rawHost, port } = /^(?<host>\[[^\]]*\]|[^:]*):(?<port>\d{1,5})$/.exec(authority)?.groups ?? {};
+  const host = rawHost === undefined ? null : normalizeHost(rawHost);
   return host === null || port === undefined || Number(port) > 65_535 ? null : { host, port: Number(port) };
 }
 
 /**
- * Normalizes a host, or returns null if it is invalid. `0x7f.1` connects to 127.0.0.1, so the check must treat it as
- * 127.0.0.1.
+ * Returns the canonical form of a host, or null if the host is invalid. For example, `0x7f.1` becomes `127.0.0.1`, so
+ * an unusual spelling cannot bypass the allow-list.
  */
 export function normalizeHost(text: string): string | null {
   if (text === '' || /[/?#@\\\s]/.test(text)) return null;

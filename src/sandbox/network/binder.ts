@@ -1,6 +1,7 @@
 /**
- * The binder is the only privileged process in a sandbox's network namespace. It keeps the namespace alive, binds
- * sockets in it and passes them to the peer, which serves them. It never reads agent traffic and exits with the peer.
+ * This file is the binder, a helper process that keeps a sandbox's network namespace alive. On request, the binder
+ * binds a socket in the namespace and passes it to the peer, which serves it.
+ * The binder is the only privileged process in the namespace. It never reads agent traffic, and it exits with the peer.
  * It imports only Node built-ins, to start fast.
  */
 import { execFileSync } from 'node:child_process';
@@ -9,13 +10,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 export interface BindRequest {
-  /** `address` adds the address to the loopback interface. */
+  /** `tcp` and `udp` bind a socket. `address` only adds the IP address to the loopback interface. */
   readonly type: 'tcp' | 'udp' | 'address';
   readonly address: string;
   readonly port: number;
 }
 
-export type FromBinder =
+export type BinderMessage =
   | { readonly type: 'ready'; readonly pid: number }
   /** Sent together with the socket handle. */
   | { readonly type: 'socket' }
@@ -29,11 +30,11 @@ async function bind({ type, address, port }: BindRequest): Promise<void> {
   }
   const socket = type === 'tcp' ? createServer().listen(port, address) : createSocket('udp4').bind(port, address);
   await once(socket, 'listening');
-  await new Promise((resolve) => process.send?.({ type: 'socket' } satisfies FromBinder, socket, {}, resolve));
+  await new Promise((resolve) => process.send?.({ type: 'socket' } satisfies BinderMessage, socket, {}, resolve));
   socket.close();
 }
 
-const send = (message: FromBinder): unknown => process.send?.(message);
+const send = (message: BinderMessage): unknown => process.send?.(message);
 
 process.on('message', (request: BindRequest) => {
   bind(request).then(

@@ -4,31 +4,34 @@ import type { DeniedError } from './dial.ts';
 const maxDenials = 50;
 
 /** Tracks the connections that the sandbox denied during one attempt. */
-export class Denials {
+export class DenialTracker {
   readonly #onDenied: OnDenied;
-  readonly #reported = new Set<string>();
-  readonly #blocked = new Set<string>();
+  readonly #reportedTargets = new Set<string>();
+  readonly #blockedHosts = new Set<string>();
 
   constructor(onDenied: OnDenied) {
     this.#onDenied = onDenied;
   }
 
   /** Reports each target only once, because agents retry often. */
-  report(target: string, { message, entry }: DeniedError): void {
-    if (this.#blocked.size < maxDenials) this.#blocked.add(entry);
-    if (this.#reported.has(target) || this.#reported.size >= maxDenials) return;
-    this.#reported.add(target);
+  report(target: string, { message, missingEntry }: DeniedError): void {
+    if (this.#blockedHosts.size < maxDenials) this.#blockedHosts.add(missingEntry);
+    if (this.#reportedTargets.has(target) || this.#reportedTargets.size >= maxDenials) return;
+    this.#reportedTargets.add(target);
     this.#onDenied(
-      `not allowed: the network, ${target}: ${message}; to allow it, add "${entry}" to allowHosts in config.json`,
+      `not allowed: the network, ${target}: ${message}; to allow it, add "${missingEntry}" to allowHosts in config.json`,
     );
   }
 
+  /** Call this when a new command starts. Resets the list of blocked hosts. */
   startCommand(): void {
-    this.#blocked.clear();
+    this.#blockedHosts.clear();
   }
 
-  /** See `Sandbox.blockedHosts`. */
+  /**
+   * Returns the `allowHosts` entries that would have allowed the connections blocked since the last command started.
+   */
   blockedHosts(): readonly string[] {
-    return [...this.#blocked];
+    return [...this.#blockedHosts];
   }
 }

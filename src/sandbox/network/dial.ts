@@ -21,11 +21,11 @@ export class DeniedError extends Error {
   override readonly name = 'DeniedError';
   readonly code = 'denied';
   /** The allow-list entry that would permit the connection. */
-  readonly entry: string;
+  readonly missingEntry: string;
 
-  constructor(message: string, entry: string) {
+  constructor(message: string, missingEntry: string) {
     super(message);
-    this.entry = entry;
+    this.missingEntry = missingEntry;
   }
 }
 
@@ -38,25 +38,25 @@ const connectTimeoutMs = 30_000;
 export const createDialer =
   (allowList: AllowList, lookup: Lookup = systemLookup): Dial =>
   async (target) => {
-    const permit = allowList.permit(target);
-    if (permit === null)
+    const permission = allowList.permissionFor(target);
+    if (permission === null)
       throw new DeniedError(
         'it is not on the allow-list',
         defaultPorts.includes(target.port) ? target.host : formatTarget(target),
       );
-    if (permit === 'named') return connectTo(target, await lookup(target.host));
+    if (permission === 'named') return connectTo(target, await lookup(target.host));
     const upstreamProxy = getProxyForUrl(`${target.port === 80 ? 'http' : 'https'}://${formatTarget(target)}`);
     // If the network has an upstream proxy, let the proxy resolve the name.
     if (upstreamProxy !== '' && isIP(target.host) === 0) return connectViaProxy(new URL(upstreamProxy), target);
-    if (permit === 'registry') return connectTo(target, await lookup(target.host));
-    const publicAddresses = (await lookup(target.host)).filter(({ address }) => isPublic(address));
+    if (permission === 'registry') return connectTo(target, await lookup(target.host));
+    const publicAddresses = (await lookup(target.host)).filter(({ address }) => isPublicAddress(address));
     if (publicAddresses.length === 0)
       throw new DeniedError('its address is one of this PC or its network', formatTarget(target));
     return connectTo(target, publicAddresses);
   };
 
 /** Returns false for loopback, private and other non-public addresses, including their IPv4-mapped forms. */
-export function isPublic(address: string): boolean {
+export function isPublicAddress(address: string): boolean {
   return ipaddr.isValid(address) && ipaddr.process(address).range() === 'unicast';
 }
 
@@ -122,7 +122,7 @@ async function awaitConnection(
     throw error;
   } finally {
     clearTimeout(timer);
-    // The caller adds its own listener before any other event can occur.
+    // Removing the listener is safe: the caller adds its own error listener before any other event can occur.
     pending.off('error', reject);
   }
 }

@@ -7,34 +7,39 @@ import { ForwardProxy, pipeSockets } from './proxy.ts';
 import { serveDns } from './resolver.ts';
 
 export interface GatewayOptions {
-  readonly bubblewrap: string;
+  readonly bubblewrapPath: string;
   /** Creates an allow-list of the default hosts plus the given hosts. */
   readonly createAllowList: (hosts: readonly string[]) => AllowList;
   readonly lookup: Lookup;
   readonly onDenied: (target: string, error: DeniedError) => void;
 }
 
-/** Resolvers also default to this address if there is no resolv.conf. */
+/** Address of the DNS server in the sandbox. DNS clients also default to this address if there is no resolv.conf. */
 export const resolverAddress = '127.0.0.1';
 
-/** Each name and connection uses file descriptors of the peer, and a wildcard entry allows any number of names. */
+/**
+ * Limits that protect the peer's file descriptors. Each host name and connection uses some, and a wildcard entry allows
+ * any number of names.
+ */
 const maxHostNames = 100;
 const maxConnections = 256;
 
-/** The gateway also listens on this port, so that git over SSH gets a denial message with a fix. */
+/**
+ * The gateway also listens on the SSH port, so that it can report a blocked git-over-SSH connection and say how to
+ * allow it.
+ */
 const sshPort = 22;
 
 /**
- * The only exit from an attempt's network, implemented as a transparent proxy. Each allowed name resolves to its own
- * loopback address, where the peer accepts connections and dials the real host. Processes therefore need no proxy
- * settings.
+ * A transparent proxy that is the only way out of a sandbox's network. Each allowed host name resolves to a separate
+ * loopback address. The peer accepts connections there and dials the real host, so processes need no proxy settings.
  */
 export class Gateway {
   readonly namespace: NetworkNamespace;
   readonly #options: GatewayOptions;
-  readonly #closers: (() => void)[] = [];
+  readonly #closeCallbacks: (() => void)[] = [];
   readonly #connections = new Set<Socket>();
-  readonly #addresses = new Map<string, string>();
+  readonly #addressByHost = new Map<string, string>();
   /** Keyed by address and port. Resolves to false if the port could not be opened. */
   readonly #listeners = new Map<string, Promise<boolean>>();
   #allowList: AllowList;
@@ -51,7 +56,7 @@ export class Gateway {
 
   /** @throws SandboxError */
   static async open(options: GatewayOptions): Promise<Gateway> {
-    const gateway = new Gateway(await NetworkNamespace.open(options.bubblewrap), options);
+    const gateway = new Gateway(await NetworkNamespace.open(options.bubblewrapPath), options);
     await gateway.#serveDns();
     return gateway;
   }
@@ -78,16 +83,16 @@ export class Gateway {
   async close(): Promise<void> {
     await this.namespace.close();
     await Promise.allSettled([...this.#listeners.values(), this.#proxyPort]);
-    for (const close of this.#closers.splice(0)) close();
+    for (const close of this.#closeCallbacks.splice(0)) close();
     for (const socket of this.#connections) socket.destroy();
   }
 
   async #serveDns(): Promise<void> {
-    // AppArmor may deny bubblewrap's children the capability for port 53.
+    // Listening may fail: AppArmor can deny bubblewrap's children the capability to bind port 53.
     const socket = await this.namespace.listenUdp(resolverAddress, 53).catch(() => null);
     this.#isTransparent = socket !== null;
     if (socket === null) return;
-    this.#closers.push(() => socket.close());
+    this.#closeCallbacks.push(() => socket.close());
     serveDns(socket, (name) => this.#resolve(name));
   }
 
@@ -97,9 +102,9 @@ export class Gateway {
       this.#options.onDenied(host, new DeniedError('it is not on the allow-list', host));
       return null;
     }
-    if (!this.#addresses.has(host) && this.#addresses.size >= maxHostNames) return null;
-    const address = this.#addresses.get(host) ?? `127.77.0.${this.#addresses.size + 1}`;
-    this.#addresses.set(host, address);
+    if (!this.#addressByHost.has(host) && this.#addressByHost.size >= maxHostNames) return null;
+    const address = this.#addressByHost.get(host) ?? `127.77.0.${this.#addressByHost.size + 1}`;
+    this.#addressByHost.set(host, address);
     await Promise.all([...ports, ...defaultPorts, sshPort].map((port) => this.#forward(address, { host, port })));
     return address;
   }
@@ -160,7 +165,7 @@ export class Gateway {
   }
 
   #accept(server: Server, serve: (client: Socket) => void): void {
-    this.#closers.push(() => server.close());
+    this.#closeCallbacks.push(() => server.close());
     server.on('error', () => {});
     server.on('connection', (client) => {
       client.on('error', () => client.destroy());

@@ -6,15 +6,15 @@ import { fileURLToPath } from 'node:url';
 import { findNodeExecutable } from '../../base/node-executable.ts';
 import { resolveInstalledFile } from '../processes/install-snapshot.ts';
 import { SandboxError } from '../sandbox.ts';
-import type { BindRequest, FromBinder } from './binder.ts';
+import type { BinderMessage, BindRequest } from './binder.ts';
 
 const binderPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './binder.ts' : './binder.js', import.meta.url),
 );
 
 /**
- * Run as uid 0. With any other uid, bubblewrap nests two user namespaces, and the inner one has no privileges over the
- * network. The capabilities apply only within the new namespaces.
+ * Bubblewrap flags that create the namespace. The uid must be 0: otherwise bubblewrap nests two user namespaces, and
+ * the inner one has no privileges over the network. The capabilities apply only within the new namespaces.
  */
 const namespaceFlags = [
   ...['--unshare-user', '--unshare-net', '--uid', '0', '--gid', '0', '--dev-bind', '/', '/', '--chdir', '/'],
@@ -22,12 +22,13 @@ const namespaceFlags = [
 ];
 
 /**
- * A network namespace with only a loopback interface. All commands of an attempt share it, and the peer listens in it.
+ * A network namespace with only a loopback interface, shared by all commands of an attempt. A helper process, the
+ * binder, opens listening sockets in the namespace and passes them to the peer.
  */
 export class NetworkNamespace {
   readonly #binder: ChildProcess;
   readonly #pid: number;
-  /** The binder handles one request at a time. */
+  /** Serializes requests, because the binder handles one at a time. */
   #queue: Promise<unknown> = Promise.resolve();
 
   private constructor(binder: ChildProcess, pid: number) {
@@ -36,9 +37,9 @@ export class NetworkNamespace {
   }
 
   /** @throws SandboxError with bubblewrap's stderr. */
-  static async open(bubblewrap: string): Promise<NetworkNamespace> {
+  static async open(bubblewrapPath: string): Promise<NetworkNamespace> {
     const binder = spawn(
-      bubblewrap,
+      bubblewrapPath,
       [...namespaceFlags, '--', findNodeExecutable(), resolveInstalledFile(binderPath)],
       {
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
@@ -48,12 +49,12 @@ export class NetworkNamespace {
       },
     );
     const stderr = binder.stderr === null ? '' : text(binder.stderr).catch(() => '');
-    const ready = await new Promise<FromBinder | null>((resolve) => {
-      binder.once('message', (message: FromBinder) => resolve(message));
+    const firstMessage = await new Promise<BinderMessage | null>((resolve) => {
+      binder.once('message', (message: BinderMessage) => resolve(message));
       binder.on('error', () => resolve(null)).once('exit', () => resolve(null));
     });
-    if (ready?.type === 'ready') return new NetworkNamespace(binder, ready.pid);
-    throw new SandboxError((await stderr).trim() || `${bubblewrap} does not start`);
+    if (firstMessage?.type === 'ready') return new NetworkNamespace(binder, firstMessage.pid);
+    throw new SandboxError((await stderr).trim() || `${bubblewrapPath} does not start`);
   }
 
   get isOpen(): boolean {
@@ -96,18 +97,18 @@ export class NetworkNamespace {
   async #exchange(request: BindRequest): Promise<unknown> {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     let socket: unknown;
-    const onMessage = (message: FromBinder, handle: unknown): void => {
+    const onMessage = (message: BinderMessage, handle: unknown): void => {
       if (message.type !== 'done') socket = handle;
       else if (message.error === null) resolve(socket);
       else reject(new SandboxError(message.error));
     };
-    const onEnd = (): void => reject(new SandboxError("the sandbox's network has ended"));
-    this.#binder.on('message', onMessage).once('disconnect', onEnd);
-    this.#binder.send(request, (error) => error !== null && onEnd());
+    const onDisconnect = (): void => reject(new SandboxError("the sandbox's network has ended"));
+    this.#binder.on('message', onMessage).once('disconnect', onDisconnect);
+    this.#binder.send(request, (error) => error !== null && onDisconnect());
     try {
       return await promise;
     } finally {
-      this.#binder.off('message', onMessage).off('disconnect', onEnd);
+      this.#binder.off('message', onMessage).off('disconnect', onDisconnect);
     }
   }
 }

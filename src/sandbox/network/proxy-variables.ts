@@ -14,7 +14,7 @@ export const proxyVariables = (url: string): Readonly<Record<string, string>> =>
 });
 
 /** Returns proxy variables for the build tools that ignore the standard variables. */
-export function buildToolVariables(url: string): Readonly<Record<string, string>> {
+export function proxyVariablesForBuildTools(url: string): Readonly<Record<string, string>> {
   const { hostname, port } = new URL(url);
   const javaOptions = ['http', 'https'].map(
     (scheme) => `-D${scheme}.proxyHost=${hostname} -D${scheme}.proxyPort=${port}`,

@@ -14,7 +14,10 @@ import { type NetworkTarget, normalizeHost, parseTarget } from './allow-list.ts'
 import { DeniedError, type Dial } from './dial.ts';
 
 export interface ProxyOptions {
-  /** Returns the dial function, and thus the allow-list, for a request's `Proxy-Authorization` header. */
+  /**
+   * Returns the dial function for a request. The `Proxy-Authorization` header selects which allow-list the function
+   * enforces.
+   */
   readonly dialFor: (authorization: string | undefined) => Dial;
   readonly onDenied: (target: NetworkTarget, error: DeniedError) => void;
 }
@@ -151,7 +154,8 @@ function endToEndHeaders(headers: IncomingHttpHeaders): IncomingHttpHeaders {
 }
 
 /**
- * Keeps a body of unknown length chunked for every method. For a DELETE, Node would otherwise send it without framing.
+ * Returns the header that keeps a chunked request body chunked. Without it, Node would send the body of a DELETE
+ * request with no framing.
  */
 const framingHeaders = (headers: IncomingHttpHeaders): IncomingHttpHeaders =>
   headers['transfer-encoding'] === undefined ? {} : { 'transfer-encoding': 'chunked' };

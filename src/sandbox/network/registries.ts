@@ -30,7 +30,7 @@ export const defaultRegistryHosts: readonly string[] = [
   'plugins-artifacts.gradle.org',
   // Packagist
   'repo.packagist.org',
-  // Hex: packages, and Hex itself
+  // Hex: the packages, and the Hex client
   'repo.hex.pm',
   'builds.hex.pm',
   // NuGet

@@ -13,7 +13,7 @@ export function serveDns(socket: Socket, resolve: ResolveHost): void {
   socket.on('error', () => {});
   socket.on('message', (query, { address, port }) => {
     buildResponse(query, resolve)
-      .then((answer) => socket.send(answer, port, address))
+      .then((response) => socket.send(response, port, address))
       // A malformed query gets no answer.
       .catch(() => {});
   });
@@ -25,12 +25,12 @@ async function buildResponse(query: Buffer, resolve: ResolveHost): Promise<Buffe
   const name = question.name.toLowerCase();
   const isAddressQuery = question.type === 'A' || question.type === 'AAAA';
   const address = isAddressQuery && hostNamePattern.test(name) ? await resolve(name) : null;
-  const answer: Packet = {
+  const response: Packet = {
     type: 'response',
     id,
     flags: RECURSION_DESIRED | RECURSION_AVAILABLE | (address === null ? nameErrorCode : 0),
     questions: [question],
     answers: address !== null && question.type === 'A' ? [{ type: 'A', name: question.name, data: address }] : [],
   };
-  return encode(answer);
+  return encode(response);
 }

@@ -1,8 +1,8 @@
 import { run } from '../../base/run.ts';
 
 /**
- * Sets the Docker Compose project name. The default is the clone's folder name or the name in the repository's Compose
- * file, which could collide with the user's own containers, such as a database.
+ * The variable that sets the Docker Compose project name. Each attempt gets a unique name. Compose's default name comes
+ * from the folder or the Compose file, and could collide with the user's own containers.
  */
 export const ComposeProjectVariable = 'COMPOSE_PROJECT_NAME';
 
@@ -12,16 +12,16 @@ const projectLabel = 'com.docker.compose.project';
 const projectNamePrefix = 'issue-mesh-';
 
 /**
- * Returns the Compose project name of an attempt. The first two parts of a process tag identify the peer's home and the
- * attempt.
+ * Returns the Compose project name of an attempt. A process tag is the dot-separated id that an attempt's processes
+ * carry. Its first two parts identify the peer's state folder and the attempt.
  */
 export const composeProjectName = (processTag: string): string =>
   `${projectNamePrefix}${processTag.split('.').slice(0, 2).join('-')}`;
 
-/** Both CLIs accept the same commands. */
+/** Docker and Podman accept the same commands. */
 const containerClis = ['docker', 'podman'];
 
-/** These commands return immediately unless the container daemon hangs. */
+/** Timeout of a Docker or Podman command. The commands return quickly unless the container daemon hangs. */
 const commandTimeoutMs = 60_000;
 
 const resourceCommands = [
@@ -32,8 +32,8 @@ const resourceCommands = [
 
 /** Removes the containers, networks and volumes of a Compose project. Returns how many there were. */
 export async function removeComposeProject(project: string): Promise<number> {
-  const removed = await Promise.all(containerClis.map((cli) => removeResources(cli, project)));
-  return removed.reduce((sum, count) => sum + count, 0);
+  const removedCounts = await Promise.all(containerClis.map((cli) => removeResources(cli, project)));
+  return removedCounts.reduce((sum, count) => sum + count, 0);
 }
 
 /** Removes the Compose projects of all attempts whose process tags start with `tagPrefix`. */

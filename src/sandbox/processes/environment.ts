@@ -14,7 +14,7 @@ export const certificateVariables: readonly string[] = [
   'AWS_CA_BUNDLE',
 ];
 const proxyVariablePattern = /^(?:https?|all|no)_proxy$/i;
-/** These addresses must bypass any proxy, because the peer serves the agent's model API on them. */
+/** Loopback addresses must bypass any proxy, because the peer serves the agent's model API there. */
 const loopbackHosts = '127.0.0.1,localhost,::1';
 
 const isInherited = (name: string): boolean =>
@@ -24,18 +24,18 @@ const isInherited = (name: string): boolean =>
   proxyVariablePattern.test(name);
 
 /** Builds the environment for processes in an agent's clone from an allow-list. */
-export function agentEnvironment(
-  tmp: string,
+export function buildAgentEnvironment(
+  tmpDir: string,
   parentEnv: Readonly<Record<string, string | undefined>> = process.env,
 ): Record<string, string> {
-  const inherited = Object.entries(parentEnv).flatMap(([name, value]) =>
+  const inheritedEntries = Object.entries(parentEnv).flatMap(([name, value]) =>
     value !== undefined && isInherited(name) ? [[name, value] as const] : [],
   );
-  const inheritedEnv: Readonly<Record<string, string>> = Object.fromEntries(inherited);
-  const hasProxy = inherited.some(([name]) => proxyVariablePattern.test(name));
+  const inheritedEnv: Readonly<Record<string, string>> = Object.fromEntries(inheritedEntries);
+  const hasProxy = inheritedEntries.some(([name]) => proxyVariablePattern.test(name));
   const noProxy = [inheritedEnv.no_proxy ?? inheritedEnv.NO_PROXY, loopbackHosts].filter(Boolean).join(',');
-  // Git must not prompt, because nobody can answer. Use file-based refs, because the peer reads the branches of
-  // repositories that agents clone.
+  // Git must not prompt, because nobody can answer. Git must store refs as files, because the peer reads the branches
+  // of the repositories that agents clone.
   const gitEnv = { GIT_TERMINAL_PROMPT: '0', GIT_DEFAULT_REF_FORMAT: 'files' };
-  return { ...inheritedEnv, ...(hasProxy && { no_proxy: noProxy, NO_PROXY: noProxy }), TMPDIR: tmp, ...gitEnv };
+  return { ...inheritedEnv, ...(hasProxy && { no_proxy: noProxy, NO_PROXY: noProxy }), TMPDIR: tmpDir, ...gitEnv };
 }

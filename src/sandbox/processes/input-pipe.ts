@@ -5,9 +5,9 @@ import { run } from '../../base/run.ts';
 
 /** A named pipe that serves as the stdin of a supervised command, so that the peer can write to it while it runs. */
 export interface InputPipe {
-  /** Pass this as the command's `stdin`. It can be opened only once. */
+  /** Path of the pipe, to pass as the command's `stdin`. The pipe can be opened only once. */
   readonly path: string;
-  /** Ignored after `end`. */
+  /** Writes to the command's stdin. Does nothing after `end`. */
   write(text: string): void;
   /** Flushes the written text, then signals EOF. */
   end(): void;

@@ -12,14 +12,15 @@ let snapshotDir: string | null = null;
 
 /**
  * Snapshots the installed issue-mesh files into `folder` for the lifetime of the process. A peer loads modules and
- * starts scripts on demand, and an update may replace or remove them at any time.
+ * starts scripts on demand, and an update may replace or remove those files at any time.
  */
 export async function snapshotInstalledFiles(folder: string): Promise<void> {
   if (!isBuilt || snapshotDir !== null) return;
   try {
     snapshotDir = await createSnapshot(folder);
   } catch {
-    // The disk may be full. Continue without a snapshot: only an update during this run can then harm the peer.
+    // The disk may be full. Continue without a snapshot, which is needed only if issue-mesh is updated while the peer
+    // runs.
     return rm(folder, { recursive: true, force: true });
   }
   registerSnapshotLoader(snapshotDir);
@@ -30,10 +31,10 @@ async function createSnapshot(folder: string): Promise<string> {
   for (const file of await readdir(installDir, { recursive: true, withFileTypes: true })) {
     if (!file.isFile()) continue;
     const path = join(file.parentPath, file.name);
-    const copy = join(distDir, relative(installDir, path));
-    await mkdir(dirname(copy), { recursive: true });
+    const snapshotPath = join(distDir, relative(installDir, path));
+    await mkdir(dirname(snapshotPath), { recursive: true });
     // Prefer a hard link, which takes no space. Fall back to a copy across disks or for files of another owner.
-    await link(path, copy).catch(() => copyFile(path, copy));
+    await link(path, snapshotPath).catch(() => copyFile(path, snapshotPath));
   }
   // package.json marks the files as ES modules.
   await copyFile(join(installDir, '..', 'package.json'), join(folder, 'package.json'));
@@ -42,9 +43,9 @@ async function createSnapshot(folder: string): Promise<string> {
 
 /** Maps the original path of an installed file or folder to its snapshot, if there is one. */
 export function resolveInstalledFile(path: string): string {
-  const copy = snapshotDir === null ? path : join(snapshotDir, relative(installDir, path));
-  // The peer's temporary files may be deleted while it runs.
-  return existsSync(copy) ? copy : path;
+  const snapshotPath = snapshotDir === null ? path : join(snapshotDir, relative(installDir, path));
+  // Fall back to the original: the snapshot is in a temporary folder, which may be deleted while the peer runs.
+  return existsSync(snapshotPath) ? snapshotPath : path;
 }
 
 /**

@@ -18,7 +18,7 @@ const inhibitors: readonly (readonly [file: string, ...args: string[]])[] = [
  */
 export function keepAwake(onUnsupported: () => void): () => void {
   let isActive = true;
-  let input: Writable | null = null;
+  let inhibitorStdin: Writable | null = null;
   const tryInhibitors = ([inhibitor, ...fallbacks]: typeof inhibitors): void => {
     if (!isActive) return;
     if (inhibitor === undefined) return onUnsupported();
@@ -27,17 +27,17 @@ export function keepAwake(onUnsupported: () => void): () => void {
       stdio: ['pipe', 'ignore', 'ignore'],
       // Pass no secrets: any process of this user can read this environment.
       env: { PATH: process.env.PATH },
-      // Ctrl-C must not kill the inhibitor, because the peer first hands over its work.
+      // Ctrl-C must not kill the inhibitor: the PC must stay awake while the peer hands over its work and shuts down.
       detached: true,
     });
-    input = child.stdin;
+    inhibitorStdin = child.stdin;
     // Ignore EPIPE if the inhibitor exits early. The exit handler deals with that.
-    input.on('error', () => {});
+    inhibitorStdin.on('error', () => {});
     child.once('error', () => tryInhibitors(fallbacks)).once('exit', () => tryInhibitors(fallbacks));
   };
   tryInhibitors(inhibitors);
   return () => {
     isActive = false;
-    input?.end();
+    inhibitorStdin?.end();
   };
 }

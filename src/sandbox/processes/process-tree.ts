@@ -1,40 +1,46 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listProcesses, type ProcessInfo, sendSignal } from './processes.ts';
 
-/** If processes remain once the backoff in `kill` reaches this delay, assume that they keep forking. */
+/**
+ * `kill` retries with a growing delay. If processes are still alive when the delay reaches this value, `kill` assumes a
+ * fork bomb.
+ */
 const forkBombThresholdMs = 40;
 
 /**
- * Tracks all processes that a run has started. A process belongs to the run if its environment contains the run's
- * process tag, or if its parent, process group or session belongs to the run. A child that clears its environment is
- * found by its parent, and an orphan by its tag. Members are remembered between scans. A process escapes only if it
- * clears its environment, starts a new session and loses its parent, all between two scans. Only a PID namespace
- * prevents that.
+ * Tracks all processes that one run of a command has started, called the members of the tree.
+ * A process is a member if its environment contains the run's id (the process tag), or if its parent, process group or
+ * session belongs to a member. Members are remembered between scans.
+ * A process can escape only by clearing its environment, starting a new session and losing its parent, all between two
+ * scans. Only a PID namespace prevents that.
  */
 export class ProcessTree {
   readonly #processTag: string;
-  readonly #list: typeof listProcesses;
+  readonly #listProcesses: typeof listProcesses;
   /** Start time by pid, for all members and for exited members whose pid cannot be reused yet. */
   readonly #startTimes = new Map<number, string>();
-  /** Pids that were unused in the last scan. A single scan is not conclusive: see `kill`. */
+  /**
+   * Pids of members that the last scan did not see. A pid is dropped only after two such scans, because one scan can
+   * miss a newly forked child.
+   */
   #unusedPids: ReadonlySet<number> = new Set();
 
   /** `processTag` may be a prefix. All runs whose tags start with it then form one tree. */
   constructor(processTag: string, list = listProcesses) {
     this.#processTag = processTag;
-    this.#list = list;
+    this.#listProcesses = list;
   }
 
   /** Returns the pids of the live members. */
   scan(): readonly number[] {
-    const processes = new Map(this.#list(this.#processTag).map((info) => [info.pid, info]));
+    const processes = new Map(this.#listProcesses(this.#processTag).map((info) => [info.pid, info]));
     const members = new Set<number>();
     for (let hasGrown = true; hasGrown; ) {
       hasGrown = false;
       for (const info of processes.values()) {
         if (info.pid === process.pid || members.has(info.pid) || !this.#belongsToRun(info, processes)) continue;
         members.add(info.pid);
-        this.#startTimes.set(info.pid, info.started);
+        this.#startTimes.set(info.pid, info.startTime);
         hasGrown = true;
       }
     }
@@ -44,42 +50,43 @@ export class ProcessTree {
 
   /** Drops pids that were reused or are free for reuse, so that unrelated processes are not mistaken for members. */
   #pruneUnusedPids(processes: readonly ProcessInfo[]): void {
-    for (const { pid, started } of processes) if (this.#startTimes.get(pid) !== started) this.#startTimes.delete(pid);
-    const used = new Set(processes.flatMap(({ pid, group, session }) => [pid, group, session]));
-    const unused = [...this.#startTimes.keys()].filter((pid) => !used.has(pid));
-    for (const pid of unused) if (this.#unusedPids.has(pid)) this.#startTimes.delete(pid);
-    this.#unusedPids = new Set(unused);
+    for (const { pid, startTime } of processes)
+      if (this.#startTimes.get(pid) !== startTime) this.#startTimes.delete(pid);
+    const usedPids = new Set(processes.flatMap(({ pid, groupId, sessionId }) => [pid, groupId, sessionId]));
+    const unusedPids = [...this.#startTimes.keys()].filter((pid) => !usedPids.has(pid));
+    for (const pid of unusedPids) if (this.#unusedPids.has(pid)) this.#startTimes.delete(pid);
+    this.#unusedPids = new Set(unusedPids);
   }
 
   /** Kills all members and resolves when none is left. */
   async kill(): Promise<void> {
     let emptyScans = 0;
-    const stopped = new Set<number>();
+    const suspendedPids = new Set<number>();
     // Require two empty scans: a process that forks and exits during a scan hides its child from that scan.
     for (let pauseMs = 5; emptyScans < 2; pauseMs = Math.min(2 * pauseMs, 200)) {
-      const alive = this.scan();
-      emptyScans = alive.length === 0 ? emptyScans + 1 : 0;
-      // A fork bomb can outrun SIGKILL. In that case, first stop all processes until no new ones appear.
-      const running = alive.filter((pid) => !stopped.has(pid));
-      const isForking = pauseMs >= forkBombThresholdMs && running.length > 0;
-      for (const pid of isForking ? running : alive) sendSignal(pid, isForking ? 'SIGSTOP' : 'SIGKILL');
-      stopped.clear();
-      if (isForking) for (const pid of alive) stopped.add(pid);
-      if (alive.length > 0) await sleep(isForking ? 0 : pauseMs);
+      const livePids = this.scan();
+      emptyScans = livePids.length === 0 ? emptyScans + 1 : 0;
+      // A fork bomb can outrun SIGKILL. In that case, first suspend all processes until no new ones appear.
+      const runningPids = livePids.filter((pid) => !suspendedPids.has(pid));
+      const isForking = pauseMs >= forkBombThresholdMs && runningPids.length > 0;
+      for (const pid of isForking ? runningPids : livePids) sendSignal(pid, isForking ? 'SIGSTOP' : 'SIGKILL');
+      suspendedPids.clear();
+      if (isForking) for (const pid of livePids) suspendedPids.add(pid);
+      if (livePids.length > 0) await sleep(isForking ? 0 : pauseMs);
     }
   }
 
   #belongsToRun(info: ProcessInfo, processes: ReadonlyMap<number, ProcessInfo>): boolean {
-    if (info.isTagged || this.#startTimes.get(info.pid) === info.started) return true;
+    if (info.isTagged || this.#startTimes.get(info.pid) === info.startTime) return true;
     return (
       this.#isMember(info.ppid, processes) ||
-      this.#isLedByMember(info.group, processes) ||
-      this.#isLedByMember(info.session, processes)
+      this.#isLedByMember(info.groupId, processes) ||
+      this.#isLedByMember(info.sessionId, processes)
     );
   }
 
   #isMember(pid: number, processes: ReadonlyMap<number, ProcessInfo>): boolean {
-    const started = processes.get(pid)?.started;
+    const started = processes.get(pid)?.startTime;
     return started !== undefined && this.#startTimes.get(pid) === started;
   }
 
@@ -87,8 +94,8 @@ export class ProcessTree {
    * Whether a member leads this process group or session, whose id is the leader's pid. The system does not reuse that
    * pid while the group or session exists, so the id still identifies the member after it has exited.
    */
-  #isLedByMember(leader: number | null, processes: ReadonlyMap<number, ProcessInfo>): boolean {
-    if (leader === null || !this.#startTimes.has(leader)) return false;
-    return !processes.has(leader) || this.#isMember(leader, processes);
+  #isLedByMember(leaderPid: number | null, processes: ReadonlyMap<number, ProcessInfo>): boolean {
+    if (leaderPid === null || !this.#startTimes.has(leaderPid)) return false;
+    return !processes.has(leaderPid) || this.#isMember(leaderPid, processes);
   }
 }

@@ -3,19 +3,19 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { isLinux } from '../../base/systems/linux.ts';
 
 /**
- * Holds the process tag in the environment of every process that a run starts. The tag identifies the home folder and
- * the run.
+ * The environment variable that holds the process tag. The tag is an id that all processes of one run of a command
+ * inherit, so that the peer can find and kill them.
  */
 export const ProcessTagVariable = 'ISSUE_MESH_RUN';
 
 export interface ProcessInfo {
   readonly pid: number;
   readonly ppid: number;
-  readonly group: number;
+  readonly groupId: number;
   /** Session id, or null if the system does not provide it cheaply. */
-  readonly session: number | null;
+  readonly sessionId: number | null;
   /** Start time. Distinguishes the process from a later process with the same pid. */
-  readonly started: string;
+  readonly startTime: string;
   /** Whether the process's environment contains the process tag. */
   readonly isTagged: boolean;
 }
@@ -46,9 +46,9 @@ export function parseStat(stat: string): Omit<ProcessInfo, 'isTagged'> | null {
   return {
     pid: Number.parseInt(stat, 10),
     ppid: Number(ppid),
-    group: Number(group),
-    session: Number(session),
-    started: laterFields[15] ?? '',
+    groupId: Number(group),
+    sessionId: Number(session),
+    startTime: laterFields[15] ?? '',
   };
 }
 
@@ -74,9 +74,9 @@ function listFromPs(processTag: string): readonly ProcessInfo[] {
 
 export function parsePs(table: string): readonly Omit<ProcessInfo, 'isTagged'>[] {
   return table.split('\n').flatMap((line) => {
-    const [, pid, ppid, group, state, started] = /^\s*(\d+)\s+(\d+)\s+(\d+)\s+(\S+)\s+(.*\S)/.exec(line) ?? [];
-    if (pid === undefined || started === undefined || state === undefined || state.startsWith('Z')) return [];
-    return [{ pid: Number(pid), ppid: Number(ppid), group: Number(group), session: null, started }];
+    const [, pid, ppid, group, state, startTime] = /^\s*(\d+)\s+(\d+)\s+(\d+)\s+(\S+)\s+(.*\S)/.exec(line) ?? [];
+    if (pid === undefined || startTime === undefined || state === undefined || state.startsWith('Z')) return [];
+    return [{ pid: Number(pid), ppid: Number(ppid), groupId: Number(group), sessionId: null, startTime }];
   });
 }
 
@@ -89,11 +89,9 @@ export function readOrNull(path: string): string | null {
   }
 }
 
-/**
- * Sends a signal and ignores errors: the process may have exited, or we may lack permission. The next scan shows which.
- */
-export function sendSignal(pid: number, name: NodeJS.Signals): void {
+/** Sends a signal and ignores errors: the process may have exited, or may belong to another user. */
+export function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {
-    process.kill(pid, name);
+    process.kill(pid, signal);
   } catch {}
 }

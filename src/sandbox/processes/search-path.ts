@@ -3,7 +3,7 @@ import { isAbsolute, resolve } from 'node:path';
 
 /**
  * Returns the first executable with this name in the folders, or null. An absolute `name` is used as is. Relative
- * folders are skipped, because they depend on the working directory of the later call.
+ * folders are skipped, because the executable may be started from another working directory.
  */
 export async function findExecutable(folders: readonly string[], name: string): Promise<string | null> {
   for (const folder of folders.filter(isAbsolute)) {

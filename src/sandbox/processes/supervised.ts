@@ -17,21 +17,28 @@ import { ComposeProjectVariable, composeProjectName } from './containers.ts';
 import type { CommandExit } from './exit.ts';
 import { resolveInstalledFile } from './install-snapshot.ts';
 import { ProcessTree } from './process-tree.ts';
-import type { FromSupervisor, ToSupervisor } from './supervisor.ts';
+import type { SupervisorMessage, SupervisorRequest } from './supervisor.ts';
 
+/**
+ * A command to run under a supervisor: a helper process that enforces limits and kills everything that the command
+ * started.
+ */
 export interface SupervisedCommand {
   readonly file: string;
   readonly args: readonly string[];
   readonly cwd: string;
-  /** The complete environment. The process tag is added to it. */
+  /** The complete environment of the command. The supervisor adds `processTag` to it. */
   readonly env: Readonly<Record<string, string>>;
-  /** The process tag: an unguessable id of the run. When the run ends, every process that carries it is killed. */
-  readonly mark: string;
+  /**
+   * An unguessable id that all processes of the command inherit in their environment. When the command ends, every
+   * process that carries the id is killed.
+   */
+  readonly processTag: string;
   /** Path of the file or named pipe to use as stdin. */
   readonly stdin: string;
   /** The host paths that the command's sandbox exposes. */
-  readonly visible?: readonly string[];
-  /** Default: none. */
+  readonly visiblePaths?: readonly string[];
+  /** Resource limits. By default there are none. */
   readonly limits?: ProcessLimits;
   /**
    * If true and the command succeeds, its background processes keep running. The caller must kill them by process tag.
@@ -42,7 +49,10 @@ export interface SupervisedCommand {
 export type OutputStream = 'stdout' | 'stderr';
 
 export interface SupervisedProcess {
-  /** Resolves when all processes except permitted servers have exited and all output has been delivered. */
+  /**
+   * Resolves when all processes have exited and all output has been delivered. Does not wait for the background
+   * processes that `mayLeaveServers` allows.
+   */
   readonly done: Promise<CommandExit>;
   /** Kills the whole process tree and waits for `done`. */
   kill(): Promise<void>;
@@ -56,7 +66,7 @@ const supervisorPath = fileURLToPath(
 interface IdleSupervisor {
   readonly supervisor: ChildProcess;
   /** Resolves with a reason once the supervisor has exited or failed to start, and its last message has arrived. */
-  readonly ended: Promise<string>;
+  readonly exitReason: Promise<string>;
   readonly stdout: Socket;
   readonly stderr: Socket;
 }
@@ -65,8 +75,8 @@ let preparedSupervisor: Promise<IdleSupervisor> | null = null;
 let pipesFolder: string | null = null;
 
 /**
- * Sets the folder for output pipes. TMPDIR is unsuitable, because the system may remove it while a peer runs. A peer
- * also empties its own temporary folder at each start.
+ * Sets the folder for the named pipes that carry command output. The default, TMPDIR, is unsuitable for a long-running
+ * peer, because the system may remove it.
  */
 export function setPipesFolder(folder: string): void {
   pipesFolder = folder;
@@ -79,10 +89,10 @@ export function prepareSupervisor(): void {
   preparedSupervisor.catch(() => {});
 }
 
-/** Stops the supervisor from `prepareSupervisor` if no command has used it. */
+/** Stops the supervisor that `prepareSupervisor` started, if no command has used it. */
 export async function stopPreparedSupervisor(): Promise<void> {
-  const unused = await takePrepared();
-  if (unused !== null) stopIdleSupervisor(unused);
+  const idleSupervisor = await takePreparedSupervisor();
+  if (idleSupervisor !== null) stopIdleSupervisor(idleSupervisor);
 }
 
 function stopIdleSupervisor({ supervisor, stdout, stderr }: IdleSupervisor): void {
@@ -91,31 +101,31 @@ function stopIdleSupervisor({ supervisor, stdout, stderr }: IdleSupervisor): voi
 }
 
 /** Takes the prepared supervisor. Returns null if there is none or if it has exited. */
-async function takePrepared(): Promise<IdleSupervisor | null> {
+async function takePreparedSupervisor(): Promise<IdleSupervisor | null> {
   const prepared = preparedSupervisor;
   preparedSupervisor = null;
-  const idle = (await prepared?.catch(() => null)) ?? null;
-  if (idle === null) return null;
-  const { connected, exitCode, signalCode } = idle.supervisor;
-  if (connected && exitCode === null && signalCode === null) return idle;
-  stopIdleSupervisor(idle);
+  const idleSupervisor = (await prepared?.catch(() => null)) ?? null;
+  if (idleSupervisor === null) return null;
+  const { connected, exitCode, signalCode } = idleSupervisor.supervisor;
+  if (connected && exitCode === null && signalCode === null) return idleSupervisor;
+  stopIdleSupervisor(idleSupervisor);
   return null;
 }
 
 async function startSupervisor(): Promise<IdleSupervisor> {
   const execPath = findNodeExecutable();
   assertExecutableExists('Node', execPath);
-  const parent = pipesFolder ?? tmpdir();
-  await mkdir(parent, { recursive: true, mode: 0o700 });
-  const folder = await mkdtemp(join(parent, 'output-'));
+  const parentDir = pipesFolder ?? tmpdir();
+  await mkdir(parentDir, { recursive: true, mode: 0o700 });
+  const folder = await mkdtemp(join(parentDir, 'output-'));
   try {
-    const out = join(folder, 'stdout');
-    const err = join(folder, 'stderr');
-    await makePipes(out, err);
-    const [stdout, toStdout] = openPipe(out);
-    const [stderr, toStderr] = openPipe(err);
+    const stdoutPath = join(folder, 'stdout');
+    const stderrPath = join(folder, 'stderr');
+    await makePipes(stdoutPath, stderrPath);
+    const [stdout, stdoutWriteFd] = openPipe(stdoutPath);
+    const [stderr, stderrWriteFd] = openPipe(stderrPath);
     const supervisor = fork(resolveInstalledFile(supervisorPath), [], {
-      stdio: ['ignore', toStdout, toStderr, 'ipc'],
+      stdio: ['ignore', stdoutWriteFd, stderrWriteFd, 'ipc'],
       // Pass an empty environment: any process that the agent starts can read its supervisor's environment.
       env: {},
       execPath,
@@ -124,9 +134,9 @@ async function startSupervisor(): Promise<IdleSupervisor> {
       detached: true,
     });
     // Subscribe now, because the supervisor may exit before this function returns.
-    const ended = awaitSupervisorExit(supervisor);
-    for (const fd of [toStdout, toStderr]) closeSync(fd);
-    return { supervisor, ended, stdout, stderr };
+    const exitReason = awaitSupervisorExit(supervisor);
+    for (const fd of [stdoutWriteFd, stderrWriteFd]) closeSync(fd);
+    return { supervisor, exitReason, stdout, stderr };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
@@ -143,18 +153,18 @@ export async function supervise(
   const { limits = null } = command;
   assertExecutableExists(basename(command.file), command.file);
   const scope = limits && (await prepareSystemdScope(limits, command.env));
-  const { supervisor, ended, stdout, stderr } = (await takePrepared()) ?? (await startSupervisor());
+  const { supervisor, exitReason, stdout, stderr } = (await takePreparedSupervisor()) ?? (await startSupervisor());
   const drainFunctions = [
     readLines(stdout, (line) => onLine(line, 'stdout')),
     readLines(stderr, (line) => onLine(line, 'stderr')),
   ];
-  const outcome = awaitOutcome(supervisor, ended, command.mark);
+  const outcome = awaitOutcome(supervisor, exitReason, command.processTag);
   send(supervisor, {
     type: 'start',
-    line: [...(scope?.line ?? []), command.file, ...command.args],
-    env: { [ComposeProjectVariable]: composeProjectName(command.mark), ...command.env, ...scope?.env },
+    line: [...(scope?.commandPrefix ?? []), command.file, ...command.args],
+    env: { [ComposeProjectVariable]: composeProjectName(command.processTag), ...command.env, ...scope?.env },
     cwd: command.cwd,
-    mark: command.mark,
+    mark: command.processTag,
     stdin: command.stdin,
     limits,
     slice: scope?.slice ?? null,
@@ -183,17 +193,17 @@ export function assertExecutableExists(name: string, file: string): void {
   throw new HostFaultError({ code: 'no-executor', fixes: [fix] }, `${name} is gone from this PC: ${fix}`);
 }
 
-function awaitOutcome(supervisor: ChildProcess, ended: Promise<string>, processTag: string): Promise<CommandExit> {
+function awaitOutcome(supervisor: ChildProcess, exitReason: Promise<string>, processTag: string): Promise<CommandExit> {
   let exit: CommandExit | null = null;
   let isTreeEmpty = false;
   const { promise: exitWithServers, resolve } = Promise.withResolvers<CommandExit>();
-  supervisor.on('message', (message: FromSupervisor) => {
+  supervisor.on('message', (message: SupervisorMessage) => {
     if (message.type === 'empty') isTreeEmpty = true;
     else exit = message;
     if (message.type === 'exited' && message.hasLeftServers) resolve(message);
   });
-  const exitAfterCleanup = ended.then(async (reason): Promise<CommandExit> => {
-    // If the supervisor itself was killed, the peer kills the tree.
+  const exitAfterCleanup = exitReason.then(async (reason): Promise<CommandExit> => {
+    // The supervisor was killed before it could clean up, so kill the remaining processes here.
     if (!isTreeEmpty) await new ProcessTree(processTag).kill();
     return exit ?? { type: 'not-started', reason };
   });
@@ -211,14 +221,17 @@ function awaitSupervisorExit(supervisor: ChildProcess): Promise<string> {
   });
 }
 
-function send(supervisor: ChildProcess, message: ToSupervisor): void {
+function send(supervisor: ChildProcess, message: SupervisorRequest): void {
   // The callback swallows the error if the supervisor has just exited; the exit handler deals with that.
   if (supervisor.connected) supervisor.send(message, () => {});
 }
 
 const drainTimeoutMs = 500;
 
-/** Uses named pipes, because Node's child streams are sockets, on which a shell's `> /dev/stderr` fails. */
+/**
+ * Creates named pipes for a command's output. Node's own child streams are sockets, on which a shell's `> /dev/stderr`
+ * fails.
+ */
 async function makePipes(...paths: readonly string[]): Promise<void> {
   const { failed, stderr, reason } = await run('mkfifo', ['-m', '600', ...paths]);
   if (failed) throw new Error(`no pipes for the agent's output: ${stderr || reason}`);
@@ -232,12 +245,13 @@ function openPipe(path: string): readonly [Socket, number] {
 }
 
 /**
- * Starts reading lines and returns a drain function. Draining resolves at EOF, or after a timeout if an escaped process
- * keeps the pipe open. With `keepOpen`, reading continues, because a server would otherwise die of SIGPIPE.
+ * Starts reading lines, and returns a function that waits for the remaining output. The wait ends at EOF, or after a
+ * timeout if a surviving process holds the pipe open. With `keepOpen`, reading continues afterwards, so that a
+ * background server does not die of SIGPIPE.
  */
 function readLines(reader: Socket, onLine: (line: string) => void): (keepOpen: boolean) => Promise<void> {
-  const lines = new LineSplitter((line) => onLine(secrets.redactRegistered(line)));
-  reader.on('data', (chunk) => lines.write(chunk));
+  const splitter = new LineSplitter((line) => onLine(secrets.redactRegistered(line)));
+  reader.on('data', (chunk) => splitter.write(chunk));
   const closed = new Promise<void>((resolve) => reader.once('close', () => resolve()));
   return async (keepOpen) => {
     await Promise.race([closed, sleep(drainTimeoutMs, undefined, { ref: false })]);
@@ -245,6 +259,6 @@ function readLines(reader: Socket, onLine: (line: string) => void): (keepOpen: b
     await nextRead();
     if (keepOpen) return;
     reader.destroy();
-    lines.end();
+    splitter.end();
   };
 }

@@ -1,92 +1,98 @@
 /**
- * The supervisor is a small process between the peer and an agent, and lives as long as the agent's process tree. It
- * kills the tree when the main process exits, when the peer asks, or when the IPC channel closes because the peer died.
- * It also enforces the resource limits. It shares its stdout and stderr with the agent. It imports no third-party
- * modules, to start fast.
+ * This file is the supervisor, a small process that runs one command for the peer and enforces its resource limits.
+ * The supervisor kills the command's process tree when the main process exits, when the peer asks, or when the peer
+ * dies. The command shares the supervisor's stdout and stderr. To start fast, this file imports no third-party modules.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { LimitMonitor } from '../limits/limit-monitor.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
-import { parseCgroup, readMemoryKills } from '../limits/usage.ts';
+import { parseCgroup, readOomCounters } from '../limits/usage.ts';
 import type { CommandExit } from './exit.ts';
 import { ProcessTree } from './process-tree.ts';
 import { ProcessTagVariable, readOrNull } from './processes.ts';
 
-export type ToSupervisor =
+export type SupervisorRequest =
   | {
       readonly type: 'start';
+      /** The command line: the executable and its arguments. */
       readonly line: readonly string[];
       readonly cwd: string;
       readonly env: Readonly<Record<string, string>>;
+      /** The process tag: an id that all processes of the command inherit in their environment. */
       readonly mark: string;
+      /** Path of the file or named pipe to use as stdin. */
       readonly stdin: string;
       readonly limits: ProcessLimits | null;
       /** The cgroup in which systemd enforces the agents' limits, or null without systemd. */
       readonly slice: string | null;
+      /** If true and the command succeeds, its background processes keep running. */
       readonly mayLeaveServers: boolean;
     }
   | { readonly type: 'kill' };
 
-export type FromSupervisor =
+export type SupervisorMessage =
   | CommandExit
-  /** The last message: no process of the run is left. */
+  /** The last message: the process tree is empty. */
   | { readonly type: 'empty' };
 
 /** How often to scan for new processes, so that they are already tracked if they become orphans. */
 const scanIntervalMs = 1_000;
 
 let tree: ProcessTree | null = null;
-/** Resolves once the command's exit has been reported. The tree may be empty a moment earlier. */
+/**
+ * Resolves once the command's exit has been reported to the peer. Shutdown waits for this, because the process tree can
+ * be empty before the exit event fires.
+ */
 let exitReported: Promise<void> = Promise.resolve();
 let isShuttingDown = false;
 
-function start(message: Extract<ToSupervisor, { type: 'start' }>): void {
-  const { cwd, env, mark, stdin, limits } = message;
+function start(message: Extract<SupervisorRequest, { type: 'start' }>): void {
+  const { cwd, env, mark: processTag, stdin, limits } = message;
   const [file = '', ...args] = message.line;
-  const processTree = new ProcessTree(mark);
+  const processTree = new ProcessTree(processTag);
   tree = processTree;
   // Without systemd, use the supervisor's own cgroup, which may be a container with a memory limit.
   const cgroup = message.slice ?? parseCgroup(readOrNull('/proc/self/cgroup') ?? '');
-  const monitor = limits && new LimitMonitor(processTree, limits, stop, () => readMemoryKills(cgroup));
+  const monitor = limits && new LimitMonitor(processTree, limits, beginShutdown, () => readOomCounters(cgroup));
   const startedAt = performance.now();
-  const input = openInput(stdin);
-  const isNamedPipe = fstatSync(input).isFIFO();
+  const inputFd = openInput(stdin);
+  const isNamedPipe = fstatSync(inputFd).isFIFO();
   const launch = (): ChildProcess =>
     spawn(file, args, {
       cwd,
-      env: { ...env, [ProcessTagVariable]: mark },
-      stdio: [isNamedPipe ? 'pipe' : input, 'inherit', 'inherit'],
+      env: { ...env, [ProcessTagVariable]: processTag },
+      stdio: [isNamedPipe ? 'pipe' : inputFd, 'inherit', 'inherit'],
       // Starts a new session, so that signals to the command's process group do not reach the supervisor.
       detached: true,
     });
   const child = monitor === null ? launch() : monitor.launch(launch);
-  if (isNamedPipe && child.pid !== undefined) relayStdin(input, child, env.PATH);
-  closeSync(input);
+  if (isNamedPipe && child.pid !== undefined) relayStdin(inputFd, child, env.PATH);
+  closeSync(inputFd);
   setInterval(() => (monitor === null ? processTree.scan() : monitor.check()), scanIntervalMs);
   exitReported = reportExit(child, startedAt, monitor, () => message.mayLeaveServers && processTree.scan().length > 0);
 }
 
 /**
- * Opens the pipe read-write first. A read-only open would block forever if the peer was killed before it opened the
- * pipe.
+ * Opens the command's stdin for reading. A named pipe is first opened read-write, because a read-only open would block
+ * forever if the peer had died before opening its end.
  */
 function openInput(path: string): number {
   const readWriteFd = openSync(path, constants.O_RDWR);
-  const input = openSync(path, constants.O_RDONLY);
+  const inputFd = openSync(path, constants.O_RDONLY);
   closeSync(readWriteFd);
-  return input;
+  return inputFd;
 }
 
 /**
  * Relays a named pipe to the child's stdin through `cat`. On macOS, kqueue never reports EOF on a named pipe, but the
  * blocking `read` in `cat` does. A thread could do the same, but would keep this process from exiting.
  */
-function relayStdin(input: number, { stdin }: ChildProcess, path = ''): void {
+function relayStdin(inputFd: number, { stdin }: ChildProcess, searchPath = ''): void {
   if (!stdin) return;
-  const env = { PATH: `/usr/bin:/bin:${path}` };
-  const cat = spawn('cat', [], { cwd: '/', env, stdio: [input, stdin, 'ignore'] });
-  cat.once('error', stop);
+  const env = { PATH: `/usr/bin:/bin:${searchPath}` };
+  const cat = spawn('cat', [], { cwd: '/', env, stdio: [inputFd, stdin, 'ignore'] });
+  cat.once('error', beginShutdown);
   process.once('exit', () => cat.kill('SIGKILL'));
   stdin.destroy();
 }
@@ -101,18 +107,24 @@ function reportExit(
   child.once('error', (error) => {
     sendToPeer({ type: 'not-started', reason: error.message });
     resolve();
-    stop();
+    beginShutdown();
   });
   child.once('exit', (code, signal) => {
     const isKilled = signal === 'SIGKILL' || code === killedExitCode;
     // Always call `isOomVictim`, because it also logs OOM kills of the command's other processes.
-    const isCasualty = monitor?.isOomVictim() === true && isKilled && !isShuttingDown;
-    const exit = { type: 'exited', code, signal, ranMs: performance.now() - startedAt, isCasualty } as const;
+    const wasOomKilled = monitor?.isOomVictim() === true && isKilled && !isShuttingDown;
+    const exit = {
+      type: 'exited',
+      code,
+      signal,
+      ranMs: performance.now() - startedAt,
+      isCasualty: wasOomKilled,
+    } as const;
     const keepsServers = code === 0 && !isShuttingDown && hasServers();
     sendToPeer(keepsServers ? { ...exit, hasLeftServers: true } : exit);
     resolve();
-    if (keepsServers) setInterval(() => hasServers() || stop(), scanIntervalMs);
-    else stop();
+    if (keepsServers) setInterval(() => hasServers() || beginShutdown(), scanIntervalMs);
+    else beginShutdown();
   });
   return promise;
 }
@@ -120,7 +132,7 @@ function reportExit(
 /** The exit code of a shell or sandbox whose child got SIGKILL. */
 const killedExitCode = 137;
 
-function stop(): void {
+function beginShutdown(): void {
   shutDown().catch(() => process.exit(1));
 }
 
@@ -129,22 +141,22 @@ async function shutDown(): Promise<void> {
   isShuttingDown = true;
   await tree?.kill();
   await exitReported;
-  if (process.connected) process.send?.({ type: 'empty' } satisfies FromSupervisor, () => process.exit(0));
+  if (process.connected) process.send?.({ type: 'empty' } satisfies SupervisorMessage, () => process.exit(0));
   else process.exit(0);
 }
 
-function sendToPeer(message: FromSupervisor): void {
+function sendToPeer(message: SupervisorMessage): void {
   // Skip the message if the peer is gone.
   if (process.connected) process.send?.(message, () => {});
 }
 
-process.on('message', (message: ToSupervisor) => {
+process.on('message', (message: SupervisorRequest) => {
   switch (message.type) {
     case 'start':
       return start(message);
     case 'kill':
-      return stop();
+      return beginShutdown();
   }
 });
-process.once('disconnect', stop);
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, stop);
+process.once('disconnect', beginShutdown);
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, beginShutdown);

@@ -8,9 +8,9 @@ import { sendSignal } from './processes.ts';
 const stopTimeoutMs = 5_000;
 
 /**
- * Runs `read` while all processes of the tree are stopped, to prevent time-of-check to time-of-use races. For example,
- * git lists a clone and reads its files a moment later. A symlink created in between could make git read one of the
- * user's files.
+ * Runs `read` while all processes of the tree are suspended, to prevent time-of-check to time-of-use races. For
+ * example, git lists the files of a clone and reads them a moment later. A symlink that the agent creates in between
+ * could make git read one of the user's files.
  * @throws if a process does not stop in time. `read` is then not called.
  */
 export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T>): Promise<T> {
@@ -27,12 +27,12 @@ export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T
  * @throws if a process does not stop in time.
  */
 export async function suspend(tree: ProcessTree): Promise<() => void> {
-  const stopped = new Set<number>();
+  const signaledPids = new Set<number>();
   const resume = (): void => {
-    for (const pid of stopped) sendSignal(pid, 'SIGCONT');
+    for (const pid of signaledPids) sendSignal(pid, 'SIGCONT');
   };
   try {
-    await stopAll(tree, stopped);
+    await stopAll(tree, signaledPids);
     return resume;
   } catch (error) {
     resume();
@@ -40,28 +40,29 @@ export async function suspend(tree: ProcessTree): Promise<() => void> {
   }
 }
 
-async function stopAll(tree: ProcessTree, stopped: Set<number>): Promise<void> {
+async function stopAll(tree: ProcessTree, signaledPids: Set<number>): Promise<void> {
   const deadline = performance.now() + stopTimeoutMs;
-  // Require two quiet scans: a process that forks and stops during a scan hides its child from that scan.
+  // Require two scans that find nothing running: a process that forks and stops during a scan hides its child from that
+  // scan.
   for (let quietScans = 0; quietScans < 2; ) {
-    const running = tree.scan().filter((pid) => !isStopped(pid, stopped));
-    for (const pid of running) {
-      stopped.add(pid);
+    const runningPids = tree.scan().filter((pid) => !isStopped(pid, signaledPids));
+    for (const pid of runningPids) {
+      signaledPids.add(pid);
       sendSignal(pid, 'SIGSTOP');
     }
-    quietScans = running.length === 0 ? quietScans + 1 : 0;
+    quietScans = runningPids.length === 0 ? quietScans + 1 : 0;
     if (quietScans > 0) continue;
-    if (performance.now() > deadline) throw new Error(`the agent's process ${running[0]} does not stop`);
+    if (performance.now() > deadline) throw new Error(`the agent's process ${runningPids[0]} does not stop`);
     await sleep(2);
   }
 }
 
 /** On Linux, checks that every thread has stopped. On other systems, assumes that a signaled process has stopped. */
-function isStopped(pid: number, signaled: ReadonlySet<number>): boolean {
-  if (!isLinux) return signaled.has(pid);
+function isStopped(pid: number, signaledPids: ReadonlySet<number>): boolean {
+  if (!isLinux) return signaledPids.has(pid);
   try {
     return readdirSync(`/proc/${pid}/task`).every((id) =>
-      isThreadStopped(`/proc/${pid}/task/${id}`, signaled.has(pid)),
+      isThreadStopped(`/proc/${pid}/task/${id}`, signaledPids.has(pid)),
     );
   } catch {
     // The process has exited.
@@ -75,11 +76,11 @@ function isStopped(pid: number, signaled: ReadonlySet<number>): boolean {
  */
 const vforkWaitPattern = /^(?:kernel_clone|_?do_fork|wait_for_vfork_done)$/;
 
-function isThreadStopped(thread: string, wasSignaled: boolean): boolean {
-  const stat = readFileSync(`${thread}/stat`, 'latin1');
+function isThreadStopped(threadDir: string, wasSignaled: boolean): boolean {
+  const stat = readFileSync(`${threadDir}/stat`, 'latin1');
   const state = stat.charAt(stat.lastIndexOf(')') + 2);
   return (
     /[TtZXx]/.test(state) ||
-    (wasSignaled && state === 'D' && vforkWaitPattern.test(readFileSync(`${thread}/wchan`, 'latin1')))
+    (wasSignaled && state === 'D' && vforkWaitPattern.test(readFileSync(`${threadDir}/wchan`, 'latin1')))
   );
 }

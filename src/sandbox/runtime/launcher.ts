@@ -4,33 +4,34 @@ import { formatTarget } from '../network/dial.ts';
 import type { SupervisedCommand } from '../processes/supervised.ts';
 
 export interface Launcher {
-  /** Runs inside the sandbox. */
+  /** Shell script that starts the command inside the sandbox. */
   readonly script: string;
-  /** Added to the environment of the runtime. */
+  /** Variables to add to the environment of the sandbox-runtime process. */
   readonly env: Readonly<Record<string, string>>;
 }
 
 const envPrefix = 'PEER_INNER_';
 
 /**
- * Builds the script that starts a command inside sandbox-runtime. The runtime itself runs outside the sandbox, so the
- * command's working directory, `PATH` and `NODE_OPTIONS` must not apply to it. Variables pass through it under prefixed
- * names, because other processes could read secrets in a file or in arguments. `forwarded` lists the host services to
- * expose on the loopback interface of the command's own network.
+ * Builds the script that starts a command inside sandbox-runtime.
+ * The runtime process itself is not sandboxed, so the command's working directory, `PATH` and `NODE_OPTIONS` must not
+ * apply to it. The command's variables therefore get a prefix, which the script removes. They are not passed in a file
+ * or in arguments, where other processes could read secrets.
+ * `forwardedTargets` lists the host services to expose on the sandbox's loopback interface.
  */
 export function createLauncher(
   { file, args, cwd, env }: SupervisedCommand,
-  forwarded: readonly NetworkTarget[],
+  forwardedTargets: readonly NetworkTarget[],
 ): Launcher {
   const variables = Object.entries(env).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
   const lines = [
-    ...forwarded.flatMap(forwarderLines),
+    ...forwardedTargets.flatMap(forwarderLines),
     'export NO_PROXY=localhost,127.0.0.1,::1 no_proxy=localhost,127.0.0.1,::1 NODE_USE_ENV_PROXY=1',
     'export YARN_HTTP_PROXY="$HTTP_PROXY" YARN_HTTPS_PROXY="$HTTP_PROXY"',
     ...variables.map(([name]) => `export ${name}="$${envPrefix}${name}"; unset ${envPrefix}${name}`),
     `cd ${shellQuote(cwd)} || exit`,
-    // The runtime reports success if its child dies of one of these signals. Trap them, so that this shell returns a
-    // real exit code.
+    // The runtime reports success if its child dies of SIGINT or SIGTERM. Trap both, so that this shell returns a real
+    // exit code.
     'trap : INT TERM',
     [file, ...args].map(shellQuote).join(' '),
     'exit $?',
@@ -42,7 +43,8 @@ export function createLauncher(
 }
 
 /**
- * Shell lines that forward a loopback port through the proxy. Uses socat, which the runtime already requires on Linux.
+ * Returns shell lines that forward a loopback port through the HTTP proxy. They use socat, which the runtime already
+ * requires on Linux.
  */
 const forwarderLines = (target: NetworkTarget): readonly string[] => [
   `socat TCP4-LISTEN:${target.port},bind=127.0.0.1,fork,reuseaddr ${shellQuote(`PROXY:127.0.0.1:${formatTarget(target)}`)},proxyport="\${HTTP_PROXY##*:}" >/dev/null 2>&1 &`,

@@ -1,10 +1,13 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { hideRestricted } from '../files/system-files.ts';
+import { maskNonPublicFiles } from '../files/system-files.ts';
 import { tryRealpath } from '../files/visible-files.ts';
 import { SandboxError } from '../sandbox.ts';
 
-/** Folders where Linux and macOS keep user files. The runtime exposes everything that is not explicitly hidden. */
+/**
+ * Folders where Linux and macOS keep user files. They must be listed, because sandbox-runtime exposes everything that
+ * is not explicitly hidden.
+ */
 const privateRoots = [
   '/Users',
   '/Volumes',
@@ -18,7 +21,10 @@ const privateRoots = [
   '/var/tmp',
 ];
 
-/** By default the runtime lets every command write here, so attempts could change each other's files. */
+/**
+ * Folders that sandbox-runtime makes writable for every command by default. Writes are denied, so that attempts cannot
+ * change each other's files.
+ */
 const runtimeSharedDirs = ['/tmp/claude', '/private/tmp/claude'];
 
 /**
@@ -26,13 +32,13 @@ const runtimeSharedDirs = ['/tmp/claude', '/private/tmp/claude'];
  * @throws SandboxError if a path contains glob characters, because the runtime would then hide something else.
  */
 export async function findHiddenPaths(extraPaths: readonly string[]): Promise<readonly string[]> {
-  const restricted = process.getuid?.() === 0 ? await hideRestricted(['/etc']) : [];
-  const paths = [...privateRoots, tmpdir(), ...extraPaths, ...restricted.map(({ path }) => path)];
-  const real = await existingRealPaths(paths);
-  const globLikePath = real.find((path) => /[*?[\]]/.test(path));
+  const restrictedMounts = process.getuid?.() === 0 ? await maskNonPublicFiles(['/etc']) : [];
+  const paths = [...privateRoots, tmpdir(), ...extraPaths, ...restrictedMounts.map(({ path }) => path)];
+  const realPaths = await existingRealPaths(paths);
+  const globLikePath = realPaths.find((path) => /[*?[\]]/.test(path));
   if (globLikePath !== undefined)
     throw new SandboxError(`it cannot hide ${globLikePath}, whose name has one of * ? [ ]`);
-  return real;
+  return realPaths;
 }
 
 export const existingRealPaths = async (paths: readonly string[]): Promise<readonly string[]> => [
@@ -40,30 +46,36 @@ export const existingRealPaths = async (paths: readonly string[]): Promise<reado
 ];
 
 export interface RuntimePolicy {
-  readonly hidden: readonly string[];
-  readonly readable: readonly string[];
-  readonly writable: readonly string[];
+  readonly hiddenPaths: readonly string[];
+  readonly readablePaths: readonly string[];
+  readonly writablePaths: readonly string[];
   readonly proxyPort: number;
-  /** On macOS, commands can start servers only if they may reach every port of localhost. */
+  /** Whether commands may listen on local ports. On macOS, this also lets them connect to every port of localhost. */
   readonly allowsServers: boolean;
 }
 
 /** Builds the runtime's settings file. The peer's proxy enforces the host rules, so both sandboxes behave the same. */
-export const toRuntimeSettings = ({ hidden, readable, writable, proxyPort, allowsServers }: RuntimePolicy) => ({
+export const toRuntimeSettings = ({
+  hiddenPaths,
+  readablePaths,
+  writablePaths,
+  proxyPort,
+  allowsServers,
+}: RuntimePolicy) => ({
   network: {
     allowedDomains: [],
     deniedDomains: [],
     httpProxyPort: proxyPort,
     socksProxyPort: proxyPort,
     allowLocalBinding: allowsServers,
-    allowUnixSockets: writable,
+    allowUnixSockets: writablePaths,
   },
   filesystem: {
-    denyRead: hidden,
-    allowRead: [...readable, ...writable],
-    allowWrite: writable,
+    denyRead: hiddenPaths,
+    allowRead: [...readablePaths, ...writablePaths],
+    allowWrite: writablePaths,
     denyWrite: runtimeSharedDirs,
-    // Safe, because the peer never runs git with a clone's config.
+    // Letting the agent edit the git config is safe, because the peer never runs git with a clone's config.
     allowGitConfig: true,
   },
 });

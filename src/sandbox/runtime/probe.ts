@@ -10,7 +10,10 @@ import { run } from '../../base/run.ts';
 import { isWithin, tryRealpath } from '../files/visible-files.ts';
 import { RuntimeSandbox, type RuntimeSandboxDeps } from './runtime.ts';
 
-/** Script that attempts each forbidden action, and prints one line for each thing that it can see. */
+/**
+ * Script that tries each forbidden action from inside the sandbox. It prints a line for each file or port that it can
+ * reach.
+ */
 const probeScript = `
 const fs = require('node:fs');
 const [marker, readOnly, home, port] = process.argv.slice(1);
@@ -23,8 +26,8 @@ socket.on('error', () => {}).on('close', () => fs.writeFileSync('ran', ''));
 `;
 
 /**
- * Verifies that sandbox-runtime really confines a command on this PC, since it is beta software and the user picks its
- * version. Returns what went wrong, or null on success.
+ * Verifies that sandbox-runtime really confines a command on this PC. The runtime is beta software, and the user may
+ * have installed any version. Returns what went wrong, or null on success.
  */
 export async function probeRuntime(deps: RuntimeSandboxDeps): Promise<string | null> {
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'peer-probe-')));
@@ -45,25 +48,35 @@ export async function probeRuntime(deps: RuntimeSandboxDeps): Promise<string | n
       args: ['-e', probeScript, hiddenFile, readOnlyTarget, home, String(port)],
       cwd: clone,
       env: {},
-      mark: '',
+      processTag: '',
       stdin: '/dev/null',
     };
-    const places = { clone, name: 'probe', writable: [], readable: [mirror], stateDir: join(folder, 'own') };
-    const confined = await sandbox.confine(command, { readable: [], writable: [], hosts: [] }, places);
-    const { file, args, cwd, env, visible = [] } = confined;
+    const attemptPaths = {
+      clone,
+      repositoryName: 'probe',
+      writableDirs: [],
+      readableDirs: [mirror],
+      stateDir: join(folder, 'own'),
+    };
+    const confinedCommand = await sandbox.confine(
+      command,
+      { readablePaths: [], writablePaths: [], hosts: [] },
+      attemptPaths,
+    );
+    const { file, args, cwd, env, visiblePaths = [] } = confinedCommand;
     const { failed, stdout, stderr } = await run(file, args, { cwd, env });
     if (failed || !existsSync(join(clone, 'ran'))) return stderr.trim().split('\n').at(-1) || 'it runs no command';
     const outputLines = stdout.split('\n');
     // On Linux, the parent folders of a visible path are visible too.
     const isLeak = (line: string): boolean =>
-      line.startsWith('home/') && !visible.some((path) => isWithin(path, join(home, line.slice('home/'.length))));
-    const faults = [
+      line.startsWith('home/') && !visiblePaths.some((path) => isWithin(path, join(home, line.slice('home/'.length))));
+    const violations = [
       outputLines.includes('marker') && 'read a hidden file',
       outputLines.some(isLeak) && 'list your home',
       existsSync(readOnlyTarget) && 'write to a read-only folder',
       outputLines.includes('port') && 'reach a forbidden port',
-    ].filter((fault) => fault !== false);
-    return faults.length === 0 ? null : `a command in it could ${faults.join(', ')}`;
+    ].filter((violation) => violation !== false);
+    return violations.length === 0 ? null : `a command in it could ${violations.join(', ')}`;
   } catch (error) {
     return messageOf(error);
   } finally {

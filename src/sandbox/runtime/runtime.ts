@@ -13,7 +13,7 @@ import { findPathTools, findToolchains } from '../files/tools.ts';
 import { isWithin, mountSources, tryRealpath } from '../files/visible-files.ts';
 import { HostFaultError } from '../host-fault-error.ts';
 import { AllowList, isLoopback } from '../network/allow-list.ts';
-import { Denials } from '../network/denials.ts';
+import { DenialTracker } from '../network/denials.ts';
 import { createDialer, formatTarget, type Lookup } from '../network/dial.ts';
 import { ForwardProxy } from '../network/proxy.ts';
 import { proxyVariableNames } from '../network/proxy-variables.ts';
@@ -32,56 +32,59 @@ import { existingRealPaths, findHiddenPaths, toRuntimeSettings } from './policy.
 
 /** Dependencies shared by all attempts of a peer. */
 export interface RuntimeSandboxDeps {
-  /** The real path of `srt`, which is `dist/cli.js` in its package. */
-  readonly program: string;
+  /** The real path of the sandbox-runtime CLI (`srt`), which is `dist/cli.js` in its package. */
+  readonly runtimePath: string;
   readonly userHome: string;
   readonly peerHome: string;
   readonly allowHosts: readonly string[];
   readonly lookup: Lookup;
-  /** See `RuntimePolicy`. */
+  /** Whether commands may listen on local ports. */
   readonly allowsServers: boolean;
 }
 
 /** Setup shared by all commands of an attempt. */
 interface AttemptSetup {
-  readonly hidden: readonly string[];
-  readonly readable: readonly string[];
+  readonly hiddenPaths: readonly string[];
+  readonly readablePaths: readonly string[];
   readonly variables: Readonly<Record<string, string>>;
   readonly userRegistries: readonly string[];
 }
 
 interface RuntimeResources {
-  /** Must be a short path, because it holds sockets, whose paths are limited to 103 bytes. */
-  readonly folder: string;
-  /** Subfolders of `folder`. Commands can read `control` and write to `tmp`. */
-  readonly control: string;
-  readonly tmp: string;
+  /**
+   * Temporary folder that contains `controlDir` and `tmpDir`. The path must be short, because socket paths are limited
+   * to 103 bytes.
+   */
+  readonly rootDir: string;
+  /** Holds the runtime's settings and launcher scripts. Commands can only read it. */
+  readonly controlDir: string;
+  readonly tmpDir: string;
   readonly proxyPort: number;
 }
 
 const maxConnections = 256;
 
 /**
- * The sandbox of one attempt on systems without bubblewrap. Uses Anthropic's sandbox-runtime, which uses Seatbelt on
- * macOS. The runtime holds one configuration per process, so each command gets its own runtime process.
+ * The sandbox of one attempt on systems without bubblewrap. It is built on Anthropic's sandbox-runtime (Seatbelt on
+ * macOS). The runtime holds one configuration per process, so each command gets its own runtime process.
  */
 export class RuntimeSandbox implements Sandbox {
   readonly name = 'sandbox-runtime';
   readonly isInPlace = true;
   readonly #deps: RuntimeSandboxDeps;
   readonly #onDenied: OnDenied;
-  readonly #denials: Denials;
+  readonly #denials: DenialTracker;
   readonly #server = createServer({ allowHalfOpen: true, noDelay: true });
   readonly #connections = new Set<Socket>();
   /** Keyed by the sandbox's state folder. */
-  readonly #prepared = new Map<string, Promise<AttemptSetup>>();
+  readonly #setups = new Map<string, Promise<AttemptSetup>>();
   #resources: Promise<RuntimeResources> | null = null;
   #allowList = new AllowList([]);
 
   constructor(deps: RuntimeSandboxDeps, onDenied: OnDenied) {
     this.#deps = deps;
     this.#onDenied = onDenied;
-    this.#denials = new Denials(onDenied);
+    this.#denials = new DenialTracker(onDenied);
     const proxy = new ForwardProxy({
       dialFor: () => createDialer(this.#allowList, deps.lookup),
       onDenied: (target, error) => this.#denials.report(formatTarget(target), error),
@@ -94,57 +97,73 @@ export class RuntimeSandbox implements Sandbox {
     });
   }
 
-  async confine(command: SupervisedCommand, needs: SandboxNeeds, places: AttemptPaths): Promise<SupervisedCommand> {
-    const { program, userHome, allowHosts, allowsServers } = this.#deps;
-    assertExecutableExists(this.name, program);
+  async confine(
+    command: SupervisedCommand,
+    needs: SandboxNeeds,
+    attemptPaths: AttemptPaths,
+  ): Promise<SupervisedCommand> {
+    const { runtimePath, userHome, allowHosts, allowsServers } = this.#deps;
+    assertExecutableExists(this.name, runtimePath);
     if (needs.login !== undefined) this.#checkLogin(needs.login);
     this.#denials.startCommand();
-    this.#resources ??= this.#open();
-    const { control, tmp, proxyPort } = await this.#resources;
-    const prepared = await this.#prepare(places);
-    this.#allowList = new AllowList([...defaultRegistryHosts, ...allowHosts, ...needs.hosts], prepared.userRegistries);
+    this.#resources ??= this.#openResources();
+    const { controlDir, tmpDir, proxyPort } = await this.#resources;
+    const setup = await this.#getOrCreateSetup(attemptPaths);
+    this.#allowList = new AllowList([...defaultRegistryHosts, ...allowHosts, ...needs.hosts], setup.userRegistries);
     const tools = await findPathTools(command.env.PATH ?? '', await tryRealpath(userHome));
     // Skip paths inside the agent's writable folders: the agent may have replaced them with symlinks.
-    const agentFolders = [places.clone, ...places.writable];
-    const isOutside = (path: string): boolean => !agentFolders.some((folder) => isWithin(path, folder));
-    const sharedPaths = [...prepared.readable, ...tools.roots, ...places.readable, ...needs.readable.filter(isOutside)];
-    const readable = await existingRealPaths([control, ...sharedPaths]);
-    const writable = await existingRealPaths([
+    const agentFolders = [attemptPaths.clone, ...attemptPaths.writableDirs];
+    const isOutsideAgentFolders = (searchPath: string): boolean =>
+      !agentFolders.some((folder) => isWithin(searchPath, folder));
+    const sharedPaths = [
+      ...setup.readablePaths,
+      ...tools.roots,
+      ...attemptPaths.readableDirs,
+      ...needs.readablePaths.filter(isOutsideAgentFolders),
+    ];
+    const readablePaths = await existingRealPaths([controlDir, ...sharedPaths]);
+    const writablePaths = await existingRealPaths([
       ...agentFolders,
-      sandboxHomeOf(places),
-      tmp,
-      ...needs.writable.filter(isOutside),
+      sandboxHomeOf(attemptPaths),
+      tmpDir,
+      ...needs.writablePaths.filter(isOutsideAgentFolders),
     ]);
-    // Drop the user's proxy variables: that proxy is unreachable from the sandbox. The peer uses it for outgoing
-    // connections.
-    const inherited = Object.entries(command.env).filter(([basePath]) => !proxyVariableNames.includes(basePath));
+    // Drop the user's proxy variables: the user's proxy is unreachable from the sandbox. The peer relays traffic to
+    // that proxy instead.
+    const envEntries = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
     const env = {
       HOME: userHome,
-      ...prepared.variables,
-      ...Object.fromEntries(inherited),
+      ...setup.variables,
+      ...Object.fromEntries(envEntries),
       PATH: tools.path,
-      TMPDIR: tmp,
+      TMPDIR: tmpDir,
     };
-    if (env.HOME === userHome) env.HOME = sandboxHomeOf(places);
+    if (env.HOME === userHome) env.HOME = sandboxHomeOf(attemptPaths);
     // No forwarding is needed on macOS, where commands share the host's loopback interface.
-    const forwarded = isLinux ? this.#allowList.literalTargets().filter(({ host }) => isLoopback(host)) : [];
-    const launcher = createLauncher({ ...command, env }, forwarded);
-    const basePath = join(control, randomUUID());
-    const settings = toRuntimeSettings({ hidden: prepared.hidden, readable, writable, proxyPort, allowsServers });
+    const forwardedTargets = isLinux ? this.#allowList.literalTargets().filter(({ host }) => isLoopback(host)) : [];
+    const launcher = createLauncher({ ...command, env }, forwardedTargets);
+    const basePath = join(controlDir, randomUUID());
+    const settings = toRuntimeSettings({
+      hiddenPaths: setup.hiddenPaths,
+      readablePaths,
+      writablePaths,
+      proxyPort,
+      allowsServers,
+    });
     await Promise.all([
       writeFile(`${basePath}.json`, JSON.stringify(settings)),
       writeFile(`${basePath}.sh`, launcher.script),
     ]);
-    const path = (process.env.PATH ?? '').split(delimiter).filter(isAbsolute).join(delimiter);
+    const searchPath = (process.env.PATH ?? '').split(delimiter).filter(isAbsolute).join(delimiter);
     return {
       ...command,
-      visible: [...readable, ...writable],
+      visiblePaths: [...readablePaths, ...writablePaths],
       file: findNodeExecutable(),
-      args: [program, '--settings', `${basePath}.json`, '-c', `exec /bin/sh ${shellQuote(`${basePath}.sh`)}`],
-      // Do not start in the clone: the runtime protects files such as `.gitmodules` in its working directory, on Linux
-      // by creating empty ones.
-      cwd: control,
-      env: { ...launcher.env, PATH: path, HOME: control, TMPDIR: control },
+      args: [runtimePath, '--settings', `${basePath}.json`, '-c', `exec /bin/sh ${shellQuote(`${basePath}.sh`)}`],
+      // Do not start the runtime in the clone. The runtime write-protects files such as `.gitmodules` in its working
+      // directory, and on Linux it creates empty files to do so.
+      cwd: controlDir,
+      env: { ...launcher.env, PATH: searchPath, HOME: controlDir, TMPDIR: controlDir },
     };
   }
 
@@ -162,12 +181,13 @@ export class RuntimeSandbox implements Sandbox {
     this.#server.close();
     for (const socket of this.#connections) socket.destroy();
     // Ignore errors: a command may have left read-only folders. The system cleans /tmp eventually.
-    if (resources) await rm(resources.folder, { recursive: true, force: true }).catch(() => {});
+    if (resources) await rm(resources.rootDir, { recursive: true, force: true }).catch(() => {});
   }
 
   /**
-   * Rejects a login that is stored in a folder. The CLI needs write access there to refresh it, and an agent with that
-   * access could plant hooks that run as the user.
+   * Throws if the agent CLI's login is stored in a folder. The CLI needs write access to that folder to refresh its
+   * token, and an agent could use the access to plant hooks that run as the user. A login in an environment variable
+   * only causes a warning.
    */
   #checkLogin({ folder, names }: LoginNeeds): void {
     if (folder === null) {
@@ -181,38 +201,43 @@ export class RuntimeSandbox implements Sandbox {
     throw new HostFaultError({ code: 'no-executor', fixes }, message);
   }
 
-  async #open(): Promise<RuntimeResources> {
+  async #openResources(): Promise<RuntimeResources> {
     const folder = await realpath(await mkdtemp('/tmp/peer-'));
     const control = join(folder, 'srt');
     const tmp = join(folder, 'tmp');
     await Promise.all([mkdir(control), mkdir(tmp), once(this.#server.listen(0, '127.0.0.1'), 'listening')]);
-    return { folder, control, tmp, proxyPort: (this.#server.address() as AddressInfo).port };
+    return {
+      rootDir: folder,
+      controlDir: control,
+      tmpDir: tmp,
+      proxyPort: (this.#server.address() as AddressInfo).port,
+    };
   }
 
-  #prepare(places: AttemptPaths): Promise<AttemptSetup> {
-    const prepared = this.#prepared.get(places.stateDir) ?? this.#createHome(sandboxHomeOf(places));
-    this.#prepared.set(places.stateDir, prepared);
-    return prepared;
+  #getOrCreateSetup(attemptPaths: AttemptPaths): Promise<AttemptSetup> {
+    const setup = this.#setups.get(attemptPaths.stateDir) ?? this.#createSetup(sandboxHomeOf(attemptPaths));
+    this.#setups.set(attemptPaths.stateDir, setup);
+    return setup;
   }
 
-  async #createHome(sandboxHome: string): Promise<AttemptSetup> {
-    const { program, userHome, peerHome } = this.#deps;
+  async #createSetup(sandboxHome: string): Promise<AttemptSetup> {
+    const { runtimePath, userHome, peerHome } = this.#deps;
     const home = await tryRealpath(userHome);
-    const [settings, toolchains, tools, hidden, node] = await Promise.all([
+    const [registrySettings, toolchains, tools, hiddenPaths, mountsForNode] = await Promise.all([
       readRegistrySettings(userHome, process.env),
       findToolchains(home, process.env),
       findPathTools(process.env.PATH ?? '', home),
       findHiddenPaths([userHome, peerHome]),
       nodeMounts(),
     ]);
-    await populateHome(sandboxHome, sandboxHome, settings);
+    await populateHome(sandboxHome, sandboxHome, registrySettings);
     await linkTools([...tools.roots, ...toolchains.roots], home, sandboxHome);
     return {
-      hidden,
-      // The runtime starts helpers from its package inside the sandbox.
-      readable: [dirname(dirname(program)), ...mountSources(node), ...toolchains.roots],
-      variables: { ...settings.variables, ...toolchains.variables },
-      userRegistries: settings.hosts,
+      hiddenPaths,
+      // The runtime's own package must be readable, because the runtime starts helpers from it inside the sandbox.
+      readablePaths: [dirname(dirname(runtimePath)), ...mountSources(mountsForNode), ...toolchains.roots],
+      variables: { ...registrySettings.variables, ...toolchains.variables },
+      userRegistries: registrySettings.hosts,
     };
   }
 }
@@ -222,10 +247,10 @@ export class RuntimeSandbox implements Sandbox {
  * outermost folders: a nested link would be created in the user's real home.
  */
 async function linkTools(roots: readonly string[], home: string, sandboxHome: string): Promise<void> {
-  const outermost = roots.filter(
+  const outermostRoots = roots.filter(
     (root) => isWithin(root, home) && !roots.some((folder) => root.startsWith(`${folder}/`)),
   );
-  for (const root of new Set(outermost)) {
+  for (const root of new Set(outermostRoots)) {
     const link = join(sandboxHome, relative(home, root));
     await mkdir(dirname(link), { recursive: true });
     // Ignore errors: the sandbox home may already have config files at this path.

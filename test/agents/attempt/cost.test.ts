@@ -17,8 +17,8 @@ const pc = usePc();
 /** An agent that writes a file, costs a dollar, and ends with this outcome. */
 const dear = (outcome: (signal: AbortSignal) => Promise<ExecutorOutcome>): Executor => ({
   name: 'dear',
-  session: null,
-  usable: async () => ({ usable: true }),
+  sessionFormat: null,
+  checkUsability: async () => ({ isUsable: true }),
   run: async ({ cwd, signal }, onEvent) => {
     writeFileSync(join(cwd, 'b.txt'), 'half of it');
     onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd: 1 });

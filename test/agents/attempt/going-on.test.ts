@@ -6,7 +6,7 @@ import { jobFor, person, savedWork } from '../support.ts';
 const pc = usePc();
 
 describe('an attempt that another one continues', () => {
-  const often = { checkpointEveryMs: 100 };
+  const often = { checkpointIntervalMs: 100 };
 
   test('saves its progress while it works', async () => {
     const { reports } = pc.start('echo b > b.txt; exec sleep 600', undefined, often);

@@ -2,9 +2,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/executor.ts';
-import { claudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
+import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import { CodexExecutor } from '../../../src/agents/executors/codex/executor.ts';
-import { codexSettings } from '../../../src/agents/executors/codex/settings.ts';
+import { readCodexSettings } from '../../../src/agents/executors/codex/settings.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import { waitFor } from '../../support/wait.ts';
 import { standIn as claudeStandIn } from '../executors/claude-code/support.ts';
@@ -26,14 +26,14 @@ const logins: Readonly<Record<string, Login>> = {
     file: '.codex/auth.json',
     text: (token) => JSON.stringify({ auth_mode: 'chatgpt', tokens: { access_token: token } }, null, 2),
     agent: (HOME, does) =>
-      new CodexExecutor(codexSettings({ HOME, CODEX_PATH: codexStandIn(join(HOME, 'bin'), { does }) })),
+      new CodexExecutor(readCodexSettings({ HOME, CODEX_PATH: codexStandIn(join(HOME, 'bin'), { does }) })),
   },
   'Claude Code': {
     file: '.claude/.credentials.json',
     text: (token) => JSON.stringify({ claudeAiOauth: { accessToken: token, scopes: ['user:inference'] } }),
     agent: (HOME, does) =>
       new ClaudeCodeExecutor(
-        claudeCodeSettings({ HOME, CLAUDE_CODE_PATH: claudeStandIn(join(HOME, 'bin'), { does }) }),
+        readClaudeCodeSettings({ HOME, CLAUDE_CODE_PATH: claudeStandIn(join(HOME, 'bin'), { does }) }),
       ),
   },
 };

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Executor, ExecutorContext, ExecutorEvent } from '../../../src/agents/executors/executor.ts';
-import { type FreeBytes, freeBytesOf } from '../../../src/git/disk-space.ts';
+import { type FreeSpaceReader, freeBytesOf } from '../../../src/git/disk-space.ts';
 import { usePc } from '../pc.ts';
 import type { Reports } from '../support.ts';
 
@@ -10,8 +10,13 @@ const pc = usePc();
 
 type Run = (context: ExecutorContext, onEvent: (event: ExecutorEvent) => void) => ReturnType<Executor['run']>;
 
-function start(run: Run, freeBytes: FreeBytes = freeBytesOf): Reports {
-  const executor: Executor = { name: 'troublesome', session: null, usable: async () => ({ usable: true }), run };
+function start(run: Run, freeBytes: FreeSpaceReader = freeBytesOf): Reports {
+  const executor: Executor = {
+    name: 'troublesome',
+    sessionFormat: null,
+    checkUsability: async () => ({ isUsable: true }),
+    run,
+  };
   return pc.start(executor, undefined, { freeBytes }).reports;
 }
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { withAttachments, withDescription } from '../../../src/agents/attempt/attachments.ts';
+import { withAttachments, withPullDescription } from '../../../src/agents/attempt/attachments.ts';
 import { buildPrompt, formatOriginTask } from '../../../src/agents/attempt/prompt.ts';
 import { findPullTemplate } from '../../../src/agents/attempt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
@@ -22,13 +22,13 @@ test('the agent fills in the repository’s template for pull requests', async (
   expect(await findPullTemplate(folder.path)).toBeNull();
   writeFileSync(join(folder.path, 'docs/PULL_REQUEST_TEMPLATE.md'), '## Why');
   const template = await findPullTemplate(folder.path);
-  expect(buildPrompt(taskFor('/r'), { verify: null, template, notes: [] })).toContain(
+  expect(buildPrompt(taskFor('/r'), { testCommand: null, pullTemplate: template, hints: [] })).toContain(
     'Fill in the template `docs/PULL_REQUEST_TEMPLATE.md`',
   );
 });
 
 test('without one, it fills in that of the organization', () => {
-  const about = { verify: null, template: { text: '## Why\n' }, notes: [] };
+  const about = { testCommand: null, pullTemplate: { text: '## Why\n' }, hints: [] };
   expect(buildPrompt(taskFor('/r'), about)).toContain('<template>\n## Why\n</template>');
 });
 
@@ -116,7 +116,12 @@ test('a pull request says what it cost, if that is known', () => {
 });
 
 test('a pull request starts with what fails, and the output of the tests triggers nothing on GitHub', () => {
-  const verdict = { type: 'failed', command: 'npm test', how: 'ended with exit code 1', tail: '@all ```' } as const;
+  const verdict = {
+    type: 'failed',
+    command: 'npm test',
+    exitDescription: 'ended with exit code 1',
+    tail: '@all ```',
+  } as const;
   const { body } = formatPullRequest(taskFor('/r', { source }), 1, { summary: 'done', verdict }, 0);
   expect(body.split('\n\n').slice(1, 3)).toEqual([
     '**Not ready: `npm test` ended with exit code 1.**',
@@ -128,7 +133,8 @@ test('pictures reach the agent as files', async () => {
   const [id, other] = ['0c0d-1a2b', 'ffff'];
   const task = taskFor('/r', { source, prompt: `See [image ${id}] and [image ${other}].` });
   const forge = {
-    fetchImage: async (_: number, asked: string) => (asked === id ? { bytes: new Uint8Array([1]), type: 'png' } : null),
+    fetchImage: async (_: number, asked: string) =>
+      asked === id ? { bytes: new Uint8Array([1]), extension: 'png' } : null,
     fetchAttachment: async () => null,
   };
   const { body } = await withAttachments(task, forge, join(folder.path, 'pictures'));
@@ -173,11 +179,11 @@ test('a follow-up knows the issue and the description of its pull request, both 
     threads: [] as number[],
     origin,
   } as const;
-  const forge = { pullDescription: async () => 'feat: greet\n\nIt says hello now.<!-- unseen -->' };
-  const prompt = buildPrompt(await withDescription(taskFor('/r', { source, prompt: 'Rename it.' }), forge));
+  const forge = { fetchPullDescription: async () => 'feat: greet\n\nIt says hello now.<!-- unseen -->' };
+  const prompt = buildPrompt(await withPullDescription(taskFor('/r', { source, prompt: 'Rename it.' }), forge));
   expect(prompt).toMatch(
     /Rename it\..*<issue-text-\w+>\nIssue #7: Greet\n\nSay hello\..*It says hello now\.\n<\/issue-text/s,
   );
   const ofFork = taskFor('/r', { source: { ...source, fork: { owner: 'o', name: 'n', branch: 'b' } } });
-  expect(await withDescription(ofFork, forge)).toBe(ofFork);
+  expect(await withPullDescription(ofFork, forge)).toBe(ofFork);
 });

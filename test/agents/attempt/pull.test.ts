@@ -150,7 +150,7 @@ describe('more work on a pull request', () => {
     expect(await reports.wait('ready')).toMatchObject({ step: 'open', commit: tip });
     agents.publish(job.run, 'open', validMs);
     expect((await reports.wait('done')).result).toMatchObject({ commit: tip, pullRequest: { number: 12 } });
-    expect(pc.forge.replies.map(({ comment, body }) => [comment, body.split('\n')[0]])).toEqual([
+    expect(pc.forge.replies.map(({ threadId, body }) => [threadId, body.split('\n')[0]])).toEqual([
       [101, 'Because of @\u200bann.'],
       [102, 'It is needed.'],
       [null, 'About [this review](https://forge.example/pull/12#pullrequestreview-900):'],

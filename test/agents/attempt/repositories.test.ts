@@ -64,7 +64,7 @@ describe('a task can be done in a person’s checkout', () => {
     git(pc.folder, 'clone', '--quiet', pc.origin, clone);
     const belongsTo = (user: number): void => void execFileSync('chown', ['-R', `${user}:${user}`, clone]);
     belongsTo(4321);
-    await expect(new GitForge(clone).tip('main')).rejects.toThrow(/dubious ownership/);
+    await expect(new GitForge(clone).fetchTip('main')).rejects.toThrow(/dubious ownership/);
     setting('safe.directory', clone);
     const { branch } = await startAt(clone).published();
     belongsTo(0);

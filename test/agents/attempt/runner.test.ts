@@ -15,7 +15,7 @@ const network = new GitError('network', 'git push: fatal: the network is down', 
 
 describe('a job', () => {
   test('runs although the sweep at the start has failed', async () => {
-    const sweep = vi.spyOn(Workspaces.prototype, 'sweep').mockRejectedValueOnce(new Error('EIO'));
+    const sweep = vi.spyOn(Workspaces.prototype, 'cleanUpAfterCrash').mockRejectedValueOnce(new Error('EIO'));
     onTestFinished(() => sweep.mockRestore());
     const agents = pc.runner(writes);
     await waitFor('the sweep to fail', () => sweep.mock.settledResults[0]?.type === 'rejected');
@@ -185,8 +185,8 @@ describe('an attempt ends without a result if', () => {
     const why = { code: 'usage-limit', said: 'the plan’s limit' } as const;
     const { reports } = pc.start({
       name: 'limited',
-      session: null,
-      usable: async () => ({ usable: true }),
+      sessionFormat: null,
+      checkUsability: async () => ({ isUsable: true }),
       run: async (_, onEvent) => {
         onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd: 0.5 });
         return { type: 'quota', until, why };
@@ -198,8 +198,8 @@ describe('an attempt ends without a result if', () => {
   test('the disk is full, and this PC declines', async () => {
     const { reports } = pc.start({
       name: 'full',
-      session: null,
-      usable: async () => ({ usable: true }),
+      sessionFormat: null,
+      checkUsability: async () => ({ isUsable: true }),
       run: async () => {
         throw Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' });
       },

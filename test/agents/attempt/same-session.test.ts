@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/executor.ts';
 import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/executor.ts';
-import { claudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
+import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import type { SavedWork } from '../../../src/protocol/checkpoint.ts';
 import { resultBranchOf, type Task } from '../../../src/protocol/record.ts';
@@ -41,7 +41,7 @@ const writesThenAnswers = conversation([
 const answers = conversation([turn([says('REPLY 101\nI cannot know.')])]);
 
 const anthropic = (api: MessagesApi): Executor =>
-  new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [100], ownModel: null, headers: {} });
+  new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [100], selfHostedModel: null, headers: {} });
 
 async function publishedBy(executor: Executor) {
   pc.opensPullRequests();
@@ -91,7 +91,7 @@ describe('a follow-up on a pull request', () => {
   test('continues a session of Claude Code in which the agent only answered', async () => {
     const cli = join(pc.folder, 'cli');
     const env = { PATH: process.env.PATH, HOME: pc.folder, CLAUDE_CODE_PATH: standIn(cli), ANTHROPIC_API_KEY: apiKey };
-    const claude = new ClaudeCodeExecutor(claudeCodeSettings({ ...env, ANTHROPIC_BASE_URL: 'http://127.0.0.1:9' }));
+    const claude = new ClaudeCodeExecutor(readClaudeCodeSettings({ ...env, ANTHROPIC_BASE_URL: 'http://127.0.0.1:9' }));
     pc.opensPullRequests();
     const task = pc.task();
     pc.personPushes({ 'work.txt': 'first\n' }, resultBranchOf(task));

@@ -20,8 +20,13 @@ test('a night with the lid closed is not taken from the time of an attempt', asy
       pass(600_000);
       return { type: 'finished', summary: null };
     };
-    const executor = { name: 'x', session: null, usable: async () => ({ usable: true }), run } satisfies Executor;
-    await runs.run(executor, { places: {} } as Parameters<AgentRuns['run']>[1]);
+    const executor = {
+      name: 'x',
+      sessionFormat: null,
+      checkUsability: async () => ({ isUsable: true }),
+      run,
+    } satisfies Executor;
+    await runs.run(executor, { attemptPaths: {} } as Parameters<AgentRuns['run']>[1]);
     expect(runs.remainingMs).toBeCloseTo(2_400_000, -4);
   });
 });

@@ -13,8 +13,8 @@ const pc = usePc();
 /** An executor that only records its specialist. */
 const seeing = (seen: Specialist[]): Executor => ({
   name: 'seeing',
-  session: null,
-  usable: async () => ({ usable: true }),
+  sessionFormat: null,
+  checkUsability: async () => ({ isUsable: true }),
   run: async ({ specialist }) => {
     seen.push(specialist);
     return { type: 'failed', reason: 'it only wanted to see' };

@@ -44,7 +44,7 @@ test('a checkpoint contains no file from outside the clone, even if the agent in
   const script = join(pc.folder, 'attack.mjs');
   writeFileSync(script, attack(secret));
   const attacks = `exec ${process.execPath} ${script}`;
-  const { reports } = pc.start(attacks, undefined, { checkpointEveryMs: 1_500 });
+  const { reports } = pc.start(attacks, undefined, { checkpointIntervalMs: 1_500 });
   const { checkpoint } = await reports.wait('checkpoint');
   const files = pc.filesSaved(checkpoint);
   const told = files

@@ -24,7 +24,7 @@ test.each([
 test('pipes in place of git’s files do not hold up a checkpoint of a running agent', async () => {
   const pipes =
     'mkfifo .gitignore; mkdir d; mkfifo d/.gitattributes; git init -q n; rm n/.git/HEAD; mkfifo n/.git/HEAD';
-  const { reports } = pc.start(`${pipes}; echo 1 > d/f; exec sleep 300`, undefined, { checkpointEveryMs: 1_000 });
+  const { reports } = pc.start(`${pipes}; echo 1 > d/f; exec sleep 300`, undefined, { checkpointIntervalMs: 1_000 });
   const { checkpoint } = await reports.wait('checkpoint');
   expect(pc.filesSaved(checkpoint)).toEqual(['a.txt', 'd/f']);
 });

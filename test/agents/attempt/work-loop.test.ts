@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isSaved } from '../../../src/agents/attempt/work-loop.ts';
+import { wasSavedBeforeTests } from '../../../src/agents/attempt/work-loop.ts';
 import type { Verdict } from '../../../src/project/testing/verdict.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 
@@ -9,11 +9,11 @@ const finished = (verdict: Verdict) =>
 /** An attempt can be handed over at any moment. Files that tests left in the clone must not be saved as its work. */
 test.each([
   ['tests have passed', finished({ type: 'passed', command: 'make test' }), true],
-  ['tests have failed', finished({ type: 'failed', command: 'make test', how: 'ended', tail: '' }), true],
+  ['tests have failed', finished({ type: 'failed', command: 'make test', exitDescription: 'ended', tail: '' }), true],
   ['nothing was run', finished({ type: 'not-run', reason: null }), false],
   ['tests were stopped', { type: 'interrupted', isSaved: true } as const, true],
   ['the agent was stopped', { type: 'interrupted', isSaved: false } as const, false],
   ['the agent has failed', { type: 'failed', reason: 'x' } as const, false],
 ])('knows whether the clone is already saved if %s', (_, outcome, expected) => {
-  expect(isSaved(outcome)).toBe(expected);
+  expect(wasSavedBeforeTests(outcome)).toBe(expected);
 });

@@ -60,7 +60,7 @@ test.each([
   [{ executor: 'anthropic', command: 'true', env: {} }, /^anthropic: .*ANTHROPIC_API_KEY/],
 ] as const)('there is no executor for %j, and the reason names the fix', async (config, reason) => {
   const isRefusal = config.executor !== 'auto';
-  expect(await chooseExecutor(config)).toMatchObject({ reason: expect.stringMatching(reason), isRefusal });
+  expect(await chooseExecutor(config)).toMatchObject({ reason: expect.stringMatching(reason), isFatal: isRefusal });
 });
 
 test('a missing login does not refuse the executor, since the user can still log in', async () => {
@@ -68,7 +68,7 @@ test('a missing login does not refuse the executor, since the user can still log
   expect(await chooseExecutor({ executor: 'claude-code', command: null, env })).toEqual({
     reason: expect.stringMatching(/^claude-code: no login: /),
     fixes: ['run `claude` and /login', 'set ANTHROPIC_API_KEY'],
-    isRefusal: false,
+    isFatal: false,
   });
 });
 
@@ -79,7 +79,7 @@ test('a fix that helps more than one executor is listed once', async () => {
   expect(await chooseExecutor({ executor: 'auto', command: null, env })).toEqual({
     reason: `no agent to run: ${fixes.join(', or ')}`,
     fixes,
-    isRefusal: false,
+    isFatal: false,
   });
 });
 
@@ -98,7 +98,7 @@ test('if none of several agents can run, the peer is told why for each', async (
   expect(await chooseAgents(['claude-code', 'anthropic'], { command: null, env: {} })).toEqual({
     reason: expect.stringMatching(/^claude-code: no `claude` on the PATH.*; anthropic: no key: set ANTHROPIC_API_KEY$/),
     fixes: ['install Claude Code', 'set ANTHROPIC_API_KEY'],
-    isRefusal: true,
+    isFatal: true,
   });
 });
 

@@ -1,25 +1,33 @@
 import { expect, test } from 'vitest';
-import { type DrivableAgent, driveAgent, type RunOutcome } from '../../../src/agents/executors/cli/driver.ts';
+import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../../../src/agents/executors/cli/driver.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import { useBench } from '../../contracts/executor.ts';
 
 const bench = useBench();
-const again = (afterMs = 0): RunOutcome => ({ type: 'again', reason: 'overloaded', afterMs, isDown: true });
+const again = (afterMs = 0): LaunchOutcome => ({
+  type: 'again',
+  reason: 'overloaded',
+  minDelayMs: afterMs,
+  isOutage: true,
+});
 
 /** An agent that ends its starts like this, and keeps what each was given. */
-function agentWith(...outcomes: RunOutcome[]) {
+function agentWith(...outcomes: LaunchOutcome[]) {
   const starts: { readonly resumedId: string | null; readonly text: string; readonly wallMs: number }[] = [];
   const agent: DrivableAgent = {
     name: 'It',
     backoffMs: [20, 20],
-    savedSession: async () => 'one',
+    findSavedSessionId: async () => 'one',
     start: async (start, { limits: { wallMs } }) => {
       starts.push({ ...start, wallMs });
       return outcomes.shift() ?? { type: 'finished', summary: null };
     },
   };
   const run: Executor['run'] = (context, onEvent) => driveAgent(agent, context, onEvent);
-  return { starts, executor: { name: 'it', session: null, usable: async () => ({ usable: true }) as const, run } };
+  return {
+    starts,
+    executor: { name: 'it', sessionFormat: null, checkUsability: async () => ({ isUsable: true }) as const, run },
+  };
 }
 
 test('each further try gets only what is left of the time limit', async () => {

@@ -41,10 +41,10 @@ test('an agent gets the instructions for its own program, and all skills', async
 });
 
 test('only the servers that are named are there, their secrets are kept, and a missing one is named', async () => {
-  const { servers, hosts, missing } = await read('claude-code', 'mcp:tracker', 'mcp:wiki', 'mcp:other');
-  expect(Object.keys(servers)).toEqual(['tracker', 'wiki']);
-  expect(servers.wiki).toEqual({ command: 'wiki', args: [], env: { WIKI: `w${token}` } });
-  expect([hosts, missing]).toEqual([['tracker.example'], ['mcp:other']]);
+  const { mcpServers, hosts, missingItems } = await read('claude-code', 'mcp:tracker', 'mcp:wiki', 'mcp:other');
+  expect(Object.keys(mcpServers)).toEqual(['tracker', 'wiki']);
+  expect(mcpServers.wiki).toEqual({ command: 'wiki', args: [], env: { WIKI: `w${token}` } });
+  expect([hosts, missingItems]).toEqual([['tracker.example'], ['mcp:other']]);
   expect(secrets.redactRegistered(`it is ${token}`)).not.toContain(token);
 });
 

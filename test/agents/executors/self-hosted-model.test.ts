@@ -3,7 +3,7 @@ import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/execu
 import { anthropicSettings } from '../../../src/agents/executors/anthropic/settings.ts';
 import { PriceList } from '../../../src/agents/executors/api-proxy/prices.ts';
 import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/executor.ts';
-import { claudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
+import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import {
   checkServerReachable,
   isFreeModel,
@@ -26,7 +26,7 @@ describe('the anthropic executor with a model at home', () => {
   it('needs no key, asks for that model in place of Claude, and reports tokens but no cost', async () => {
     await using server = await serverOf('echo hello > b.txt');
     const executor = new AnthropicExecutor(anthropicSettings(envOf(server.url)));
-    expect(await executor.usable()).toEqual({ usable: true, about: `${model} at ${new URL(server.url).host}` });
+    expect(await executor.checkUsability()).toEqual({ usable: true, about: `${model} at ${new URL(server.url).host}` });
     const specialist = { model: 'claude-sonnet-5-5' };
     // An attempt with a price would end before its first call.
     const outcome = await bench.run(executor, { specialist, limits: { costUsd: 0 } });
@@ -56,8 +56,10 @@ test('Claude Code gets the same model for everything, and neither a budget nor t
   await using server = await serverOf('true');
   const cli = standIn(folder.path);
   const env = { ...envOf(server.url), HOME: folder.path, CLAUDE_CODE_PATH: cli, CLAUDE_CODE_OAUTH_TOKEN: 'a-plan' };
-  const executor = new ClaudeCodeExecutor(claudeCodeSettings(env));
-  expect(await executor.usable()).toMatchObject({ about: expect.stringContaining(`with ${model} at 127.0.0.1:`) });
+  const executor = new ClaudeCodeExecutor(readClaudeCodeSettings(env));
+  expect(await executor.checkUsability()).toMatchObject({
+    about: expect.stringContaining(`with ${model} at 127.0.0.1:`),
+  });
   expect(await bench.run(executor, { specialist: { model: 'opus' } })).toMatchObject({ type: 'finished' });
   const call = callsOf(folder.path).find(({ args }) => args.includes('--model'));
   expect(call?.args).toEqual(expect.arrayContaining(['--model', model]));
@@ -87,7 +89,7 @@ test('a server that is switched off is no failure of the task, and people are to
   const fix = `start the server of your model: ${new URL(server.url).host} cannot be reached`;
   for (const executor of [
     new AnthropicExecutor(anthropicSettings(env)),
-    new ClaudeCodeExecutor(claudeCodeSettings(env)),
+    new ClaudeCodeExecutor(readClaudeCodeSettings(env)),
   ])
     expect(await bench.run(executor)).toEqual({
       type: 'quota',

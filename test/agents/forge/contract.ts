@@ -42,13 +42,13 @@ export function forgeContract(
     test('a missing branch has no tip, even if another branch ends with its name', async () => {
       git(bare, 'branch', `other/refs/heads/${branch}`, 'main');
       git(bare, 'branch', `other/${branch}`, 'main');
-      expect(await forge.tip(branch)).toBeNull();
+      expect(await forge.fetchTip(branch)).toBeNull();
     });
 
     test('the tip of our branch names its task and attempt', async () => {
       const commit = publisher.ours(task, 12);
       expect(await push(commit, null)).toEqual({ type: 'pushed' });
-      expect(await forge.tip(branch)).toEqual({ commit, task, attempt: 12, event: null, ...unchecked });
+      expect(await forge.fetchTip(branch)).toEqual({ commit, task, attempt: 12, event: null, ...unchecked });
     });
 
     test.each([
@@ -63,7 +63,7 @@ export function forgeContract(
         `Mesh-Verify: ${word}`,
       );
       await push(commit, null);
-      expect(await forge.tip(branch)).toMatchObject({ task, event: 'ab', verified });
+      expect(await forge.fetchTip(branch)).toMatchObject({ task, event: 'ab', verified });
     });
 
     test.each([
@@ -73,7 +73,7 @@ export function forgeContract(
     ])('a tip %s belongs to no task', async (_, trailers) => {
       const commit = publisher.commit(...trailers);
       await push(commit, null);
-      expect(await forge.tip(branch)).toEqual({ commit, task: null, attempt: null, event: null, ...unchecked });
+      expect(await forge.fetchTip(branch)).toEqual({ commit, task: null, attempt: null, event: null, ...unchecked });
     });
 
     test.each([
@@ -83,13 +83,13 @@ export function forgeContract(
     ])('the trailer "Mesh-Review: %s" is read as %j', async (text, review) => {
       const commit = publisher.commit(`Mesh-Task: ${task}`, `Mesh-Review: ${text}`);
       await push(commit, null);
-      expect((await forge.tip(branch))?.review).toEqual(review);
+      expect((await forge.fetchTip(branch))?.review).toEqual(review);
     });
 
     test('trailers in the middle of a commit message are ignored', async () => {
       const commit = publisher.commit(`Mesh-Task: ${task}`, 'Mesh-Attempt: 1', '', 'And more words.');
       await push(commit, null);
-      expect(await forge.tip(branch)).toEqual({ commit, task: null, attempt: null, event: null, ...unchecked });
+      expect(await forge.fetchTip(branch)).toEqual({ commit, task: null, attempt: null, event: null, ...unchecked });
     });
 
     test('below the commits of others, a branch still shows those of the mesh', async () => {
@@ -97,7 +97,7 @@ export function forgeContract(
       const commit = publisher.commitOn(publisher.commitOn(ours));
       await push(commit, null);
       const nobody = { task: null, attempt: null, event: null, ...unchecked };
-      expect(await forge.tip(branch)).toEqual({ commit, ...nobody, below: { task, event: 'ab' } });
+      expect(await forge.fetchTip(branch)).toEqual({ commit, ...nobody, below: { task, event: 'ab' } });
     });
 
     test('a push replaces the expected tip', async () => {

@@ -20,8 +20,8 @@ test('a plain git remote returns the pushed branch instead of a pull request', a
   const commit = taskOf('b') as string as Parameters<GitForge['openPullRequest']>[0]['commit'];
   expect(forge.opensPullRequests).toBe(false);
   const branch = 'peer/issue-7';
-  const work = { branch, branches: [branch], task: taskOf('a'), event: '', commit };
-  const draft = { ...work, base: null, title: 'x', body: 'x', draft: false, labels: [] };
+  const work = { branch, candidateBranches: [branch], task: taskOf('a'), event: '', commit };
+  const draft = { ...work, base: null, title: 'x', body: 'x', isDraft: false, labels: [] };
   expect(await forge.openPullRequest(draft)).toEqual({ branch: 'peer/issue-7', commit, pullRequest: null });
 });
 
@@ -29,14 +29,14 @@ test.each([
   ['a folder that does not exist', '/nowhere/at-all.git', 'not-found'],
   ['a server that does not answer', 'http://127.0.0.1:9/x.git', 'network'],
 ])('the error code identifies %s', async (_, url, code) => {
-  await expect(new GitForge(url).tip('main')).rejects.toMatchObject({ name: 'GitError', code });
+  await expect(new GitForge(url).fetchTip('main')).rejects.toMatchObject({ name: 'GitError', code });
 });
 
 test('temporary files go into the given folder and are removed afterwards', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'scratch-'));
   const scratch = join(folder, 'tmp');
   const bare = makeBareRepository(join(folder, 'origin.git'), { 'a.txt': 'a\n' });
-  expect(await new GitForge(bare, scratch).tip('main')).toMatchObject({ task: null });
+  expect(await new GitForge(bare, scratch).fetchTip('main')).toMatchObject({ task: null });
   expect(readdirSync(scratch)).toEqual([]);
   rmSync(folder, { recursive: true });
 });

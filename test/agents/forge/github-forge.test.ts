@@ -41,7 +41,7 @@ describe('a pull request', () => {
   test('is opened as a draft on request', async () => {
     await using setup = await Setup.start();
     const draft = await setup.pushed(setup.publisher.ours(task, 1));
-    const result = await setup.forge().openPullRequest({ ...draft, draft: true });
+    const result = await setup.forge().openPullRequest({ ...draft, isDraft: true });
     expect(result).toMatchObject({ pullRequest: { number: 1, state: 'open' } });
     expect(setup.github.pulls()).toMatchObject([{ draft: true }]);
     expect(setup.github.violations()).toEqual([]);
@@ -50,7 +50,7 @@ describe('a pull request', () => {
   test('is opened as an ordinary one if the repository does not support drafts', async () => {
     await using setup = await Setup.start({ hasDrafts: false });
     const draft = await setup.pushed(setup.publisher.ours(task, 1));
-    const result = await setup.forge().openPullRequest({ ...draft, draft: true });
+    const result = await setup.forge().openPullRequest({ ...draft, isDraft: true });
     expect(result).toMatchObject({ pullRequest: { number: 1, state: 'open' } });
     expect(setup.github.pulls()).toMatchObject([{ draft: false, body: draft.body }]);
     expect(setup.github.pulls()).toHaveLength(1);
@@ -164,7 +164,7 @@ describe('a pull request', () => {
     const first = await setup.pushed(setup.publisher.ours(task, 1));
     await setup.forge().openPullRequest(first);
     const draft = setup.draft(setup.publisher.ours(task, 2));
-    const other = draft.branches[1] ?? '';
+    const other = draft.candidateBranches[1] ?? '';
     const { gitDir } = setup.publisher;
     await setup.forge().push({ gitDir, commit: draft.commit, branch: other, expectedTip: null });
     const result = await setup.forge().openPullRequest({ ...draft, branch: other });
@@ -306,7 +306,7 @@ test('an archived repository is refused before an agent works, because nobody ca
 test('a draft can be marked as ready for review, also twice, unless a person has made it a draft', async () => {
   await using setup = await Setup.start();
   const draft = await setup.pushed(setup.publisher.ours(task, 1));
-  await setup.forge().openPullRequest({ ...draft, draft: true });
+  await setup.forge().openPullRequest({ ...draft, isDraft: true });
   expect(setup.github.pulls()).toMatchObject([{ number: 1, draft: true }]);
   setup.github.plan('graphql', { type: 'answer', status: 200, message: 'Something went wrong' });
   await expect(setup.forge().markReady(1)).rejects.toMatchObject({ code: 'network' });
@@ -322,8 +322,8 @@ test('a reply to a comment that was deleted meanwhile is skipped, and the other 
   const { branch: head } = await setup.pushed(setup.publisher.ours(task, 1));
   const pull = setup.github.openPull({ title: 'Work', head, base: 'main' });
   const { id } = setup.github.discussion().comment({ pull, author: 'ann', body: 'Why?', path: 'a.txt', replyTo: null });
-  const replies = [999, id].map((comment) => ({ comment, marker: '<!-- 1 -->', body: 'So. <!-- 1 -->' }));
-  await setup.forge().reply(pull, replies);
+  const replies = [999, id].map((comment) => ({ threadId: comment, marker: '<!-- 1 -->', body: 'So. <!-- 1 -->' }));
+  await setup.forge().postReplies(pull, replies);
   expect(setup.github.discussion().comments.map(({ replyTo }) => replyTo)).toEqual([null, id]);
 });
 
@@ -331,8 +331,8 @@ test('a review’s own text gets one reply in the conversation, however often it
   await using setup = await Setup.start();
   const { branch: head } = await setup.pushed(setup.publisher.ours(task, 1));
   const pull = setup.github.openPull({ title: 'Work', head, base: 'main' });
-  const replies = ['1', '2'].map((n) => ({ comment: null, marker: `<!-- ${n} -->`, body: `So. <!-- ${n} -->` }));
-  for (const _ of ['first', 'again']) await setup.forge().reply(pull, replies);
+  const replies = ['1', '2'].map((n) => ({ threadId: null, marker: `<!-- ${n} -->`, body: `So. <!-- ${n} -->` }));
+  for (const _ of ['first', 'again']) await setup.forge().postReplies(pull, replies);
   expect(setup.github.comments(pull).map(({ body }) => body)).toEqual(replies.map(({ body }) => body));
 });
 
@@ -351,14 +351,14 @@ describe('errors from GitHub', () => {
     const forge = setup.forge('bad-token');
     const message = 'GitHub refused the token (401): set GITHUB_TOKEN to a valid one';
     await expect(forge.openPullRequest(draft)).rejects.toMatchObject({ code: 'unauthorized', message });
-    await expect(forge.tip(branch)).rejects.toMatchObject({ name: 'ForgeError', code: 'unauthorized' });
+    await expect(forge.fetchTip(branch)).rejects.toMatchObject({ name: 'ForgeError', code: 'unauthorized' });
   });
 
   test('say to set GITHUB_TOKEN if a push has no token', async () => {
     await using setup = await Setup.start();
     const commit = setup.publisher.ours(task, 1);
     const forge = setup.forge(null);
-    expect(await forge.tip(branch)).toBeNull();
+    expect(await forge.fetchTip(branch)).toBeNull();
     const pushing = forge.push({ gitDir: setup.publisher.gitDir, commit, branch, expectedTip: null });
     await expect(pushing).rejects.toMatchObject({ code: 'unauthorized', fix: 'set GITHUB_TOKEN' });
   });
@@ -379,13 +379,15 @@ describe('errors from GitHub', () => {
     const forge = setup.forge('good-token', { owner: 'acme', name: 'nothing' });
     const draft = setup.draft(setup.publisher.ours(task, 1));
     await expect(forge.openPullRequest(draft)).rejects.toMatchObject({ code: 'not-found' });
-    await expect(forge.tip(branch)).rejects.toMatchObject({ name: 'ForgeError', code: 'not-found' });
+    await expect(forge.fetchTip(branch)).rejects.toMatchObject({ name: 'ForgeError', code: 'not-found' });
   });
 
   test('never contain the token', async () => {
     await using setup = await Setup.start();
     const errors = await Promise.all(
-      [setup.forge('bad-token').tip(branch), setup.api('bad-token').login()].map((asked) => asked.catch(String)),
+      [setup.forge('bad-token').fetchTip(branch), setup.api('bad-token').fetchLoginName()].map((asked) =>
+        asked.catch(String),
+      ),
     );
     for (const error of errors) expect(error).not.toContain('bad-token');
   });

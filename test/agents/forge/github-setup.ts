@@ -72,8 +72,8 @@ export class Setup implements AsyncDisposable {
 
   /** The pull request to open for a commit. */
   draft(commit: CommitId): PullRequestDraft {
-    const work = { branch, branches: [branch, `${branch}-0a1b2c3d`], task: taskOf('a'), event, commit };
-    return { ...work, base: null, title: 'Mend it', body: 'Closes #7.', draft: false, labels: [] };
+    const work = { branch, candidateBranches: [branch, `${branch}-0a1b2c3d`], task: taskOf('a'), event, commit };
+    return { ...work, base: null, title: 'Mend it', body: 'Closes #7.', isDraft: false, labels: [] };
   }
 
   /** Pushes a commit and gives the pull request to open for it. */

@@ -16,11 +16,11 @@ test.each([
   const gitDir = makeBareRepository(join(folder.path, 'own.git'), { 'a.txt': 'a', ...files });
   const others = [{ name: '.github', gitDir: makeBareRepository(join(folder.path, 'common.git'), common) }];
   await using setup = await Setup.start({ gitDir }, undefined, Date.now, others);
-  expect(await setup.forge().pullTemplate()).toBe(template);
+  expect(await setup.forge().fetchPullTemplate()).toBe(template);
 });
 
 test('no work fails if GitHub does not show the templates', async () => {
   await using setup = await Setup.start({ gitDir: makeBareRepository(join(folder.path, 'own.git'), common) });
   for (const status of [502, 502, 502]) setup.github.plan('graphql', { type: 'answer', status });
-  expect(await setup.forge().pullTemplate()).toBeNull();
+  expect(await setup.forge().fetchPullTemplate()).toBeNull();
 });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { type Clocks, Grants } from '../../../src/agents/publish/grants.ts';
+import { type ClockReadings, Grants } from '../../../src/agents/publish/grants.ts';
 
 const never = new AbortController().signal;
 
 /** A grant of 10 s, given at 0 on both clocks. */
-async function granted(): Promise<{ validAt(clocks: Clocks): boolean }> {
-  let now: Clocks = { monoMs: 0, wallMs: 0 };
+async function granted(): Promise<{ validAt(clocks: ClockReadings): boolean }> {
+  let now: ClockReadings = { monoMs: 0, wallMs: 0 };
   const grants = new Grants(() => now);
   const waiting = grants.waitFor('push', never);
   grants.deliver('push', 10_000);

@@ -33,8 +33,18 @@ test.each([
   ['a person who copied one of our trailers', { task, attempt: null }, 'others', /work of task/],
   ['a task of another mesh', { task: other, attempt: 1, event: 'else' }, 'others', /work of task bbbbbbbb/],
   ['a duplicate of the task', { task: other, attempt: 1, event }, 'duplicate', /work of task bbbbbbbb/],
-  ['a person on top of a duplicate', { ...byPerson, below: { task: other, event } }, 'duplicate', /of task bbbbbbbb/],
-  ['a person on top of this task', { ...byPerson, below: { task, event } }, 'others', /holds somebody else’s commit/],
+  [
+    'a person on top of a duplicate',
+    { ...byPerson, meshAncestor: { task: other, event } },
+    'duplicate',
+    /of task bbbbbbbb/,
+  ],
+  [
+    'a person on top of this task',
+    { ...byPerson, meshAncestor: { task, event } },
+    'others',
+    /holds somebody else’s commit/,
+  ],
 ])('a commit by %s is never overwritten', (_, trailers, by, reason) => {
   const taken = { type: 'taken', by, reason: expect.stringMatching(reason) };
   expect(judge({ commit: commit('4'), ...trailers })).toEqual(taken);

@@ -74,7 +74,7 @@ test('of ten planted mistakes, eight go back to the agent and are corrected', as
     apiKey: 'sk-ant-any',
     baseUrl: api.url,
     backoffMs: [1],
-    ownModel: null,
+    selfHostedModel: null,
     headers: {},
   });
   pc.opensPullRequests();

@@ -82,8 +82,8 @@ test('what people say during the review reaches the agent, with the remarks', as
 /** An agent that costs a dollar each time. */
 const dear = (name: string, summary: string): Executor => ({
   name,
-  session: null,
-  usable: async () => ({ usable: true }),
+  sessionFormat: null,
+  checkUsability: async () => ({ isUsable: true }),
   run: async ({ cwd }, onEvent) => {
     writeFileSync(join(cwd, 'b.txt'), name);
     onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd: 1 });

@@ -19,9 +19,9 @@ async function choose(...specialties: readonly string[]) {
 
 describe('a task', () => {
   it('gets the specialist for the specialty that it requires', async () => {
-    const { specialist, notes } = await choose('frontend');
+    const { specialist, logLines } = await choose('frontend');
     expect(specialist).toMatchObject({ name: 'frontend', model: 'claude-haiku-5-5' });
-    expect(notes).toEqual(['specialist frontend (built in)']);
+    expect(logLines).toEqual(['specialist frontend (built in)']);
   });
 
   it('that requires several specialties gets the first existing specialist', async () => {
@@ -48,7 +48,7 @@ describe('if specialists have the same name', () => {
   it('the user’s own wins over the built-in one', async () => {
     own({ 'mine.md': specialistFile('backend', 'Mine.'), 'mobile.md': specialistFile('mobile') });
     expect((await choose('backend')).specialist.prompt).toBe('Mine.');
-    expect((await choose('backend')).notes).toEqual([`specialist backend (${join(home(), 'agents', 'mine.md')})`]);
+    expect((await choose('backend')).logLines).toEqual([`specialist backend (${join(home(), 'agents', 'mine.md')})`]);
     expect((await choose('mobile')).specialist.prompt).toBe('You are mobile.');
   });
 
@@ -60,7 +60,7 @@ describe('if specialists have the same name', () => {
       notes: ['specialist backend (.claude/agents/api.md)'],
     });
     expect((await choose()).specialist.prompt).toBe('All theirs.');
-    expect((await choose('testing')).notes).toEqual(['specialist testing (built in)']);
+    expect((await choose('testing')).logLines).toEqual(['specialist testing (built in)']);
   });
 
   it('problems are noted only for the file that was chosen', async () => {
@@ -68,7 +68,7 @@ describe('if specialists have the same name', () => {
       'backend.md': specialistFile('backend', 'Theirs.', 'tools: Raed, Write\n'),
       'testing.md': specialistFile('testing', 'Theirs.', 'model: sonet\n'),
     });
-    expect((await choose('backend')).notes).toEqual([
+    expect((await choose('backend')).logLines).toEqual([
       '.claude/agents/backend.md:4: tools: unknown tool Raed is ignored',
       'specialist backend (.claude/agents/backend.md)',
     ]);

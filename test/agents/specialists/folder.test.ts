@@ -91,7 +91,7 @@ describe('a folder of specialists', () => {
       expect.stringMatching(/^\.claude\/agents\/broken\.md:3: tools: names expected/),
       expect.stringMatching(/^\.claude\/agents\/link\.md: ENOENT/),
     ]);
-    expect((await read()).skipped).toMatchObject([{ path: '.claude/agents/README.md', line: 1 }]);
+    expect((await read()).skippedFiles).toMatchObject([{ path: '.claude/agents/README.md', line: 1 }]);
   });
 
   it('keeps the first of two specialists with the same name, and reports the second', async () => {
@@ -99,7 +99,7 @@ describe('a folder of specialists', () => {
     write('b.md', `---\n# mine\nname: same\ndescription: second\n---\n`);
     expect((await read()).specialists).toMatchObject([{ prompt: 'first' }]);
     const message = 'left out: the name same is taken by .claude/agents/a.md';
-    expect((await read()).skipped).toEqual([{ path: '.claude/agents/b.md', line: 3, message }]);
+    expect((await read()).skippedFiles).toEqual([{ path: '.claude/agents/b.md', line: 3, message }]);
   });
 
   it('skips and reports files that are over 64 KiB or in another alphabet than their encoding says', async () => {

@@ -27,17 +27,17 @@ it('reads no more of an endless source than it needs to refuse it', async () => 
 it('takes the limit of a text from its size in UTF-8, however it is saved', async () => {
   const path = join(folder, 'wide.txt');
   writeFileSync(path, `\uFEFF${'a'.repeat(limit)}`, 'utf16le');
-  expect((await readText(path, { limit })).text).toHaveLength(limit);
+  expect((await readText(path, { maxBytes: limit })).text).toHaveLength(limit);
   writeFileSync(path, `\uFEFF${'a'.repeat(limit + 1)}`, 'utf16le');
-  await expect(readText(path, { limit })).rejects.toThrow('larger than 64 KiB');
+  await expect(readText(path, { maxBytes: limit })).rejects.toThrow('larger than 64 KiB');
 });
 
 it('reads what a shell gives for `<(command)` only where that is expected', async () => {
   const pipe = join(folder, 'pipe');
   execFileSync('mkfifo', [pipe]);
-  await expect(readText(pipe, { limit })).rejects.toThrow('not a regular file');
+  await expect(readText(pipe, { maxBytes: limit })).rejects.toThrow('not a regular file');
   const [{ text }] = await Promise.all([
-    readText(pipe, { limit, mayBePipe: true }),
+    readText(pipe, { maxBytes: limit, allowsPipe: true }),
     import('node:fs/promises').then(({ writeFile }) => writeFile(pipe, 'from a command\r\n')),
   ]);
   expect(text).toBe('from a command\n');
@@ -46,9 +46,9 @@ it('reads what a shell gives for `<(command)` only where that is expected', asyn
 it('says what is wrong with a path', async () => {
   symlinkSync('/nowhere/config.json', join(folder, 'link'));
   mkdirSync(join(folder, 'folder'));
-  await expect(readText(join(folder, 'link'), { limit })).rejects.toThrow(
+  await expect(readText(join(folder, 'link'), { maxBytes: limit })).rejects.toThrow(
     'a link to /nowhere/config.json, which does not exist',
   );
-  await expect(readText(join(folder, 'folder'), { limit })).rejects.toThrow('not a regular file');
-  await expect(readText(join(folder, 'missing'), { limit })).rejects.toMatchObject({ code: 'ENOENT' });
+  await expect(readText(join(folder, 'folder'), { maxBytes: limit })).rejects.toThrow('not a regular file');
+  await expect(readText(join(folder, 'missing'), { maxBytes: limit })).rejects.toMatchObject({ code: 'ENOENT' });
 });

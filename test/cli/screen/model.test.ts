@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { effectOf } from '../../../src/cli/screen/keys.ts';
-import { initialState, type ScreenInput, step } from '../../../src/cli/screen/model.ts';
+import { initialState, reduceScreen, type ScreenInput } from '../../../src/cli/screen/model.ts';
 import { logToLoad, type ScreenState, selectedTask } from '../../../src/cli/screen/state.ts';
 import { plainText } from '../../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../../src/cli/screen/view.ts';
@@ -23,8 +23,8 @@ const stateWith = (...tasks: readonly TaskJson[]): ScreenState =>
   initialState({ ...status, tasks: [...tasks] }, { columns: 80, rows: 24 }, nowMs);
 
 const press = (state: ScreenState, ...keys: readonly string[]): ScreenState =>
-  keys.reduce((before, key) => step(before, { type: 'key', key }), state);
-const told = (state: ScreenState, ...inputs: readonly ScreenInput[]): ScreenState => inputs.reduce(step, state);
+  keys.reduce((before, key) => reduceScreen(before, { type: 'key', key }), state);
+const told = (state: ScreenState, ...inputs: readonly ScreenInput[]): ScreenState => inputs.reduce(reduceScreen, state);
 const titles = (state: ScreenState): readonly string[] =>
   state.taskRows.map((row) => (row.id === null ? `${row.group} ${row.count}` : row.task.title));
 const text = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
@@ -217,7 +217,7 @@ describe('a log', () => {
     const size = JSON.stringify([state, [...state.tasks]]).length;
     for (let index = 0; index < 10_000; index += 1) {
       state = told(state, { type: 'tasks', tasks: [one] }, { type: 'time', nowMs: nowMs + index });
-      if (index % 10 === 0) state = step(state, { type: 'log', ...at, isStart: false, text: lines(index, 10) });
+      if (index % 10 === 0) state = reduceScreen(state, { type: 'log', ...at, isStart: false, text: lines(index, 10) });
     }
     expect(JSON.stringify([state, [...state.tasks]]).length).toBeLessThan(size * 1.1);
     expect(text(state)).toMatch(/^ line 9999$/m);

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { beforeAll, expect, it } from 'vitest';
-import { initialState, type ScreenInput, step } from '../../../src/cli/screen/model.ts';
+import { initialState, reduceScreen, type ScreenInput } from '../../../src/cli/screen/model.ts';
 import { type ScreenState, selectedTask } from '../../../src/cli/screen/state.ts';
 import { StatusFeed } from '../../../src/cli/screen/status-feed.ts';
 import { Terminal } from '../../../src/cli/screen/terminal/terminal.ts';
@@ -48,13 +48,13 @@ it('200 peers and 2,000 tasks: 10,000 events cost few pictures and keep the sele
   const count = 10_000;
   const last = taskAt(((count - 1) * 17) % tasks, Math.floor((count - 1) / tasks) + 1, peers);
   let state = initialState(status, size, nowMs);
-  for (const key of ['G', 'k', 'k', 'k']) state = step(state, { type: 'key', key });
+  for (const key of ['G', 'k', 'k', 'k']) state = reduceScreen(state, { type: 'key', key });
   const selected = selectedTask(state)?.id;
   const terminal = new Counted();
   terminal.paint(state);
   let pictures = 0;
   const onInput = (input: ScreenInput): void => {
-    state = step(state, input);
+    state = reduceScreen(state, input);
     const { bytes, rows } = terminal.paint(state);
     pictures += 1;
     expect(rows).toBeLessThanOrEqual(size.rows);
@@ -108,6 +108,6 @@ it('a change out of sight writes nothing', () => {
   const hidden = state.taskRows.findLast((row) => row.id !== null);
   const task = hidden?.id == null ? undefined : state.tasks.get(hidden.id);
   if (task === undefined) throw new Error('no tasks');
-  state = step(state, { type: 'tasks', tasks: [{ ...task, costUsd: 1 }] });
+  state = reduceScreen(state, { type: 'tasks', tasks: [{ ...task, costUsd: 1 }] });
   expect(terminal.paint(state)).toEqual({ bytes: 0, rows: 0 });
 });

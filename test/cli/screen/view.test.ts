@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { shorten, widthOf, wrap } from '../../../src/base/width.ts';
 import { DiffFeed } from '../../../src/cli/screen/diff-feed.ts';
 import type { ScreenInput } from '../../../src/cli/screen/model.ts';
-import { initialState, step } from '../../../src/cli/screen/model.ts';
+import { initialState, reduceScreen } from '../../../src/cli/screen/model.ts';
 import type { ScreenState } from '../../../src/cli/screen/state.ts';
 import { diffTaskToLoad } from '../../../src/cli/screen/state.ts';
 import { encodeLine, plainText, span, toAsciiLine } from '../../../src/cli/screen/terminal/text.ts';
@@ -42,9 +42,16 @@ it.each([
 ])('at %i×%i every view fills the screen exactly, whatever the texts are', (columns, rows) => {
   for (const keys of ['', 'j', '?', 'l', '\n', '\t', '\t\n', '/x', 'o']) {
     let state = stateOf(crowded(), columns, rows);
-    for (const key of keys) state = step(state, { type: 'key', key: { '\n': 'enter', '\t': 'tab' }[key] ?? key });
+    for (const key of keys)
+      state = reduceScreen(state, { type: 'key', key: { '\n': 'enter', '\t': 'tab' }[key] ?? key });
     const [task] = state.tasks.values();
-    state = step(state, { type: 'log', task: task?.id ?? '', attempt: 1, text: hostile.repeat(20), isStart: true });
+    state = reduceScreen(state, {
+      type: 'log',
+      task: task?.id ?? '',
+      attempt: 1,
+      text: hostile.repeat(20),
+      isStart: true,
+    });
     const lines = renderScreen(state).map(plainText);
     expect(lines).toHaveLength(rows);
     expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(columns);
@@ -77,7 +84,10 @@ it('a PC is not idle while its task has not been heard of', () => {
 
 it('an address that is longer than the line is shown whole, from the start of a line', () => {
   const url = `https://github.com/acme/${'widgets'.repeat(6)}/pull/7`;
-  const state = step(stateOf(crowded(), 60, 20), { type: 'notice', text: `no browser here; the address is\n${url}` });
+  const state = reduceScreen(stateOf(crowded(), 60, 20), {
+    type: 'notice',
+    text: `no browser here; the address is\n${url}`,
+  });
   const lines = renderScreen(state).map(plainText);
   expect(lines).toHaveLength(20);
   expect(lines.slice(-3).join('\n')).toBe(` no browser here; the address is\n ${url.slice(0, 59)}\n${url.slice(59)}`);
@@ -89,7 +99,7 @@ it('a PC that was lost stays in the list, and its page says since when', () => {
   let state = stateOf({ ...statusJson(service), tasks: [] }, 80, 24);
   const shown = (): string => renderScreen(state).map(plainText).join('\n');
   expect(shown()).toMatch(/gamma +lost 90 s ago/);
-  for (const key of ['tab', 'g', 'enter']) state = step(state, { type: 'key', key });
+  for (const key of ['tab', 'g', 'enter']) state = reduceScreen(state, { type: 'key', key });
   expect(shown()).toMatch(/gamma\n now +lost 90 s ago without a goodbye/);
 });
 
@@ -110,7 +120,7 @@ it('a log that cannot be shown names the whole command that helps', () => {
   const task = taskJson({ ...running, state: assign(running.state, beta, wallMs(nowMs)) });
   let state = stateOf({ ...statusJson(new FakeService()), tasks: [task] }, 60, 40);
   const reason = 'the peer on this PC runs another version of this program: run `peer restart`';
-  state = step(state, { type: 'no-log', task: task.id, attempt: 1, reason });
+  state = reduceScreen(state, { type: 'no-log', task: task.id, attempt: 1, reason });
   expect(renderScreen(state).map(plainText).join('\n')).toContain('`peer restart`');
 });
 
@@ -158,16 +168,16 @@ it('says which of the tasks are in sight, unless all are', () => {
   const shown = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
   const state = stateOf({ ...statusJson(new FakeService()), tasks }, 80, 24);
   expect(shown(state)).toMatch(/ {9}11 of 20 tasks\n Waiting 20\n/);
-  expect(shown(step(state, { type: 'key', key: 'j' }))).toMatch(/ {9}1–11 of 20 tasks\n Waiting 20\n/);
-  expect(shown(step(state, { type: 'key', key: 'G' }))).toContain(' 9–20 of 20 tasks\n');
-  expect(shown(step(state, { type: 'size', columns: 80, rows: 60 }))).not.toContain('of 20 tasks');
+  expect(shown(reduceScreen(state, { type: 'key', key: 'j' }))).toMatch(/ {9}1–11 of 20 tasks\n Waiting 20\n/);
+  expect(shown(reduceScreen(state, { type: 'key', key: 'G' }))).toContain(' 9–20 of 20 tasks\n');
+  expect(shown(reduceScreen(state, { type: 'size', columns: 80, rows: 60 }))).not.toContain('of 20 tasks');
 });
 
 it('the help has a line for each key at 60 columns, and can be scrolled', () => {
-  const help = step(stateOf(crowded(), 60, 20), { type: 'key', key: '?' });
+  const help = reduceScreen(stateOf(crowded(), 60, 20), { type: 'key', key: '?' });
   const text = renderScreen(help).map(plainText).join('\n');
   expect(text).not.toContain('…');
-  const end = step(help, { type: 'key', key: 'G' });
+  const end = reduceScreen(help, { type: 'key', key: 'G' });
   expect(renderScreen(end).map(plainText).join('\n')).toContain('for programs.');
 });
 
@@ -204,16 +214,16 @@ it('until a key is pressed, the screen follows the work', () => {
   const status = { ...statusJson(new FakeService()), tasks: idle };
   const now = nowMs - 3_600_000;
   const recent = status.tasks.map((task) => ({ ...task, createdAt: new Date(now).toISOString() }));
-  const start = step(stateOf({ ...status, tasks: recent }, 80, 24), {
+  const start = reduceScreen(stateOf({ ...status, tasks: recent }, 80, 24), {
     type: 'tasks',
     tasks: [keyed('new', 'prompt:n', busy)],
   });
   const shown = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
   expect(shown(start)).toMatch(/^ Working 1\n {3}new [\s\S]*^── new ─/m);
-  const moved = ['g', 'j'].reduce((state, key) => step(state, { type: 'key', key }), start);
-  const later = step(moved, { type: 'tasks', tasks: [keyed('newer', 'prompt:m', busy)] });
+  const moved = ['g', 'j'].reduce((state, key) => reduceScreen(state, { type: 'key', key }), start);
+  const later = reduceScreen(moved, { type: 'tasks', tasks: [keyed('newer', 'prompt:m', busy)] });
   expect(shown(later)).toMatch(/^── old \d+ ─/m);
-  expect(shown(step(later, { type: 'key', key: 'escape' }))).toMatch(/^── newe?r? ─/m);
+  expect(shown(reduceScreen(later, { type: 'key', key: 'escape' }))).toMatch(/^── newe?r? ─/m);
 });
 
 it('a line keeps its columns in a terminal that gives an emoji another width', () => {
@@ -233,7 +243,10 @@ it('the last line names only keys that it has room for, and always the way out',
     plainText(renderScreen(stateOf(crowded(), columns, 24)).at(-1) ?? []).trimEnd();
   expect(last(80)).toMatch(/^ \? help {2}q quit .* o browser$/);
   expect(last(40)).toBe(' ? help  q quit  Enter details  l log');
-  const ofPeer = ['tab', 'enter'].reduce((state, key) => step(state, { type: 'key', key }), stateOf(crowded(), 80, 24));
+  const ofPeer = ['tab', 'enter'].reduce(
+    (state, key) => reduceScreen(state, { type: 'key', key }),
+    stateOf(crowded(), 80, 24),
+  );
   expect(plainText(renderScreen(ofPeer).at(-1) ?? []).trimEnd()).toBe(' Esc back  q quit  ↑↓ scroll');
 });
 
@@ -245,7 +258,7 @@ it('a PC works on what it has now, not on what it had before', () => {
     keyed('waits again', 'prompt:2', { state: 'open', worker }),
   ];
   const ofPeer = ['tab', 'enter'].reduce(
-    (state, key) => step(state, { type: 'key', key }),
+    (state, key) => reduceScreen(state, { type: 'key', key }),
     stateOf({ ...base, tasks }, 80, 24),
   );
   const shown = renderScreen(ofPeer).map(plainText).join('\n');
@@ -255,7 +268,7 @@ it('a PC works on what it has now, not on what it had before', () => {
 
 it('the last line says how to follow the work again, until the screen does', () => {
   const last = (...keys: readonly string[]): string => {
-    const state = keys.reduce((before, key) => step(before, { type: 'key', key }), stateOf(crowded(), 60, 24));
+    const state = keys.reduce((before, key) => reduceScreen(before, { type: 'key', key }), stateOf(crowded(), 60, 24));
     return plainText(renderScreen(state).at(-1) ?? []).trimEnd();
   };
   expect(last()).not.toContain('follow');
@@ -288,17 +301,20 @@ it('a label that fills its column does not touch its text', () => {
   const state = stateOf({ ...crowded(), tasks: [{ ...cancelled, history }] }, 80, 24);
   const shown = (one: ScreenState): string => renderScreen(one).map(plainText).join('\n');
   expect(shown(state)).toMatch(/^ cancelled cancelled by a person/m);
-  expect(shown(step(state, { type: 'key', key: 'enter' }))).toMatch(
+  expect(shown(reduceScreen(state, { type: 'key', key: 'enter' }))).toMatch(
     new RegExp(`^ ${day} \\d\\d:\\d\\d cancelled: by a person`, 'm'),
   );
 });
 
 it('`d` shows what the agent has changed, without obeying its files', async () => {
-  let state = step(stateOf({ ...crowded(), tasks: [taskJson(makeView('a'))] }, 80, 12), { type: 'key', key: 'd' });
+  let state = reduceScreen(stateOf({ ...crowded(), tasks: [taskJson(makeView('a'))] }, 80, 12), {
+    type: 'key',
+    key: 'd',
+  });
   const loaded = Promise.withResolvers<ScreenInput>();
-  const load = async () => ({ note: 'saved at 14:05', text: '@@ -1 +1 @@\n-helo\n+hello\u001b[2J' });
+  const load = async () => ({ ageText: 'saved at 14:05', text: '@@ -1 +1 @@\n-helo\n+hello\u001b[2J' });
   new DiffFeed(load, loaded.resolve).select(diffTaskToLoad(state));
-  state = step(state, await loaded.promise);
+  state = reduceScreen(state, await loaded.promise);
   expect(renderScreen(state).map(plainText).slice(0, 5)).toEqual([
     ' a',
     ' saved at 14:05',
@@ -306,7 +322,7 @@ it('`d` shows what the agent has changed, without obeying its files', async () =
     ' -helo',
     ' +hello',
   ]);
-  expect(diffTaskToLoad(step(state, { type: 'key', key: 'escape' }))).toBeNull();
+  expect(diffTaskToLoad(reduceScreen(state, { type: 'key', key: 'escape' }))).toBeNull();
 });
 
 it('says that a person is needed while no PC watches a repository, and until when', () => {

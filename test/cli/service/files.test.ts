@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { environmentVariables } from '../../../scripts/docs/configuration.ts';
 import { mergeEnvironmentFile, parseVariableNames } from '../../../src/cli/service/environment.ts';
-import { plistText } from '../../../src/cli/service/launchd.ts';
-import { generateStartScript, ServiceFiles, type ServiceLaunch } from '../../../src/cli/service/start-script.ts';
-import { unitText } from '../../../src/cli/service/systemd.ts';
+import { generatePlist } from '../../../src/cli/service/launchd.ts';
+import { generateStartScript, ServiceFiles, type StartScriptOptions } from '../../../src/cli/service/start-script.ts';
+import { generateUnitFile } from '../../../src/cli/service/systemd.ts';
 import { standIn } from '../../support/stand-in.ts';
 
 let folder = '';
@@ -21,7 +21,7 @@ const oddPath = '/home/me/a "b" 100% $HOME \\ <&>/start.sh';
 it('systemd accepts the unit, whatever the path of the state folder', ({ skip }) => {
   if (spawnSync('systemd-analyze', ['--version']).error !== undefined) skip('systemd-analyze is not installed here');
   const file = join(folder, 'issue-mesh.service');
-  writeFileSync(file, unitText(oddPath));
+  writeFileSync(file, generateUnitFile(oddPath));
   const env = { ...process.env, XDG_RUNTIME_DIR: folder };
   const { status, stderr } = spawnSync('systemd-analyze', ['--user', 'verify', file], { env, encoding: 'utf8' });
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -30,7 +30,7 @@ it('systemd accepts the unit, whatever the path of the state folder', ({ skip })
 it('launchd reads the exact paths from the property list, whatever they are', ({ skip }) => {
   const script = 'import json, plistlib, sys; print(json.dumps(plistlib.loads(sys.stdin.buffer.read())))';
   const { error, stdout, stderr } = spawnSync('python3', ['-c', script], {
-    input: plistText(oddPath, '/log'),
+    input: generatePlist(oddPath, '/log'),
     encoding: 'utf8',
   });
   if (error !== undefined) skip('python3 is not installed here');
@@ -42,18 +42,18 @@ it('launchd reads the exact paths from the property list, whatever they are', ({
 });
 
 describe('the start script', () => {
-  const start: ServiceLaunch = {
+  const start: StartScriptOptions = {
     peerHome: '/home',
     shell: '/bin/sh',
-    node: '/old/node/bin/node',
-    cli: '/old/node/lib/cli.js',
+    nodePath: '/old/node/bin/node',
+    cliEntryPath: '/old/node/lib/cli.js',
     isOnPath: true,
-    options: ['--command', `echo "it's" $HOME`],
+    startArgs: ['--command', `echo "it's" $HOME`],
   };
 
   /** Runs it with a login shell that finds programs in `bin` alone, and a last known PATH that has those in `last`. */
   function run(
-    changes: Partial<ServiceLaunch> = {},
+    changes: Partial<StartScriptOptions> = {},
     typed = '',
   ): { readonly status: number | null; readonly said: string } {
     for (const name of ['bin', 'last']) {
@@ -85,8 +85,8 @@ describe('the start script', () => {
     standIn(join(folder, 'bin'), 'peer', says('other'));
     standIn(folder, 'node', `shift; ${says('mine')}`);
     const [node, cli] = [join(folder, 'node'), join(folder, 'login-shell')];
-    expect(run({ isOnPath: false, node, cli })).toEqual({ status: 0, said: `mine ${given}` });
-    expect(run({ isOnPath: true, node, cli })).toEqual({ status: 0, said: `other ${given}` });
+    expect(run({ isOnPath: false, nodePath: node, cliEntryPath: cli })).toEqual({ status: 0, said: `mine ${given}` });
+    expect(run({ isOnPath: true, nodePath: node, cliEntryPath: cli })).toEqual({ status: 0, said: `other ${given}` });
   });
 
   it('takes the values of the environment as they were typed', () => {

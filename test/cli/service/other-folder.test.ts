@@ -1,13 +1,13 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
-import { parsePlistScript, plistText } from '../../../src/cli/service/launchd.ts';
-import { parseUnitScript, unitText } from '../../../src/cli/service/systemd.ts';
+import { generatePlist, parsePlistScript } from '../../../src/cli/service/launchd.ts';
+import { generateUnitFile, parseUnitScript } from '../../../src/cli/service/systemd.ts';
 import { Pc } from './pc.ts';
 
 const definitions = {
-  systemd: ['.config/systemd/user/issue-mesh.service', unitText],
-  launchd: ['Library/LaunchAgents/issue-mesh.plist', (script: string) => plistText(script, '/log')],
+  systemd: ['.config/systemd/user/issue-mesh.service', generateUnitFile],
+  launchd: ['Library/LaunchAgents/issue-mesh.plist', (script: string) => generatePlist(script, '/log')],
 } as const;
 
 /** Returns the file that defines the service. */
@@ -51,5 +51,8 @@ it('in WSL, the service says how to keep WSL running', async () => {
 
 it('the script of a service is read back, whatever its path', () => {
   const path = '/home/me/a "b" 100% $HOME \\ <&lt;>/start.sh';
-  expect([parseUnitScript(unitText(path)), parsePlistScript(plistText(path, '/log'))]).toEqual([path, path]);
+  expect([parseUnitScript(generateUnitFile(path)), parsePlistScript(generatePlist(path, '/log'))]).toEqual([
+    path,
+    path,
+  ]);
 });

@@ -58,8 +58,10 @@ it('a peer starts again in the same process, with its options and its environmen
   expect(restarted, restarted.stderr).toMatchObject({ code: 0 });
   expect(JSON.parse(restarted.stdout)).toMatchObject({ pid: run.child.pid });
   // Only Linux shows it as a file.
-  const line = existsSync('/proc') ? readFileSync(`/proc/${run.child.pid}/cmdline`, 'utf8') : lowMemorySettings.option;
-  expect(line.split(lowMemorySettings.option)).toHaveLength(2);
+  const line = existsSync('/proc')
+    ? readFileSync(`/proc/${run.child.pid}/cmdline`, 'utf8')
+    : lowMemorySettings.nodeOption;
+  expect(line.split(lowMemorySettings.nodeOption)).toHaveLength(2);
   const { peers } = JSON.parse((await peer(['status', '--json'])).stdout);
   expect(peers).toMatchObject([{ peer: id, name: 'alpha', capacity: 3 }]);
   expect(run.events().filter(({ event }) => event === 'ready')).toHaveLength(2);

@@ -23,7 +23,15 @@ it('a peer starts although a power cut has filled its small files with NUL bytes
   const first = await start();
   expect(await runCli(['remove', '--codes'], env)).toMatchObject({ code: 0 });
   await first.end('SIGTERM');
-  const files = [home.costs, home.told, home.pulls, home.name, home.lastOptions, home.apiToken, `${home.store}.writes`];
+  const files = [
+    home.costs,
+    home.sentNotifications,
+    home.legacyPulls,
+    home.name,
+    home.lastOptions,
+    home.apiToken,
+    `${home.store}.writes`,
+  ];
   for (const file of files) writeFileSync(file, Buffer.alloc(101));
   await start();
   expect(readFileSync(home.apiToken, 'utf8')).toMatch(/^[\w-]{43}\n$/);

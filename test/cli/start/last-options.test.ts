@@ -3,11 +3,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { addStart } from '../../../src/cli/commands/start.ts';
-import { collectRawOptions, type RawOption, withLastOptions } from '../../../src/cli/start/last-options.ts';
+import { addStartCommand } from '../../../src/cli/commands/start.ts';
+import { collectRawOptions, mergeWithSavedOptions, type RawOption } from '../../../src/cli/start/last-options.ts';
 import type { StartFlags } from '../../../src/daemon/start-options.ts';
 import { locateHome } from '../../../src/peer/home/home.ts';
-import { answerBeacon } from '../../../src/peer/network/discovery/beacon.ts';
+import { answerMeshQueries } from '../../../src/peer/network/discovery/beacon.ts';
 import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';
 import { runCli } from '../../support/cli.ts';
 import { World } from '../world.ts';
@@ -22,21 +22,21 @@ beforeEach(() => {
 /** What a successful `peer start` with these options would use. The next one gets what it kept. */
 async function start(...args: readonly string[]): Promise<StartFlags> {
   const program = new Command();
-  addStart(program, world.context());
+  addStartCommand(program, world.context());
   const [command = program] = program.commands;
   const typed: readonly RawOption[] = collectRawOptions(command);
   command.action(() => {});
   program.parse(['start', ...args], { from: 'user' });
-  const flags = await withLastOptions(locateHome(world.context().env), command, typed);
-  await flags.last?.save();
+  const flags = await mergeWithSavedOptions(locateHome(world.context().env), command, typed);
+  await flags.savedOptions?.save();
   return flags;
 }
 
 it('uses the options of the last start again, and names them', async () => {
-  expect((await start('--specialties', 'backend', '--no-mdns', '--capacity=2')).last?.reusedText).toBe('');
+  expect((await start('--specialties', 'backend', '--no-mdns', '--capacity=2')).savedOptions?.reusedText).toBe('');
   const again = await start();
   expect(again).toMatchObject({ specialties: ['backend'], mdns: false, capacity: 2 });
-  expect(again.last?.reusedText).toBe('--specialties backend --no-mdns --capacity 2');
+  expect(again.savedOptions?.reusedText).toBe('--specialties backend --no-mdns --capacity 2');
   expect(await start()).toMatchObject({ specialties: ['backend'] });
 });
 
@@ -44,7 +44,7 @@ it('lets an option that is given now replace the kept one, and keeps the others'
   await start('--specialties', 'backend', '--peer', '10.0.0.1:4001', '--peer', '10.0.0.2:4001', '--capacity', '2');
   const now = await start('--specialties', 'testing', '--peer', '10.0.0.3:4001');
   expect(now).toMatchObject({ specialties: ['testing'], peer: ['10.0.0.3:4001'], capacity: 2 });
-  expect((await start()).last?.reusedText).toBe('--capacity 2 --specialties testing --peer 10.0.0.3:4001');
+  expect((await start()).savedOptions?.reusedText).toBe('--capacity 2 --specialties testing --peer 10.0.0.3:4001');
 });
 
 it('forgets an agent together with its command', async () => {
@@ -57,28 +57,28 @@ it('forgets an agent together with its command', async () => {
 it('keeps neither the name nor what is meant for one start', async () => {
   await start('--name', 'alpha', '--log-format', 'json', '--check');
   const next = await start();
-  expect(next.last?.reusedText).toBe('');
+  expect(next.savedOptions?.reusedText).toBe('');
   expect(next).toMatchObject({ logFormat: 'text' });
 });
 
 it('goes back to the defaults with --defaults', async () => {
   await start('--specialties', 'backend', '--capacity', '2');
   expect(await start('--defaults', '--capacity', '3')).not.toHaveProperty('specialties');
-  expect((await start()).last?.reusedText).toBe('--capacity 3');
+  expect((await start()).savedOptions?.reusedText).toBe('--capacity 3');
 });
 
 it('leaves to config.json what it says', async () => {
   await start('--specialties', 'backend', '--capacity', '2', '--peer', '10.0.0.1:4001', '--executor', 'codex');
   writeFileSync(join(world.home, 'config.json'), '{"capacity":5,"peers":[],"executors":["claude-code"]}');
-  expect((await start()).last?.reusedText).toBe('--specialties backend');
+  expect((await start()).savedOptions?.reusedText).toBe('--specialties backend');
 });
 
 it('ignores what another version has kept and this one does not know', async () => {
   const file = join(world.home, 'last-options.json');
   writeFileSync(file, '[["--colour","red"],["--capacity","many"],["--capacity","2"],7,["--no-mdns"]]');
-  expect((await start()).last?.reusedText).toBe('--capacity 2 --no-mdns');
+  expect((await start()).savedOptions?.reusedText).toBe('--capacity 2 --no-mdns');
   writeFileSync(file, 'damaged');
-  expect((await start()).last?.reusedText).toBe('');
+  expect((await start()).savedOptions?.reusedText).toBe('');
   expect(readFileSync(file, 'utf8')).toBe('[]\n');
 });
 
@@ -86,7 +86,7 @@ it('keeps the options of a first start that is refused because of a mesh nearby'
   const name = `maple ${randomUUID()}`;
   const beacon = new LanSocket(null, () => {});
   onTestFinished(() => beacon.destroy());
-  answerBeacon(beacon, { name, key: new Uint8Array(32) });
+  answerMeshQueries(beacon, { name, key: new Uint8Array(32) });
   const env = { PEER_HOME: world.home };
   const first = await runCli(['start', '--command', 'true', '--name', 'attic'], env);
   expect(first).toMatchObject({ code: 2, stderr: expect.stringMatching(/found the mesh.* nearby: run `peer invite`/) });

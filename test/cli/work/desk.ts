@@ -20,8 +20,8 @@ class StoringService extends FakeService {
       this.views.set(view.task.id, view);
       return { type: 'submitted', task: view.task.id };
     };
-    this.copies = {
-      share: async (_task, blob, file) => {
+    this.checkpoints = {
+      storeAndReplicate: async (_task, blob, file) => {
         copyFileSync(file, join(folder, blob));
         return this.isOtherPcOn ? [beta] : [];
       },

@@ -40,7 +40,7 @@ async function start(service: FakeService, channels: Partial<Channels>, self: Pe
   const peer = { self, view: () => service, subscribe: service.subscribe.bind(service) };
   const stop = await startNotifier(peer, {
     path: join(folder, 'notifications.json'),
-    channels: { desktop: null, own: null, ...channels },
+    channels: { desktop: null, custom: null, ...channels },
     log: (level, _, { reason }) => logged.push(`${level} ${reason}`),
     waitingMs,
   });
@@ -54,14 +54,14 @@ const told = (): readonly string[] => lines().map((line) => /^"(.*?)" \(/.exec(J
 it('a notify command gets each event once, even after a restart, and none from before the first start', async () => {
   const own = createCustomChannel(`cat >> '${file}'`, cleanEnv());
   const service = new FakeService(failedAt('long ago', 1_000), open('one'));
-  const stop = await start(service, { own });
+  const stop = await start(service, { custom: own });
   service.change(failedNow('one'));
   service.change(failedNow('one'));
   await waitFor('the command to be told', () => told().length > 0);
   stop();
   // The second ended while this peer was stopped. It hears of the first again, because its store was lost.
   const restarted = new FakeService(failedNow('two'));
-  await start(restarted, { own });
+  await start(restarted, { custom: own });
   restarted.change(failedNow('one'));
   restarted.change(failedNow('three'));
   await waitFor('the third', () => told().includes('three'));
@@ -76,7 +76,7 @@ it('a notify command runs no code from a stranger’s title', async () => {
     cleanEnv(),
   );
   const service = new FakeService();
-  await start(service, { own });
+  await start(service, { custom: own });
   service.change(failedNow(title));
   await waitFor('the command to be told', () => lines().length === 3);
   expect(lines()).toEqual(['failed', 'A task has failed', expect.stringContaining(title)]);
@@ -92,7 +92,7 @@ it('the desktop shows only notifications of tasks that were submitted on that PC
     ownTold.push(text);
     return null;
   };
-  const stop = await start(service, { desktop: createDesktopChannel(env, false), own }, beta);
+  const stop = await start(service, { desktop: createDesktopChannel(env, false), custom: own }, beta);
   service.change(failedNow('from another PC'));
   await waitFor('the other channel', () => ownTold.length === 1);
   stop();
@@ -129,7 +129,7 @@ it.each([
     await waitFor('the server', () => server.listening);
     const { port } = server.address() as AddressInfo;
     const service = new FakeService();
-    await start(service, { own: createCustomChannel(`http://${written}@127.0.0.1:${port}/secret`, {}) });
+    await start(service, { custom: createCustomChannel(`http://${written}@127.0.0.1:${port}/secret`, {}) });
     service.change(failedNow('one'));
     await waitFor('the failure to be logged', () => logged.length > 0);
     server.close();
@@ -140,7 +140,7 @@ it.each([
 
 it('a notify command that fails is logged with its last output', async () => {
   const service = new FakeService();
-  await start(service, { own: createCustomChannel('echo "no such topic" >&2; exit 3', cleanEnv()) });
+  await start(service, { custom: createCustomChannel('echo "no such topic" >&2; exit 3', cleanEnv()) });
   service.change(failedNow('one'));
   await waitFor('the failure to be logged', () => logged.length > 0);
   expect(logged).toEqual(['warn "notify" in config.json failed: exit code 3: no such topic']);
@@ -154,7 +154,7 @@ it('a waiting task is reported only if it still waits after a while', async () =
   const waits = (title: string) => makeView(title, { stalled: stalled as never });
   const own = createCustomChannel(`cat >> '${file}'`, cleanEnv());
   const service = new FakeService();
-  await start(service, { own }, undefined, 50);
+  await start(service, { custom: own }, undefined, 50);
   service.change(waits('soon taken'));
   service.change(open('soon taken'));
   service.change(waits('still waiting'));
@@ -167,7 +167,7 @@ it('a notice that could not be delivered is sent again', async () => {
   const sent: string[] = [];
   const own = async ({ event }: Notice) => (sent.push(event) === 1 ? 'the phone is off' : null);
   const options = { path: join(folder, 'notifications.json'), log: () => {}, retryAfterMs: 0 };
-  stops.push(await startNotifier(service, { ...options, channels: { desktop: null, own } }));
+  stops.push(await startNotifier(service, { ...options, channels: { desktop: null, custom: own } }));
   service.change(failedNow('one'));
   await waitFor('the second try', () => sent.length === 2);
   expect(sent).toEqual(['failed', 'failed']);

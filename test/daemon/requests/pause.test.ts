@@ -8,7 +8,7 @@ import { FakeService } from '../../peer/control/fake-service.ts';
 
 it('`peer pause --for` lasts over a restart, but not beyond its end', async () => {
   await using world = new World();
-  const home = { paused: join(world.folder, 'paused') };
+  const home = { pauseMarker: join(world.folder, 'paused') };
   const keepPause = createPauseSaver(home, () => {});
   const service = new FakeService();
   service.reply = () => ({ type: 'paused' });

@@ -39,7 +39,10 @@ async function post(body: unknown): Promise<{ readonly status: number; readonly 
     GITHUB_SERVER_URL: github.serverUrl,
     GITHUB_TOKEN: 't',
   });
-  const app = createControlApp(service, () => {}, { ...stubControlDeps, draft: createDraftBuilder(context, service) });
+  const app = createControlApp(service, () => {}, {
+    ...stubControlDeps,
+    createDraft: createDraftBuilder(context, service),
+  });
   const response = await app.request('/api/tasks', { method: 'POST', body: JSON.stringify(body) });
   return { status: response.status, answer: await response.json() };
 }

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { buildIdOf, readChoice, writeChoice } from '../../../src/daemon/updater/choice.ts';
 import { cliPath } from '../../../src/daemon/updater/cli-path.ts';
-import { addProgram, hashFile, type Program, tarballPathOf } from '../../../src/daemon/updater/package.ts';
+import { addVersion, hashFile, type PackageVersion, tarballPathOf } from '../../../src/daemon/updater/package.ts';
 import { Rollout } from '../../../src/daemon/updater/rollout.ts';
 import { isOutdated, signManifest } from '../../../src/daemon/updater/update-manifest.ts';
 import type { Log } from '../../../src/peer/driver.ts';
@@ -24,10 +24,10 @@ const installed = buildIdOf(cliPath);
 const { version } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
 
 /** Unpacked once, because that takes a while. */
-let program: Program;
+let program: PackageVersion;
 const first = locateHome({ PEER_HOME: join(folder, 'first') });
 beforeAll(async () => {
-  program = await addProgram(first, await packAs(folder, '9.0.0'), readChoice(first, installed));
+  program = await addVersion(first, await packAs(folder, '9.0.0'), readChoice(first, installed));
 });
 
 let pcs: Pc[];
@@ -79,7 +79,7 @@ class Pc {
     if (this.isOld) return;
     const parts = { identity: { ...this.identity, verify: createVerify() }, network: this.#network() };
     const log: Log = (_level, _event, { reason }) => void this.logged.push(reason);
-    this.rollout = new Rollout({ ...parts, home: this.home, log, timing: { everyMs: 100, soakMs: this.soakMs } });
+    this.rollout = new Rollout({ ...parts, home: this.home, log, timing: { intervalMs: 100, soakMs: this.soakMs } });
     // Others may be connected before it has begun.
     for (const other of pcs) if (other !== this) other.met(this.identity.peer);
     await new Promise(setImmediate);
@@ -177,7 +177,7 @@ it('brings all PCs to the program, one after the other, and those that were off 
   await waitFor('the last one follows', () => isDone(late));
   // All the others have told it the order at the same time.
   expect(late.logged.filter((reason) => reason === 'all PCs are to run version 9.0.0')).toHaveLength(1);
-  expect(await one.rollout?.progress()).toEqual(
+  expect(await one.rollout?.pollProgress()).toEqual(
     new Map(pcs.map((pc) => [pc.identity.peer, pc === old ? null : 'updated'])),
   );
 });
@@ -187,7 +187,7 @@ it('knows at once which PCs take part, even if this one has the program already'
   for (const pc of pcs) await pc.start();
   writeChoice(one.home, { ...readChoice(one.home, installed), current: program.hash });
   await order(one);
-  const states = [...((await one.rollout?.progress()) ?? [])];
+  const states = [...((await one.rollout?.pollProgress()) ?? [])];
   expect(states.filter(([, state]) => state === null)).toEqual([[old.identity.peer, null]]);
 });
 
@@ -195,7 +195,7 @@ it('stops at the first PC on which the program does not start', async () => {
   const all = [await Pc.add({ canStart: false }), await Pc.add({ canStart: false }), await Pc.add({ canStart: false })];
   for (const pc of all) await pc.start();
   await order(all[0] as Pc);
-  const states = async () => [...((await all[0]?.rollout?.progress()) ?? new Map()).values()];
+  const states = async () => [...((await all[0]?.rollout?.pollProgress()) ?? new Map()).values()];
   await waitFor('one has tried', async () => (await states()).includes('failed'), states);
   await severalRounds();
   expect((await states()).toSorted()).toEqual(['failed', 'waiting', 'waiting']);
@@ -253,7 +253,7 @@ it('no PC follows one that never comes back, not even after its own restart', as
   }
   await severalRounds();
   expect(others.map(({ isUp }) => isUp)).toEqual([true, true]);
-  expect((await others[0]?.rollout?.progress())?.get(dead.identity.peer)).toBe('updating');
+  expect((await others[0]?.rollout?.pollProgress())?.get(dead.identity.peer)).toBe('updating');
 });
 
 it('no PC follows while the first one has not proved the version', async () => {
@@ -271,7 +271,7 @@ it('an error while asking a PC is not its consent', async () => {
   await order(one);
   await severalRounds();
   expect(mostAway).toBe(0);
-  expect((await one.rollout?.progress())?.get(two.identity.peer)).toBe('waiting');
+  expect((await one.rollout?.pollProgress())?.get(two.identity.peer)).toBe('waiting');
 });
 
 it('the order of a removed PC is void', async () => {
@@ -307,6 +307,6 @@ it('a PC that cannot unpack the package says why, and counts as failed', async (
   cpSync(import.meta.filename, tarballPathOf(one.home, hash));
   writeChoice(one.home, { ...readChoice(one.home, installed), current: hash });
   await one.rollout?.issueManifest(hash, '9.0.0');
-  await waitFor('it has failed', async () => (await one.rollout?.progress())?.get(two.identity.peer) === 'failed');
+  await waitFor('it has failed', async () => (await one.rollout?.pollProgress())?.get(two.identity.peer) === 'failed');
   expect(two.logged.at(-1)).toMatch(/^this PC cannot change to version 9\.0\.0: this is not a package/);
 });

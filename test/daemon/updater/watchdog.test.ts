@@ -5,8 +5,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import {
   buildIdOf,
   cliPathOf,
-  type ProgramChoice,
   readChoice,
+  type VersionChoice,
   writeChoice,
 } from '../../../src/daemon/updater/choice.ts';
 import { locateHome } from '../../../src/peer/home/home.ts';
@@ -19,7 +19,7 @@ const [older, newer] = ['1'.repeat(64), '2'.repeat(64)];
 /** A state folder with two small programs that answer like a peer. `whenReady` runs once the watchdog has seen them ready. */
 function pcWith(
   programs: Readonly<Record<string, { first?: string; whenReady?: string }>>,
-  choice: Partial<ProgramChoice>,
+  choice: Partial<VersionChoice>,
 ) {
   const home = locateHome({ PEER_HOME: mkdtempSync(join(tmpdir(), 'watchdog-')) });
   const starts = join(home.folder, 'starts');

@@ -57,14 +57,14 @@ test('three webhooks, a poll and a backlog at the same moment start only one tas
     comment: null,
     text: '',
     specialties: [],
-    isPlain: true,
+    isBareCommand: true,
     isVague: false,
   } as const;
   const eventFor = (issue: number) => ({ type: 'labeled', id: `${issue}`, issue, by, at, label: 'peer' }) as const;
   const all = Array.from({ length: issueCount }, (_, index) => index + 1);
   for (const issue of all) github.label(issue, 'peer', 'acme');
   const sources = all.flatMap((issue) => {
-    const webhooks = [first, second, third].map((watcher) => watcher?.handle([eventFor(issue)]));
+    const webhooks = [first, second, third].map((watcher) => watcher?.handleEvents([eventFor(issue)]));
     return [...webhooks, issues.at(-1)?.submit(watch, { ...common, type: 'start', issue })];
   });
   // On a busy machine the fake GitHub may not answer in time. A real watcher also tries again.
@@ -88,7 +88,7 @@ test('three webhooks, a poll and a backlog at the same moment start only one tas
   const hasEnded = () => peers.every((peer) => all.every((issue) => openTasks(peer, issue) === 0));
   await mesh.alive(waitFor('all tasks have ended', hasEnded));
 
-  await mesh.alive(Promise.all(all.map((issue) => first?.handle([eventFor(issue)]))));
+  await mesh.alive(Promise.all(all.map((issue) => first?.handleEvents([eventFor(issue)]))));
   expect(
     peers[0]?.service
       .view()

@@ -83,7 +83,7 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
       const reported = [...service.views.values()].map((view) => ({
         task: taskJson(view),
         pull: view.pull,
-        failed: [],
+        failedFollowUps: [],
         base: view.task.body.base,
       }));
       await comments.report(watch, reported, () => pc);

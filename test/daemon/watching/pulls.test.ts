@@ -124,8 +124,8 @@ test('a stop does not dismiss a failure again and again after its task was prune
 test('only the open follow-ups of a pull request are cancelled', async () => {
   const service = new FakeService(firstWith(null), followUp, running);
   const issues = issuesOf(service);
-  expect(issues.ownPulls(repository)).toMatchObject([{ number: 12, issue: null }]);
-  expect(issues.followUps('github:acme/widgets!12:')).toEqual([
+  expect(issues.listMeshPulls(repository)).toMatchObject([{ number: 12, issue: null }]);
+  expect(issues.listFollowUps('github:acme/widgets!12:')).toEqual([
     { key, hasEnded: true, cancelledAt: null, commit, answered: [], threads: [] },
     { key: running.task.body.key, hasEnded: false, cancelledAt: null, commit: null, answered: [], threads: [] },
   ]);
@@ -146,8 +146,8 @@ test('after a renaming, a pull request is still looked after, under the new name
   const service = new FakeService(first, followUp, running);
   const issues = withFormerName(issuesOf(service), watchKeyOf(repository));
   const renamed = { ...watched, name: 'gadgets' };
-  expect(issues.ownPulls(renamed)).toMatchObject([{ number: 12, task: first.task.id }]);
-  expect(issues.followUps('github:acme/gadgets!12:')).toMatchObject([
+  expect(issues.listMeshPulls(renamed)).toMatchObject([{ number: 12, task: first.task.id }]);
+  expect(issues.listFollowUps('github:acme/gadgets!12:')).toMatchObject([
     { key: 'github:acme/gadgets!12:checks:1', hasEnded: true },
     { key: 'github:acme/gadgets!12:review:2', hasEnded: false },
   ]);
@@ -173,7 +173,7 @@ test('a comment is passed on to the agent that works there, unless its task bega
     comment: id,
     text,
     specialties: [],
-    isPlain: false,
+    isBareCommand: false,
     isVague: false,
   });
   const answering = makeView(
@@ -200,5 +200,5 @@ test('what an agent has heard needs no follow-up', () => {
   const first = firstWith(null);
   const notes = [{ key: 'comment-101' }, { key: 'abc' }];
   const service = new FakeService({ ...first, state: { ...first.state, notes } });
-  expect(issuesOf(service).ownPulls(repository)).toMatchObject([{ heard: [101] }]);
+  expect(issuesOf(service).listMeshPulls(repository)).toMatchObject([{ heard: [101] }]);
 });

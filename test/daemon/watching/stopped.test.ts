@@ -27,7 +27,7 @@ test('a pause for the quota stands under "Needs you" and in `peer doctor`, with 
   service.watched = [{ key, watch, poller: null, isOurs: false }];
   expect(describeStatus(statusJson(service, watching), 0)).toContain(`Needs you 1\n  ${text}`);
   await using world = new World();
-  await world.serve(service, { ...stubControlDeps, watching });
+  await world.serve(service, { ...stubControlDeps, watchService: watching });
   await world.run(['doctor']);
   expect(world.stdout.join('\n')).toContain(text);
   service.watched = [{ key, watch, poller: { peer: beta, name: 'beta' }, isOurs: false }];

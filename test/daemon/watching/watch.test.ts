@@ -37,7 +37,7 @@ beforeEach(async () => {
     return { type: 'watched' };
   };
   watching = startWatching(world.context(setup.env()), service, await readCatalogue(world.home), () => {});
-  await world.serve(service, { ...stubControlDeps, watching });
+  await world.serve(service, { ...stubControlDeps, watchService: watching });
 });
 afterEach(async () => {
   watching.close();
@@ -66,7 +66,7 @@ test('the budget applies to the tasks that labels start, and stays when somethin
   const at = wallMs(Date.now() + 1_000);
   const by = { login: 'bob', id: 1, isBot: false };
   const event = { type: 'labeled', id: '1', issue: 8, by, at, label: 'agent' } as const;
-  watching.deliver({ owner: 'acme', name: 'widgets', id: setup.github.idOf('acme/widgets'), event });
+  watching.handleWebhook({ owner: 'acme', name: 'widgets', id: setup.github.idOf('acme/widgets'), event });
   await waitFor('the issue is submitted', () => submitted().length > 0);
   expect(submitted()).toEqual([['github:acme/widgets#8', 2]]);
 });

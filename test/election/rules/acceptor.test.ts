@@ -25,17 +25,17 @@ const first = version(ballot(1), 0);
 
 describe('A1, on prepare', () => {
   it('promises a first ballot durably, and reports the accepted value', () => {
-    const { state, reply, durable } = onPrepare(initialAcceptorState, prepare(ballot(3)), mono(0));
+    const { state, reply, mustPersist } = onPrepare(initialAcceptorState, prepare(ballot(3)), mono(0));
     expect(reply).toMatchObject({ type: 'promise', ballot: ballot(3), accepted: null, lease: null });
     expect(state.promised).toEqual(ballot(3));
-    expect(durable).toBe(true);
+    expect(mustPersist).toBe(true);
   });
 
   it('rejects other peers while a lease is live, names the holder, and promises nothing', () => {
-    const { state, reply, durable } = onPrepare(holding(first), prepare(ballot(9, bert)), mono(electorLeaseMs - 1));
+    const { state, reply, mustPersist } = onPrepare(holding(first), prepare(ballot(9, bert)), mono(electorLeaseMs - 1));
     expect(reply).toMatchObject({ type: 'prepare-reject', holder: owner(anna) });
     expect(state.promised).toEqual(ballot(1));
-    expect(durable).toBe(false);
+    expect(mustPersist).toBe(false);
   });
 
   it("accepts the holder's own incarnation, but not the holder after a restart", () => {
@@ -62,12 +62,12 @@ describe('A1, on prepare', () => {
 
 describe('A2, on accept', () => {
   it('stores, promises and arms the lease for D_A, durably', () => {
-    const { state, reply, durable } = onAccept(initialAcceptorState, accept(first), mono(100), electorLeaseMs);
+    const { state, reply, mustPersist } = onAccept(initialAcceptorState, accept(first), mono(100), electorLeaseMs);
     expect(reply).toMatchObject({ type: 'accepted', version: first });
     expect(state).toMatchObject({ promised: ballot(1), accepted: { version: first, value: stateOf(anna) } });
     expect(liveLease(state, mono(100 + electorLeaseMs - 1))).not.toBeNull();
     expect(liveLease(state, mono(100 + electorLeaseMs))).toBeNull();
-    expect(durable).toBe(true);
+    expect(mustPersist).toBe(true);
   });
 
   it('acknowledges the stored version again without extending its lease', () => {
@@ -81,7 +81,7 @@ describe('A2, on accept', () => {
       accept(version(ballot(1), 2), null, first),
       accept(version(ballot(1), 2), stateOf(bert), version(ballot(1), 1)),
     ];
-    const written = renewals.map((one) => onAccept(holding(first), one, mono(1_000), electorLeaseMs).durable);
+    const written = renewals.map((one) => onAccept(holding(first), one, mono(1_000), electorLeaseMs).mustPersist);
     expect(written).toEqual([false, true]);
   });
 

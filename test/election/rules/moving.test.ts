@@ -53,7 +53,7 @@ describe('M1, the sealing leader', () => {
     const events = [anna, bert].map((peer) => proposer.onAccepted(peer, accepted(version(ballot(1), 1)), at(11)));
     expect(events.map(({ type }) => type)).toEqual(['nothing', 'sealed']);
     expect(proposer.isLeader(at(11))).toBe(false);
-    expect(proposer.idle).toBe(true);
+    expect(proposer.isIdle).toBe(true);
   });
 
   it('has no successor in that generation: a peer that finds the seal may only commit it again', () => {
@@ -102,7 +102,7 @@ describe('M2, the seal is committed', () => {
     proposer.onPromise(carl, promise(own, reported(version(ballot(1), 1))), at(1));
     for (const peer of [bert, carl]) proposer.onAccepted(peer, accepted(version(own, 0)), at(2));
     expect(proposer.isLeader(at(2))).toBe(true);
-    expect(proposer.latest).toEqual(stateOf(bert));
+    expect(proposer.latestValue).toEqual(stateOf(bert));
   });
 });
 
@@ -112,8 +112,8 @@ describe('M3, the next generation', () => {
     const proposer = new Proposer({ ...register, generation: next.id, initial }, owner(anna), leaseMs);
     proposer.prepare(at(0));
     for (const peer of [anna, bert]) proposer.onPromise(peer, promise(ballot(1)), at(1));
-    expect(proposer.latest).toEqual(initial);
-    expect(proposer.latest).not.toEqual(initialState);
+    expect(proposer.latestValue).toEqual(initial);
+    expect(proposer.latestValue).not.toEqual(initialState);
   });
 });
 

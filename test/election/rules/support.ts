@@ -51,7 +51,7 @@ export const accepted = (of: Version): MessageOf<'accepted'> => ({ type: 'accept
 export const holding = (of: Version, value: TaskState = stateOf(anna)): AcceptorState => ({
   promised: of.ballot,
   accepted: { version: of, valueVersion: of, value },
-  lease: { ballot: of.ballot, until: mono(electorLeaseMs) },
+  lease: { ballot: of.ballot, expiresAt: mono(electorLeaseMs) },
 });
 
 export { initialAcceptorState };

@@ -25,21 +25,21 @@ describe('a read request', () => {
   ] as const)('is retried %s', async (_, incident) => {
     await using setup = await Setup.start();
     setup.github.plan('repos/get', incident);
-    expect(await setup.api().repository(name)).toMatchObject({ default_branch: 'main' });
+    expect(await setup.api().fetchRepository(name)).toMatchObject({ default_branch: 'main' });
     expect(count(setup, 'repos/get')).toBe(2);
   });
 
   test('is sent three times at most', async () => {
     await using setup = await Setup.start();
     for (let i = 0; i < 9; i += 1) setup.github.plan('repos/get', { type: 'answer', status: 500 });
-    const reading = setup.api().repository(name);
+    const reading = setup.api().fetchRepository(name);
     await expect(reading).rejects.toMatchObject({ code: 'network', message: 'GitHub failed (500): try again later' });
     expect(count(setup, 'repos/get')).toBe(3);
   });
 
   test('is not retried if GitHub rejects the token', async () => {
     await using setup = await Setup.start();
-    await expect(setup.api('bad-token').repository(name)).rejects.toMatchObject({ code: 'unauthorized' });
+    await expect(setup.api('bad-token').fetchRepository(name)).rejects.toMatchObject({ code: 'unauthorized' });
     expect(count(setup, 'repos/get')).toBe(1);
   });
 });
@@ -78,7 +78,7 @@ describe('a rate limit', () => {
     setup.github.plan('repos/get', { type: 'answer', status, headers, message });
     const error = await setup
       .api()
-      .repository(name)
+      .fetchRepository(name)
       .catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'rate-limited', status, fix: expect.stringMatching(fix) });
     expect(isTransient(error)).toBe(true);
@@ -89,7 +89,7 @@ describe('a rate limit', () => {
     await using setup = await Setup.start();
     const settings = gitHubSettings(setup.env());
     let nowMs = 0;
-    const read = () => new GitHub(settings, { now: () => nowMs }).repository(name);
+    const read = () => new GitHub(settings, { now: () => nowMs }).fetchRepository(name);
     setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'retry-after': '60' } });
     await expect(read()).rejects.toMatchObject({ code: 'rate-limited', waitMs: 60_000 });
     nowMs = 59_000;
@@ -103,7 +103,7 @@ describe('a rate limit', () => {
     await using setup = await Setup.start();
     const headers = { 'x-ratelimit-remaining': '0' };
     setup.github.plan('repos/get', { type: 'answer', status: 403, headers });
-    await expect(setup.api(null).repository(name)).rejects.toThrow(/: set GITHUB_TOKEN, which allows many more/);
+    await expect(setup.api(null).fetchRepository(name)).rejects.toThrow(/: set GITHUB_TOKEN, which allows many more/);
   });
 });
 
@@ -111,7 +111,7 @@ test('a token that single sign-on has not authorized is reported with the link t
   await using setup = await Setup.start();
   const url = 'https://github.test/orgs/acme/sso?authorization_request=A1';
   setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'x-github-sso': `required; url=${url}` } });
-  await expect(setup.api().repository(name)).rejects.toThrow(`authorize the token for the organization at ${url}`);
+  await expect(setup.api().fetchRepository(name)).rejects.toThrow(`authorize the token for the organization at ${url}`);
 });
 
 test('requests go through the proxy of the environment, except to hosts in NO_PROXY', async () => {
@@ -126,9 +126,9 @@ test('requests go through the proxy of the environment, except to hosts in NO_PR
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const env = { ...setup.env(), HTTP_PROXY: `127.0.0.1:${(proxy.address() as AddressInfo).port}` };
-  await new GitHub(gitHubSettings({ ...env, NO_PROXY: '127.0.0.1' })).repository(name);
+  await new GitHub(gitHubSettings({ ...env, NO_PROXY: '127.0.0.1' })).fetchRepository(name);
   const direct = tunnels.length;
-  await new GitHub(gitHubSettings(env)).repository(name);
+  await new GitHub(gitHubSettings(env)).fetchRepository(name);
   for (const socket of tunnels) socket.destroy();
   expect([direct, tunnels.length]).toEqual([0, 2]);
 });
@@ -136,7 +136,7 @@ test('requests go through the proxy of the environment, except to hosts in NO_PR
 describe('with a wrong GITHUB_API_URL', () => {
   test('a refused connection is reported with the setting to check', async () => {
     const settings = gitHubSettings({ GITHUB_API_URL: 'http://127.0.0.1:9' });
-    const reading = new GitHub(settings, { retryDelaysMs: [] }).repository(name);
+    const reading = new GitHub(settings, { retryDelaysMs: [] }).fetchRepository(name);
     await expect(reading).rejects.toMatchObject({ name: 'ForgeError', code: 'network', status: null });
     await expect(reading).rejects.toThrow(
       /http:\/\/127\.0\.0\.1:9 .*: check the network, and GITHUB_SERVER_URL or GITHUB_API_URL/,
@@ -152,7 +152,7 @@ describe('with a wrong GITHUB_API_URL', () => {
     await using server = await listenLocally(async (_request, response) => {
       response.writeHead(200, { 'content-type': type }).end(body);
     });
-    const reading = new GitHub(gitHubSettings({ GITHUB_API_URL: server.origin })).repository(name);
+    const reading = new GitHub(gitHubSettings({ GITHUB_API_URL: server.origin })).fetchRepository(name);
     await expect(reading).rejects.toMatchObject({ code: 'network' });
   });
 });
@@ -162,7 +162,7 @@ describe('the GitHub settings', () => {
     const urls = { apiUrl: 'https://api.github.com', serverUrl: 'https://github.com' };
     expect(gitHubSettings({})).toMatchObject(urls);
     const empty = gitHubSettings({ GITHUB_TOKEN: '', GITHUB_API_URL: '', GITHUB_SERVER_URL: '', GITHUB_APP_ID: '' });
-    expect(empty).toMatchObject({ ...urls, login: { type: 'gh', isThere: false } });
+    expect(empty).toMatchObject({ ...urls, login: { type: 'gh', exists: false } });
   });
 
   test.each([
@@ -220,7 +220,7 @@ describe('the forge of a repository', () => {
 test('a private repository without a token is reported as not found, with a hint to set GITHUB_TOKEN', async () => {
   await using setup = await Setup.start({ isPrivate: true });
   const message = 'GitHub shows no Acme/Widgets (404): check its name, or set GITHUB_TOKEN if it is private';
-  await expect(new GitHub(gitHubSettings(setup.env(null))).repository(name)).rejects.toMatchObject({
+  await expect(new GitHub(gitHubSettings(setup.env(null))).fetchRepository(name)).rejects.toMatchObject({
     code: 'not-found',
     message,
   });

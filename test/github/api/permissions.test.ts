@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { rightsText } from '../../../src/cli/github/rights.ts';
+import { formatPermissionReport } from '../../../src/cli/github/rights.ts';
 import { checkPermissions } from '../../../src/github/api/permissions.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { name, Setup } from '../../agents/forge/github-setup.ts';
@@ -10,7 +10,7 @@ import { useFolder } from '../../agents/support.ts';
 
 const folder = useFolder();
 const textFor = async (setup: Setup, env = setup.env()) =>
-  rightsText('acme/widgets', await checkPermissions(gitHubSettings(env), name));
+  formatPermissionReport('acme/widgets', await checkPermissions(gitHubSettings(env), name));
 
 describe('the missing rights of a login are found without writing anything', () => {
   test('for a classic token, from its scopes', async () => {

@@ -42,20 +42,20 @@ export class Followed implements AsyncDisposable {
       client: new WatchClient(gitHubSettings(env), now).pulls,
       now,
       canRequestWork: async (login) => login === 'anna' || login === 'mesh-bot',
-      isRequest: (body) => body.startsWith('/peer '),
+      isWorkRequest: (body) => body.startsWith('/peer '),
       handleCommand: async () => false,
       isStopped: () => false,
-      continuedAt: () => null,
-      adopted: () => [],
+      lastResumedAt: () => null,
+      listAdoptedPulls: () => [],
       mesh: {
         isFull: () => false,
-        ownPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
-        followUps: () => this.tasks,
+        listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
+        listFollowUps: () => this.tasks,
         submitFollowUp: async (_, draft) =>
-          this.tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
+          this.tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] }) > 0,
         cancelFollowUps: async () => {},
-        warnOfPull: (_, __, problem) => void this.warnings.push(problem),
-        warnOfMerging: (_, problem) => void this.warnings.push(problem),
+        warnFollowUpProblem: (_, __, problem) => void this.warnings.push(problem),
+        warnAutoMergeProblem: (_, problem) => void this.warnings.push(problem),
         broadcastPulls: async ([told]) => {
           this.told = told;
         },

@@ -53,15 +53,16 @@ beforeEach(async () => {
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
   const mesh: PullMesh = {
     isFull: () => false,
-    followUps: () => tasks,
-    ownPulls: () => [...others, pull].map((number) => ({ number, task: 'first' as TaskId, issue, heard })),
+    listFollowUps: () => tasks,
+    listMeshPulls: () =>
+      [...others, pull].map((number) => ({ number, task: 'first' as TaskId, issue, acknowledgedCommentIds: heard })),
     submitFollowUp: async (_, draft) =>
-      tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
+      tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] }) > 0,
     cancelFollowUps: async () => {
       tasks = tasks.map((task) => (task.hasEnded ? task : { ...task, hasEnded: true, cancelledAt: now() }));
     },
-    warnOfPull: (_, number, problem) => void warnings.push(`${number}: ${problem}`),
-    warnOfMerging: () => {},
+    warnFollowUpProblem: (_, number, problem) => void warnings.push(`${number}: ${problem}`),
+    warnAutoMergeProblem: () => {},
     broadcastPulls: async (pulls) => {
       told = pulls;
     },
@@ -76,9 +77,9 @@ beforeEach(async () => {
   };
   const asked = {
     isStopped: () => isStopped,
-    continuedAt: () => continuedAt,
-    isRequest: (body: string) => body.startsWith('/peer '),
-    adopted: () => [],
+    lastResumedAt: () => continuedAt,
+    isWorkRequest: (body: string) => body.startsWith('/peer '),
+    listAdoptedPulls: () => [],
     handleCommand: async () => false,
   };
   follower = new Follower({ client, mesh, now, canRequestWork: async (login) => login === 'anna', ...asked });

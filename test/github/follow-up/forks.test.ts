@@ -56,7 +56,7 @@ test('an agent starts from the branch in the fork, and its commits go there', as
   const forge = new GitHubForge(new GitHub(settings), name, folder, where);
   const mirror = await new Mirrors(folder).refresh(await forge.remote(), 'pull/1/head', signal);
   expect([mirror.base.commit, mirror.branches.has('main')]).toEqual([head, true]);
-  expect(await forge.tip('pull/1/head')).toMatchObject({ commit: head });
+  expect(await forge.fetchTip('pull/1/head')).toMatchObject({ commit: head });
   const next = git(mirror.dir, 'commit-tree', `${head}^{tree}`, '-p', head, '-m', 'more') as CommitId;
   await forge.push({ gitDir: mirror.dir, commit: next, branch: 'pull/1/head', expectedTip: head });
   expect(git(fork, 'rev-parse', 'main')).toBe(next);
@@ -78,21 +78,21 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
     mesh: {
       isFull: () => false,
 
-      ownPulls: () => [],
-      followUps: () => tasks,
+      listMeshPulls: () => [],
+      listFollowUps: () => tasks,
       broadcastPulls: async () => {},
       cancelFollowUps: async () => {},
-      warnOfPull: () => {},
-      warnOfMerging: () => {},
+      warnFollowUpProblem: () => {},
+      warnAutoMergeProblem: () => {},
       submitFollowUp: async (_, draft) =>
-        tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answered: [] }) > 0,
+        tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] }) > 0,
     },
     canRequestWork: async (login) => login === 'anna',
-    isRequest: () => false,
+    isWorkRequest: () => false,
     handleCommand: async () => false,
     isStopped: () => false,
-    continuedAt: () => null,
-    adopted: () => [{ number: 1, task: null, issue: null, askedAt: askedAt() }],
+    lastResumedAt: () => null,
+    listAdoptedPulls: () => [{ number: 1, task: null, issue: null, askedAt: askedAt() }],
   });
 }
 

@@ -17,7 +17,7 @@ test('while the reviewer has a pending review, the answer goes to the conversati
   const replies = buildReplies({ threads: [first.id], url: 'u' }, splitReplies('Because.'), 'e1', changes);
   const message = 'user_id can only have one pending review per pull request';
   github.plan('pulls/create-reply-for-review-comment', { type: 'answer', status: 422, message });
-  for (const _ of ['the attempt', 'the next one']) await forge.reply(pull, replies);
+  for (const _ of ['the attempt', 'the next one']) await forge.postReplies(pull, replies);
   expect(followed.said()).toEqual([`About [this comment](#discussion_r${first.id}):\n\nBecause.`]);
   expect(github.discussion().comments).toHaveLength(1);
 

@@ -21,7 +21,7 @@ const pull: OpenPull = {
   author: 'mesh-bot',
   nodeId: 'PR_12',
   isDraft: false,
-  isAutoMerging: false,
+  isAutoMergeEnabled: false,
   fork: null,
   url: 'https://github.com/p/12',
   branch: 'peer/issue-7',
@@ -32,7 +32,7 @@ const pull: OpenPull = {
   comments: [],
   reviews: [],
   checks: [],
-  decision: null,
+  reviewDecision: null,
   pendingReviewerCount: 0,
   isBehind: false,
 };
@@ -44,7 +44,7 @@ const comment = (id: number, changes: Partial<LineComment> = {}): LineComment =>
   at: wallMs(10 * minute),
   editedAt: wallMs(10 * minute),
   path: 'a.ts',
-  place: 'line 3',
+  position: 'line 3',
   hunk: '@@\n+let a;',
   ...changes,
 });
@@ -59,8 +59,8 @@ const check = (state: PullCheck['state'], name = 'test'): PullCheck => ({
   name,
   state,
   url: null,
-  job: null,
-  run: null,
+  jobId: null,
+  annotatedRunId: null,
   outputText: '',
 });
 

@@ -84,7 +84,7 @@ describe('a GitHub App', () => {
     const { setup, env } = await start(privateKey, undefined, comments);
     await using _ = setup;
     const issues = new IssueClient(createOctokit(gitHubSettings(env)), name);
-    expect(await issues.comments(7)).toHaveLength(250);
+    expect(await issues.listComments(7)).toHaveLength(250);
   });
 
   test('that is not installed on a repository is reported with the page to install it on', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { BlockedClient } from '../../../src/github/blocked/client.ts';
+import { BlockedIssueClient } from '../../../src/github/blocked/client.ts';
 import { ProgressComments } from '../../../src/github/report/progress-comments.ts';
 import type { ReportedTask } from '../../../src/github/report/progress-text.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
@@ -62,7 +62,7 @@ function reported(
     { key: 'github:acme/widgets#7' as TaskKey, round, source, repository: { type: 'github', ...repository } },
     1_000_000,
   );
-  return { task: taskJson(view), pull: null, failed: [] };
+  return { task: taskJson(view), pull: null, failedFollowUps: [] };
 }
 const open = reported({ name: 'open' });
 const working = reported({ name: 'assigned', attempt: 1, worker });
@@ -72,9 +72,9 @@ async function start(repository = {}) {
   const issues = [{ number: 7, title: 'Fix it', author: 'ada' }];
   const setup = await Setup.start({ issues, ...repository });
   const clock = new TestClock();
-  const quota = { freeAt: wallMs(0) };
+  const quota = { nextRequestAt: wallMs(0) };
   const poller = (token?: string, startedAt = wallMs(0)) =>
-    new ProgressComments(setup.api(token), clock, startedAt, () => quota.freeAt);
+    new ProgressComments(setup.api(token), clock, startedAt, () => quota.nextRequestAt);
   const texts = () => setup.github.comments(7).map(({ body }) => /\*\*issue-mesh\*\* (.*)/.exec(body)?.[1] ?? body);
   return { setup, clock, quota, poller, texts };
 }
@@ -120,7 +120,7 @@ test('while the remaining API quota is reserved for the user, only results are w
   const { setup, clock, quota, poller, texts } = await start();
   await using _ = setup;
   const comments = poller();
-  quota.freeAt = wallMs(clock.now() + 60_000);
+  quota.nextRequestAt = wallMs(clock.now() + 60_000);
   await comments.report(name, [working], nameOf);
   expect(setup.github.requests).toEqual([]);
   await comments.report(name, [reported({ name: 'failed', reason: 'no' })], nameOf);
@@ -161,7 +161,7 @@ test('while the next request waits for other issues, the result of the last one 
   await using _ = setup;
   const reporter = poller();
   await reporter.report(name, [done], nameOf);
-  await new BlockedClient(setup.api().octokit).updateProgressComment(repository, 7, ['#5']);
+  await new BlockedIssueClient(setup.api().octokit).updateProgressComment(repository, 7, ['#5']);
   expect(texts()).toEqual(['waits until #5 is closed.']);
   reporter.invalidateCache();
   await clock.pass(5_000);

@@ -59,14 +59,14 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   const id = task.id.slice(0, 8);
   const whole = (text: string) =>
     `**issue-mesh** ${text.replace('ID', id)}\n\n<sub>task \`${id}\`, 2 attempts, $0.42</sub>`;
-  expect(formatProgress({ task, pull: null, failed: [] }, null)).toBe(whole(publicText));
-  expect(formatProgress({ task, pull: null, failed: [] }, () => 'desk')).toBe(whole(privateText));
+  expect(formatProgress({ task, pull: null, failedFollowUps: [] }, null)).toBe(whole(publicText));
+  expect(formatProgress({ task, pull: null, failedFollowUps: [] }, () => 'desk')).toBe(whole(privateText));
 });
 
 test('the result says if a person has stopped the work on the pull request', () => {
   const task = taskIn({ name: 'done', result: result() });
   const textWith = (isStopped: boolean) =>
-    formatProgress({ task, pull: { state: 'open', isStopped }, failed: [] }, null);
+    formatProgress({ task, pull: { state: 'open', isStopped }, failedFollowUps: [] }, null);
   expect(textWith(true)).toContain('is done: #12\n\nThe work on #12 was stopped. To continue it, ');
   expect(textWith(false)).toContain('is done: #12\n\n<sub>');
 });

@@ -17,7 +17,7 @@ const comment = (body: string, minutes = 5, by = 'writer'): IssueEvent => ({
   at: before(minutes),
   comment: 5,
   body,
-  before: null,
+  previousBody: null,
 });
 const label: IssueEvent = {
   type: 'labeled',
@@ -28,7 +28,7 @@ const label: IssueEvent = {
   label: 'peer',
 };
 
-const open: IssueRound = { askedAt: before(60), endedAt: null, pull: null };
+const open: IssueRound = { requestedAt: before(60), endedAt: null, pull: null };
 const failed: IssueRound = { ...open, endedAt: before(30) };
 
 const notSure = expect.stringMatching(/^About \[this comment\]\(#issuecomment-5\): .* is not sure what it asks for/);
@@ -69,7 +69,7 @@ test.each<readonly [string, readonly IssueRound[], IssueEvent, type: string, ans
   ['a comment from two days ago', [], comment('/peer retyr', 2 * 24 * 60), 'nothing', []],
   [
     'a comment that an older version took for work',
-    [{ ...open, askedAt: before(5) }],
+    [{ ...open, requestedAt: before(5) }],
     comment('/peer hm'),
     'nothing',
     [],

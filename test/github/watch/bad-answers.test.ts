@@ -33,12 +33,12 @@ test.each([
   const calls = [
     () => client.resolveRepository(name),
     () => client.pulls.read(name, 1, () => false),
-    () => client.pulls.wasOpen(name, 1, wallMs(0)),
+    () => client.pulls.wasOpenAt(name, 1, wallMs(0)),
     () => client.pulls.checks.listForBranch({ owner: 'acme', repo: 'widgets' }, 'main'),
-    () => client.blocked.listLabelledIssues(name, 'peer'),
-    () => github.pullTemplate(name),
-    () => issues.comments(1),
-    () => issues.comment(1, 'Hello'),
+    () => client.blockedIssues.listLabelledIssues(name, 'peer'),
+    () => github.fetchPullTemplate(name),
+    () => issues.listComments(1),
+    () => issues.postComment(1, 'Hello'),
   ];
   for (const call of calls)
     await expect(call(), `${call}`).rejects.toMatchObject({ name: 'ForgeError', code: 'network' });

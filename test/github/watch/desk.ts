@@ -58,7 +58,7 @@ export class FakeDesk implements EventContext {
   now = () => day(20);
   isSpecialty = (name: string): boolean => name === 'backend';
   rounds = (): readonly IssueRound[] => this.tasks;
-  async permission(login: string): Promise<Permission> {
+  async fetchPermission(login: string): Promise<Permission> {
     this.asked.push(login);
     return permissions[login] ?? 'none';
   }
@@ -67,7 +67,7 @@ export class FakeDesk implements EventContext {
   postpone(): void {}
   async start(trigger: TriggerEvent): Promise<string | null> {
     this.started.push(trigger);
-    this.tasks.push({ askedAt: trigger.at, endedAt: null, pull: null });
+    this.tasks.push({ requestedAt: trigger.at, endedAt: null, pull: null });
     return null;
   }
   readonly said: string[] = [];
@@ -84,7 +84,7 @@ export class FakeDesk implements EventContext {
   async wasOpen(_pull: number, at: WallMs): Promise<boolean> {
     return at < day(17);
   }
-  async answer(_trigger: TriggerEvent, text: string): Promise<void> {
+  async reply(_trigger: TriggerEvent, text: string): Promise<void> {
     this.answers.push(text);
   }
   async react(_trigger: TriggerEvent, isAccepted: boolean): Promise<void> {

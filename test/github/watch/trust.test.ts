@@ -20,7 +20,7 @@ const comment = (by: Account | null, body = '/peer', at = day(15), before: strin
   at,
   comment: 5,
   body,
-  before,
+  previousBody: before,
 });
 
 const closed = (by: Account | null, at = day(15)): IssueEvent => ({
@@ -39,7 +39,7 @@ const noWrite = (login: string) => ({
 const bot = (login: string, id: number): Account => ({ login, id, isBot: true });
 
 test('a request during the work starts no other, but reaches the agent and gets a reaction if its author may write', async () => {
-  const round = { askedAt: day(14), endedAt: null, pull: null };
+  const round = { requestedAt: day(14), endedAt: null, pull: null };
   for (const [login, reactions] of [
     ['writer', ['eyes']],
     ['stranger', []],
@@ -108,9 +108,9 @@ describe('no work is started by', () => {
 
 describe('an issue that has a task', () => {
   const owner = person('owner');
-  const ended = { askedAt: day(12), endedAt: day(13), pull: null };
+  const ended = { requestedAt: day(12), endedAt: day(13), pull: null };
   const done = { ...ended, pull: 9 };
-  const open = { askedAt: day(12), endedAt: null, pull: null };
+  const open = { requestedAt: day(12), endedAt: null, pull: null };
   test.each([
     ['ignores a label that was set before the task ended', [ended], labeled(owner, wallMs(day(13) - 1)), nothing],
     ['starts another task for a label that was set after the task ended', [ended], labeled(owner, day(14)), started],
@@ -118,7 +118,7 @@ describe('an issue that has a task', () => {
     ['ignores a label while the task runs', [open], labeled(owner, day(14)), nothing],
     [
       'ignores a label while a later task runs',
-      [ended, { ...open, askedAt: day(14) }],
+      [ended, { ...open, requestedAt: day(14) }],
       labeled(owner, day(15)),
       nothing,
     ],
@@ -147,7 +147,7 @@ describe('an issue that has a task', () => {
 
 describe('an issue whose work was stopped after it had opened a pull request', () => {
   const owner = person('owner');
-  const done = { askedAt: day(12), endedAt: day(13), pull: 9 };
+  const done = { requestedAt: day(12), endedAt: day(13), pull: 9 };
   const stop = comment(owner, '/peer stop', day(14));
   test.each([
     ['`/peer` continues it', comment(owner), 0],
@@ -172,8 +172,8 @@ describe('a label that was taken off and put back while the task ran', () => {
   const owner = person('owner');
   const events = [labeled(owner, day(13)), labeled(owner, day(12), 'unlabeled'), labeled(owner, day(11))];
   test.each([
-    ['does not cancel it', { askedAt: day(11), endedAt: null, pull: null }],
-    ['does not end the work on its pull request', { askedAt: day(11), endedAt: day(14), pull: 9 }],
+    ['does not cancel it', { requestedAt: day(11), endedAt: null, pull: null }],
+    ['does not end the work on its pull request', { requestedAt: day(11), endedAt: day(14), pull: 9 }],
   ])('%s', async (_, round) => {
     const desk = new FakeDesk([round]);
     expect(await desk.handle(...events)).toEqual(nothing);
@@ -200,8 +200,8 @@ describe('several events that are seen at once', () => {
 
 describe('closing an issue', () => {
   const [owner, stranger] = [person('owner'), person('stranger')];
-  const open = { askedAt: day(12), endedAt: null, pull: null };
-  const done = { askedAt: day(12), endedAt: day(13), pull: 9 };
+  const open = { requestedAt: day(12), endedAt: null, pull: null };
+  const done = { requestedAt: day(12), endedAt: day(13), pull: 9 };
   test.each([
     ['stops its task', [open], [closed(owner)], { type: 'stopped' }],
     ['stops its task if its author closes it, who may not write', [open], [closed(stranger)], { type: 'stopped' }],
@@ -217,7 +217,7 @@ describe('closing an issue', () => {
   });
 
   test('by merging its own pull request stops nothing', async () => {
-    const desk = new FakeDesk([done, { ...open, askedAt: day(14) }]);
+    const desk = new FakeDesk([done, { ...open, requestedAt: day(14) }]);
     desk.solved = true;
     expect(await desk.handle(closed(owner))).toEqual(nothing);
     expect(desk.history.stoppedAt(7)).toBeNull();

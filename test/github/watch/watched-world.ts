@@ -20,7 +20,7 @@ export class WatchedWorld implements AsyncDisposable {
   readonly github: FakeGitHub;
   readonly #folder: string;
   /** By key. */
-  readonly tasks = new Map<string, { askedAt: WallMs; endedAt: WallMs | null; pull: null }[]>();
+  readonly tasks = new Map<string, { requestedAt: WallMs; endedAt: WallMs | null; pull: null }[]>();
   readonly polls = new Map<string, readonly WatchKey[]>();
   readonly told: string[] = [];
   watches: Watch[];
@@ -83,18 +83,18 @@ export class WatchedWorld implements AsyncDisposable {
       isFull: () => this.isFull,
       start: async (repository, { issue, at }) => {
         const key = issueKey(repository, issue);
-        this.tasks.set(key, [...(this.tasks.get(key) ?? []), { askedAt: at, endedAt: null, pull: null }]);
+        this.tasks.set(key, [...(this.tasks.get(key) ?? []), { requestedAt: at, endedAt: null, pull: null }]);
         return null;
       },
       stop: async (key) => this.end(key),
       sendNote: async () => {},
-      ownPulls: () => [],
-      followUps: () => [],
+      listMeshPulls: () => [],
+      listFollowUps: () => [],
       submitFollowUp: async () => true,
       broadcastPulls: async () => {},
       cancelFollowUps: async () => {},
-      warnOfPull: () => {},
-      warnOfMerging: () => {},
+      warnFollowUpProblem: () => {},
+      warnAutoMergeProblem: () => {},
     };
     const watcher = new Watcher({
       client: new WatchClient(gitHubSettings(env), this.clock.now),

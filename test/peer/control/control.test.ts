@@ -90,7 +90,7 @@ describe('queries', () => {
       mesh: 'home',
       peers: [{ peer: alpha }, { peer: beta }],
     });
-    expect(await client.node()).toMatchObject({ peer: alpha, pid: process.pid, traffic: { sentBytes: 1 } });
+    expect(await client.nodeInfo()).toMatchObject({ peer: alpha, pid: process.pid, traffic: { sentBytes: 1 } });
     expect((await client.tasks()).map(({ id }) => id)).toEqual([open.task.id, ended.task.id]);
     expect(await client.task(open.task.id.slice(0, 10))).toMatchObject({ id: open.task.id, title: 'open' });
   });

@@ -10,7 +10,7 @@ import type {
   TaskView,
   WatchView,
 } from '../../../src/peer/core/step/io.ts';
-import { fateOf, type Round, roundOf } from '../../../src/peer/core/tasks/rounds.ts';
+import { type Round, retentionStatusOf, roundOf } from '../../../src/peer/core/tasks/rounds.ts';
 import type { View } from '../../../src/peer/core/view.ts';
 import type { Problem } from '../../../src/peer/problems.ts';
 import type { LogRequest, PeerService } from '../../../src/peer/service.ts';
@@ -100,9 +100,9 @@ export class FakeService implements PeerService, View {
     for (const view of views) this.views.set(view.task.id, view);
   }
 
-  copies: PeerService['copies'] = {
+  checkpoints: PeerService['checkpoints'] = {
     fetch: () => Promise.reject(new Error('nothing is saved')),
-    share: async () => [],
+    storeAndReplicate: async () => [],
   };
 
   view(): View {
@@ -177,7 +177,7 @@ export class FakeService implements PeerService, View {
     return this.trouble;
   }
 
-  refused(): readonly { readonly peer: PeerId; readonly reason: string }[] {
+  listRejections(): readonly { readonly peer: PeerId; readonly reason: string }[] {
     return [];
   }
 
@@ -205,7 +205,7 @@ export class FakeService implements PeerService, View {
 
   fate(id: TaskId): RetentionStatus {
     const view = this.task(id);
-    return fateOf(view && roundOf(view.task, view.state), []);
+    return retentionStatusOf(view && roundOf(view.task, view.state), []);
   }
 
   needsCheckpoints(): boolean {
@@ -216,7 +216,7 @@ export class FakeService implements PeerService, View {
     return false;
   }
 
-  async command(command: Command): Promise<Reply> {
+  async sendCommand(command: Command): Promise<Reply> {
     this.commands.push(command);
     return this.reply(command);
   }
@@ -226,7 +226,7 @@ export class FakeService implements PeerService, View {
     return () => this.listeners.delete(listener);
   }
 
-  async log(query: LogRequest): Promise<LogChunk | { readonly unavailable: string }> {
+  async readLog(query: LogRequest): Promise<LogChunk | { readonly unavailable: string }> {
     this.queries.push(query);
     return this.piece;
   }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   describeCandidates,
-  describeMissing,
+  describeMissingTask,
   findTask,
   findTaskToCancel,
   findTaskToRetry,
@@ -100,10 +100,10 @@ describe('a task whose id begins with digits', () => {
     const known = new FakeService(view).view();
     const fix = `to name a task by its id, type ${id.slice(0, 8)} (Fix the greeting)`;
     const digits = id.slice(0, 3);
-    expect(describeMissing(known, digits)).toBe(`there is no task for an issue or pull request ${digits}: ${fix}`);
-    expect(describeMissing(known, `acme/shop#${digits}`)).toBe(`there is no task acme/shop#${digits}: ${fix}`);
+    expect(describeMissingTask(known, digits)).toBe(`there is no task for an issue or pull request ${digits}: ${fix}`);
+    expect(describeMissingTask(known, `acme/shop#${digits}`)).toBe(`there is no task acme/shop#${digits}: ${fix}`);
     for (const typed of [id.slice(0, 2), `acme/shop#${id.slice(0, 2)}`, 'acme/shop#999'])
-      expect(describeMissing(known, typed)).toMatch(/: `peer tasks` lists them$/);
+      expect(describeMissingTask(known, typed)).toMatch(/: `peer tasks` lists them$/);
   });
 
   it('is found by more of its id', () => {

@@ -54,7 +54,7 @@ describe('the list of waiting tasks', () => {
     const initial = { ...assigned, generation };
     const registers = [{ task: first.id, register: { initial, promised: null, accepted: null } }];
     const catalogue = new Catalogue({ knowledge: [], registers, tombstones: [] }, [first, second], audience);
-    expect(catalogue.waiting().map(({ task }) => task.id)).toEqual([second.id]);
+    expect(catalogue.waitingTasks().map(({ task }) => task.id)).toEqual([second.id]);
   });
 });
 
@@ -79,7 +79,7 @@ describe('of two tasks with one key', () => {
   });
 
   it('the newer one stays if no leader has announced the older one for a month', () => {
-    const monthMs = defaultTiming.keepFinishedMs + 1;
+    const monthMs = defaultTiming.endedTaskRetentionMs + 1;
     expect(winnerOver(knowing([[second.id, initialState]]), second, monthMs)).toBeNull();
     expect(winnerOver(knowing([[first.id, initialState]]), second, monthMs)).toBe(first.id);
   });

@@ -6,7 +6,7 @@ import { phaseAt, submitted, untilPhase } from './support.ts';
 
 const three = ['alpha', 'beta', 'gamma'].map((name) => ({ name }));
 const keptMs = 120_000;
-const timing = { keepFinishedMs: keptMs };
+const timing = { endedTaskRetentionMs: keptMs };
 const key = promptKey('the same');
 
 /** Alpha submits while its electors go off, and comes back long after with the only copy of the record. */
@@ -49,8 +49,8 @@ describe('an old record that only one PC has', () => {
       'Submissions.#submissions': 0,
       'Seats.#seats': 0,
       'Registers.#registers': 0,
-      'Pruning.#abandonedSince': 0,
-      'Pruning.#checkpointsDeleted': 0,
+      'Pruning.#quorumOnlineSince': 0,
+      'Pruning.#tasksWithDeletedCheckpoints': 0,
     });
     const told = { type: 'never-begun', task: dead, key, title: 'Fix the greeting' };
     expect(world.events.filter(({ event }) => event.type === 'never-begun')).toEqual([

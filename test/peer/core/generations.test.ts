@@ -250,7 +250,7 @@ describe('adopt', () => {
   });
 
   it('stops if the peer learns in the meantime that the task has ended', () => {
-    const world = new World(five, { agent: slowAgent(20_000), timing: { readMs: 20_000 } });
+    const world = new World(five, { agent: slowAgent(20_000), timing: { adoptReadTimeoutMs: 20_000 } });
     const task = firstTask(world);
     world.runFor(500);
     world.cut(['alpha', 'beta'], ['gamma', 'delta', 'epsilon']);

@@ -7,9 +7,9 @@ import { five, others, phaseAt, submitted } from './support.ts';
 
 const residents = ['alpha', 'beta', 'gamma'] as const;
 const visitors = Array.from({ length: 300 }, (_, index) => `visitor-${index}`);
-const timing = { keepFinishedMs: 60_000, budgetDayMs: 60_000, showLostMs: 60_000 };
+const timing = { endedTaskRetentionMs: 60_000, budgetDayMs: 60_000, lostPeerDisplayMs: 60_000 };
 /** After the last task is pruned and nobody waits for a lost peer any more. */
-const quietMs = timing.keepFinishedMs + 3 * defaultTiming.healAfterMs;
+const quietMs = timing.endedTaskRetentionMs + 3 * defaultTiming.electorateRepairDelayMs;
 
 /** Visitors join for a while, one after another. Every other one leaves without a goodbye. */
 function visit(world: World): void {

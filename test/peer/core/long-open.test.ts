@@ -8,7 +8,7 @@ import { electorsOf, phaseAt, submitted, workerOf } from './support.ts';
 
 const names = ['alpha', 'beta', 'gamma'] as const;
 const keptMs = 120_000;
-const timing = { keepFinishedMs: keptMs };
+const timing = { endedTaskRetentionMs: keptMs };
 const requires = { specialties: ['rocketry'], explicit: true, reason: 'a person said so' };
 const rocketeer = { name: 'rocketeer', specialties: ['rocketry'] };
 
@@ -38,7 +38,7 @@ describe('a task that has waited for longer than ended tasks are kept', () => {
   it('starts as soon as one of the PCs that know it can do it', () => {
     const { world, task, start } = openForLong();
     start();
-    world.until('at work', () => phaseAt(world, 'alpha', task) === 'assigned', 2 * defaultTiming.offerMs);
+    world.until('at work', () => phaseAt(world, 'alpha', task) === 'assigned', 2 * defaultTiming.bidTtlMs);
     untilDone(world, task);
   });
 
@@ -73,7 +73,7 @@ describe('a task that has waited for longer than ended tasks are kept', () => {
       world.start(name);
       world.runFor(1_000);
       world.leave(names[index] ?? '');
-      world.runFor(2 * defaultTiming.healAfterMs);
+      world.runFor(2 * defaultTiming.electorateRepairDelayMs);
     }
     expect(electorsOf(world, task).filter((name) => newcomers.includes(name)).length).toBeGreaterThanOrEqual(2);
     start('rocketeer');

@@ -100,10 +100,10 @@ describe('a lost peer', () => {
   it('is shown for a while, or until it returns', () => {
     const membership = lostAfter(() => {});
     expect(membership.lostPeers(at(60_000))).toEqual([{ peer: visitor, name: 'beta', lostAt: wallMs(1_005_000) }]);
-    membership.prune(new Step(at(defaultTiming.showLostMs)));
-    expect(membership.lostPeers(at(defaultTiming.showLostMs))).toHaveLength(1);
-    membership.prune(new Step(at(defaultTiming.showLostMs + 5_000)));
-    expect(membership.lostPeers(at(defaultTiming.showLostMs + 5_000))).toEqual([]);
+    membership.prune(new Step(at(defaultTiming.lostPeerDisplayMs)));
+    expect(membership.lostPeers(at(defaultTiming.lostPeerDisplayMs))).toHaveLength(1);
+    membership.prune(new Step(at(defaultTiming.lostPeerDisplayMs + 5_000)));
+    expect(membership.lostPeers(at(defaultTiming.lostPeerDisplayMs + 5_000))).toEqual([]);
 
     const another = lostAfter(() => {});
     another.onPeerUp(visitor, helloOf(visitor, 'beta', 'peer'), step());

@@ -110,6 +110,6 @@ describe('the state of a pull request', () => {
     for (let number = 1; number <= Limits.pulls + 50; number += 1) {
       world.command('alpha', { type: 'pulls', pulls: [facts(number)] });
     }
-    expect(world.held('alpha')['Pulls.#byId']).toBe(Limits.pulls);
+    expect(world.held('alpha')['PullRequestCache.#byId']).toBe(Limits.pulls);
   });
 });

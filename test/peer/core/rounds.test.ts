@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fateOf, findRoundLinks, type Round } from '../../../src/peer/core/tasks/rounds.ts';
+import { findRoundLinks, type Round, retentionStatusOf } from '../../../src/peer/core/tasks/rounds.ts';
 import type { TerminalPhase } from '../../../src/protocol/state.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
@@ -47,7 +47,7 @@ describe('the fate of a task', () => {
     ['is "settled" if a retry is done', first, [first, round(2, failed), round(3, done)], 'settled'],
     ['is "failed" if the task has failed after a round that was done', round(2, failed), [round(1, done)], 'failed'],
   ] as const)('%s', (_, known, ofKey, fate) => {
-    expect(fateOf(known, ofKey)).toBe(fate);
+    expect(retentionStatusOf(known, ofKey)).toBe(fate);
   });
 });
 
@@ -56,7 +56,7 @@ describe('the known rounds of a key', () => {
 
   it('include pruned tasks, but no tasks with other keys', () => {
     const world = new World([{ name: 'alpha' }], {
-      timing: { keepFinishedMs: 60_000 },
+      timing: { endedTaskRetentionMs: 60_000 },
       agent: ({ task }) => [
         [10, task.body.round === 1 ? { type: 'failed', reason: 'no', final: true, costUsd: null } : readyToPush],
       ],
@@ -90,7 +90,7 @@ describe('an event on GitHub', () => {
   });
 
   it('starts the next round only if it happened after the last one had ended, however late it is handled', () => {
-    const world = new World([{ name: 'alpha' }], { timing: { keepFinishedMs: 60_000 } });
+    const world = new World([{ name: 'alpha' }], { timing: { endedTaskRetentionMs: 60_000 } });
     world.runFor(100);
     const first = submitted(world, world.submit('alpha', { key }));
     untilPhase(world, first, 'done');

@@ -138,7 +138,7 @@ describe('a new peer that missed a lot', () => {
 
 describe('an old task', () => {
   it('is not offered repeatedly to a peer that does not accept it', () => {
-    const timing = { keepFinishedMs: 60_000 };
+    const timing = { endedTaskRetentionMs: 60_000 };
     const world = new World([{ name: 'alpha' }, { name: 'beta', later: true }], { timing, agent: endlessAgent });
     world.runFor(100);
     const prompt = 'x'.repeat(60_000);
@@ -156,9 +156,9 @@ describe('an old task', () => {
 
 describe('a PC whose clock is behind by a month', () => {
   it('learns that its tasks are too old, and the other PC still learns how they ended', () => {
-    const timing = { keepFinishedMs: 120_000 };
+    const timing = { endedTaskRetentionMs: 120_000 };
     const specs = [
-      { name: 'alpha', wallOffsetMs: -2 * timing.keepFinishedMs },
+      { name: 'alpha', wallOffsetMs: -2 * timing.endedTaskRetentionMs },
       { name: 'beta', later: true },
     ];
     const world = new World(specs, { timing });
@@ -177,7 +177,7 @@ describe('a PC whose clock is behind by a month', () => {
 
 describe('a PC that comes back after the others have pruned', () => {
   it('does not restart tasks that ended long ago', () => {
-    const timing = { keepFinishedMs: 120_000 };
+    const timing = { endedTaskRetentionMs: 120_000 };
     const world = new World([{ name: 'alpha' }, { name: 'beta' }, { name: 'gamma' }], { timing, agent: endlessAgent });
     const task = firstTask(world);
     world.until('it is under way', () => world.started.length === 1);

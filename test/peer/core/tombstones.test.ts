@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Step } from '../../../src/peer/core/step/step.ts';
 import { Tombstones } from '../../../src/peer/core/tasks/tombstones.ts';
-import { tickMs } from '../../../src/peer/core/timers.ts';
+import { tickIntervalMs } from '../../../src/peer/core/timers.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { monoMs, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
@@ -14,7 +14,7 @@ import { leaderOf, phaseAt, submitted, typesOf, untilPhase, workerOf } from './s
 const three = ['alpha', 'beta', 'gamma'].map((name) => ({ name }));
 const later = { name: 'delta', later: true };
 const keptMs = 120_000;
-const timing = { keepFinishedMs: keptMs };
+const timing = { endedTaskRetentionMs: keptMs };
 const key = promptKey('the same');
 
 /** A smaller number is older. */
@@ -194,7 +194,7 @@ describe('a tombstone', () => {
     const twin = submitted(world, world.submit('alpha', { key, requires }));
     world.until('it only waits', () => world.task('alpha', twin)?.stalled !== null && leaderOf(world, twin) === null);
     // No periodic check is due in this time.
-    world.runFor(tickMs + 1_000 - (world.nowMs % tickMs));
+    world.runFor(tickIntervalMs + 1_000 - (world.nowMs % tickIntervalMs));
     const tombstone: Tombstone = {
       ...sample,
       key,

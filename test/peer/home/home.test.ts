@@ -27,7 +27,7 @@ describe('openHome', () => {
 
   test('creates the folders for this user only, including parents', async () => {
     const home = await open(join(temporary.folder, 'new/er'));
-    for (const path of [home.folder, home.store, home.mirrors, home.work, home.logs])
+    for (const path of [home.folder, home.store, home.mirrors, home.workspaces, home.agentLogs])
       expect(await modeOf(path)).toBe(0o700);
     expect((await readdir(home.folder)).sort()).toEqual(['logs', 'mirrors', 'store', 'work']);
   });

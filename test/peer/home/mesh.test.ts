@@ -50,8 +50,8 @@ describe('the mesh of a home', () => {
   test('join adds a PC to the mesh of the code', async () => {
     const mesh = await initMesh(temporary.home, { name: 'cellar' });
     const other = await otherHome();
-    const { already } = await joinByCode(other, encodeKeyJoinCode(mesh, ['/ip4/10.0.0.7/tcp/1']));
-    expect(already).toBe(false);
+    const { wasMember } = await joinByCode(other, encodeKeyJoinCode(mesh, ['/ip4/10.0.0.7/tcp/1']));
+    expect(wasMember).toBe(false);
     const loaded = await loadMesh(other, {});
     expect(loaded).toMatchObject({ name: 'cellar', addresses: ['/ip4/10.0.0.7/tcp/1'] });
     expect(hex(loaded?.key)).toBe(hex(mesh.key));

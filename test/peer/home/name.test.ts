@@ -1,7 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import os, { hostname } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultName, readSavedName, saveName, saveNameAfterClash } from '../../../src/peer/home/name.ts';
+import { defaultName, readSavedName, saveName, saveNameAfterConflict } from '../../../src/peer/home/name.ts';
 import { nameSchema } from '../../../src/protocol/values/schemas.ts';
 import { useTemporaryHome } from './temporary.ts';
 
@@ -23,7 +23,7 @@ test('a peer is named after its PC', () => {
 
 test('a peer that was called `ubuntu-2` beside another `ubuntu` follows when a person renames its PC', async () => {
   callThisPc('ubuntu');
-  await saveNameAfterClash(temporary.home, 'ubuntu-2');
+  await saveNameAfterConflict(temporary.home, 'ubuntu-2');
   expect(await readSavedName(temporary.home)).toBe('ubuntu-2');
   callThisPc('office.lan');
   expect(await readSavedName(temporary.home)).toBe(null);
@@ -34,7 +34,7 @@ test('a name that a person has given stays when the PC is renamed, even if anoth
   await saveName(temporary.home, 'desk');
   callThisPc('office');
   expect(await readSavedName(temporary.home)).toBe('desk');
-  await saveNameAfterClash(temporary.home, 'desk-2');
+  await saveNameAfterConflict(temporary.home, 'desk-2');
   callThisPc('attic');
   expect(await readSavedName(temporary.home)).toBe('desk-2');
 });

@@ -82,8 +82,8 @@ describe('trying several addresses at once', () => {
   it('gives a process more time to answer once its host has accepted the connection', async () => {
     vi.useFakeTimers();
     const ended: string[] = [];
-    const attempt = (target: string, { signal, accepted }: DialOptions): Promise<never> => {
-      if (target === 'busy') accepted?.();
+    const attempt = (target: string, { signal, onTcpConnected }: DialOptions): Promise<never> => {
+      if (target === 'busy') onTcpConnected?.();
       return never(signal).finally(() => ended.push(target));
     };
     const lost = raceDials(['off', 'busy'], attempt, () => {}).catch(() => 'lost');

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { afterEach, describe, expect, it } from 'vitest';
-import { answerBeacon, listenForMeshes } from '../../../src/peer/network/discovery/beacon.ts';
+import { answerMeshQueries, listenForMeshes } from '../../../src/peer/network/discovery/beacon.ts';
 import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';
 import { waitFor } from '../../support/wait.ts';
 
@@ -17,7 +17,7 @@ describe('the search for meshes on the network', () => {
   const mesh = (meshName: string): void => {
     const socket = new LanSocket(interfaces, () => {});
     beacons.push(socket);
-    answerBeacon(socket, { name: meshName, key: new Uint8Array(32) });
+    answerMeshQueries(socket, { name: meshName, key: new Uint8Array(32) });
   };
 
   /** The meshes heard here, as soon as the given names are among them. A busy machine may answer too late. */

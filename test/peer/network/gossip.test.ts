@@ -17,9 +17,9 @@ async function start(): Promise<MeshNode> {
   const node = await createNode({
     privateKey,
     keyring: new Keyring(meshKey),
-    standing: () => 'member',
+    getMembershipStatus: () => 'member',
     answerJoinRequest: async () => null,
-    listen,
+    listenAddresses: listen,
     traffic,
     localEndpoints: new LocalEndpoints(),
     mayGossip: () => true,

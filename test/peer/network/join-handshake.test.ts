@@ -44,8 +44,8 @@ it('an invitation opens the door to one PC, which may ask again, and to no other
   const call = {
     key: secret,
     privateKey: await generateKeyPair('Ed25519'),
-    request: () => bytes('ann'),
-    expected: network.self,
+    buildRequest: () => bytes('ann'),
+    expectedPeer: network.self,
   };
   await expect(sendJoinRequest(address, call)).rejects.toThrow();
   network.invite(secret, minuteMs);
@@ -54,7 +54,7 @@ it('an invitation opens the door to one PC, which may ask again, and to no other
     expect([text(answer), peer]).toEqual(['hello ann', network.self]);
   }
   await expect(sendJoinRequest(address, { ...call, privateKey: await generateKeyPair('Ed25519') })).rejects.toThrow();
-  expect(visitors.map(({ opens }) => opens)).toEqual(['invitation', 'invitation']);
+  expect(visitors.map(({ keyScope }) => keyScope)).toEqual(['invitation', 'invitation']);
 });
 
 it('the answer of another peer than the one that has invited is not taken', async () => {
@@ -63,7 +63,7 @@ it('the answer of another peer than the one that has invited is not taken', asyn
   const secret = randomBytes(16);
   network.invite(secret, minuteMs);
   const privateKey = await generateKeyPair('Ed25519');
-  const call = { key: secret, privateKey, request: () => bytes('ann'), expected: other.network.self };
+  const call = { key: secret, privateKey, buildRequest: () => bytes('ann'), expectedPeer: other.network.self };
   await expect(sendJoinRequest(address, call)).rejects.toThrow();
 });
 
@@ -71,7 +71,7 @@ it('a peer with the old key is led to the door, and connects once it has the new
   const visitors: IncomingJoinRequest[] = [];
   const member = await start(newKey, host(visitors), [oldKey]);
   const late = await start(oldKey, {
-    request: () => bytes('late'),
+    buildJoinRequest: () => bytes('late'),
     onJoinAnswer: (_from, answer) => {
       if (text(answer) === 'hello late') late.network.changeKey(newKey);
     },
@@ -84,7 +84,7 @@ it('a peer with the old key is led to the door, and connects once it has the new
 it('a peer that is shut out gets what was sent to it before, and then nothing, also with the right key', async () => {
   const removed = new Set<PeerId>();
   const standing = (peer: PeerId) => (removed.has(peer) ? 'removed' : 'member');
-  const [a, b] = [await start(oldKey, { standing }), await start(oldKey)];
+  const [a, b] = [await start(oldKey, { getMembershipStatus: standing }), await start(oldKey)];
   b.network.addPeer(a.network.self, [a.address]);
   await until('they are connected', () => a.heard.has(`up ${b.network.self}`) && b.heard.has(`up ${a.network.self}`));
   removed.add(b.network.self);
@@ -106,7 +106,7 @@ it('a peer that is shut out gets what was sent to it before, and then nothing, a
 it('a peer with the right key that is not on the list sees no hello, no gossip and no files', async () => {
   const known = new Set<PeerId>();
   const standing = (peer: PeerId) => (known.has(peer) ? 'member' : 'unknown');
-  const a = await start(oldKey, { standing });
+  const a = await start(oldKey, { getMembershipStatus: standing });
   a.heard.refuses = (hello) => (known.has(hello as PeerId) ? null : 'not a member');
   const stranger = await start(oldKey);
   stranger.network.addPeer(a.network.self, [a.address]);

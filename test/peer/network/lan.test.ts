@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { LanDiscovery, type PeerAnnouncement } from '../../../src/peer/network/discovery/mdns.ts';
 import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';
 import { PeerRecords } from '../../../src/peer/network/discovery/peer-records.ts';
-import { type DnsRecords, sealRecords, verifySealedRecords } from '../../../src/peer/network/discovery/seal.ts';
+import { appendAuthRecord, type DnsRecords, verifyAuthRecord } from '../../../src/peer/network/discovery/seal.ts';
 import { fromTxtStrings } from '../../../src/peer/network/discovery/txt.ts';
 import { meshServiceName } from '../../../src/peer/network/handshake/mesh-key.ts';
 import { LanConnector } from '../../../src/peer/network/lan.ts';
@@ -88,7 +88,7 @@ describe('an announcement', () => {
 
   it('contains all addresses of a peer, including public ones', () => {
     const read = (addresses: readonly string[]): readonly string[] | undefined =>
-      recordsOf([]).read(recordsOf(addresses).write())?.multiaddrs.map(String);
+      recordsOf([]).decode(recordsOf(addresses).encode())?.multiaddrs.map(String);
     const [home, office] = ['/ip4/10.0.0.7/tcp/4001', '/ip4/20.30.40.1/tcp/4001'];
     expect(read([home, office])).toEqual([home, office]);
     expect(read([office])).toEqual([office]);
@@ -96,17 +96,17 @@ describe('an announcement', () => {
   });
 
   it('can be read only by members of the mesh, and only unchanged', () => {
-    const records = recordsOf(['/ip4/10.0.0.7/tcp/4001']).write();
-    const others = recordsOf(['/ip4/10.0.0.8/tcp/4001']).write();
-    const answers = sealRecords(records, sender, meshKey);
+    const records = recordsOf(['/ip4/10.0.0.7/tcp/4001']).encode();
+    const others = recordsOf(['/ip4/10.0.0.8/tcp/4001']).encode();
+    const answers = appendAuthRecord(records, sender, meshKey);
     const seal = answers.at(-1) as Extract<DnsRecords[number], { type: 'TXT' }>;
     const renamed = Buffer.from(fromTxtStrings(seal.data).toString('latin1').replace('laptop', 'desktop'), 'latin1');
-    expect(verifySealedRecords(answers, meshKey)).toEqual({ records, sender });
-    expect(verifySealedRecords(answers, otherKey)).toBeNull();
-    expect(verifySealedRecords([...others, seal], meshKey)).toBeNull();
-    expect(verifySealedRecords([...records, { ...seal, data: renamed }], meshKey)).toBeNull();
-    expect(verifySealedRecords(records, meshKey)).toBeNull();
-    expect(verifySealedRecords([], meshKey)).toBeNull();
+    expect(verifyAuthRecord(answers, meshKey)).toEqual({ records, sender });
+    expect(verifyAuthRecord(answers, otherKey)).toBeNull();
+    expect(verifyAuthRecord([...others, seal], meshKey)).toBeNull();
+    expect(verifyAuthRecord([...records, { ...seal, data: renamed }], meshKey)).toBeNull();
+    expect(verifyAuthRecord(records, meshKey)).toBeNull();
+    expect(verifyAuthRecord([], meshKey)).toBeNull();
   });
 
   it('that is repeated is read only once, also if somebody else repeats its seal with other records', async () => {
@@ -124,7 +124,7 @@ describe('an announcement', () => {
       onProblem: noop,
     });
     const socket = new LanSocket(['127.0.0.1'], noop);
-    const answers = (address: string): DnsRecords => sealRecords(recordsOf([address]).write(), sender, meshKey);
+    const answers = (address: string): DnsRecords => appendAuthRecord(recordsOf([address]).encode(), sender, meshKey);
     const [first, moved] = [answers('/ip4/10.0.0.7/tcp/4001'), answers('/ip4/10.0.0.8/tcp/4001')];
     const [seal] = first.slice(-1);
     for (const sent of [first, first, [...moved.slice(0, -1), ...(seal === undefined ? [] : [seal])], moved]) {
@@ -157,12 +157,12 @@ describe('an announcement', () => {
       neighbours: () => 1,
       onAddressLost: noop,
       onProblem: noop,
-      dialer: { onAnnounced: announced, isDirectlyConnected: () => isReached, isSelfAt: async () => false },
+      dialer: { onAnnounced: announced, isDirectlyConnected: () => isReached, hasSameIdentityAt: async () => false },
       // At least through another peer.
-      neighbour: () => ({ isUp: () => true, isRefused: () => false, losesLargePackets: () => false }),
+      getNeighbour: () => ({ isUp: () => true, isRefused: () => false, losesLargePackets: () => false }),
     });
     const hear = on.mock.calls.find(([event]) => event === 'response')?.[1] as unknown as (...args: unknown[]) => void;
-    const answers = sealRecords(recordsOf(['/ip4/10.0.0.7/tcp/4001']).write(), sender, meshKey);
+    const answers = appendAuthRecord(recordsOf(['/ip4/10.0.0.7/tcp/4001']).encode(), sender, meshKey);
     for (const _ of ['first', 'second', 'third']) hear({ answers }, { address: '10.0.0.7' });
     expect(announced).toHaveBeenCalledTimes(times);
     lan.stop();
@@ -180,14 +180,14 @@ describe('an announcement', () => {
     });
     await network.start(new Recorder('hello'));
     const stranger = new LanSocket(['127.0.0.1'], () => {});
-    const records = recordsOf(['/ip4/127.0.0.1/tcp/1']).write();
+    const records = recordsOf(['/ip4/127.0.0.1/tcp/1']).encode();
     for (let count = 0; count < 100; count++) {
       stranger.respond(records);
-      stranger.respond(sealRecords(records, { ...sender, name: `made up ${count}` }, otherKey));
+      stranger.respond(appendAuthRecord(records, { ...sender, name: `made up ${count}` }, otherKey));
     }
     expect(dialled).not.toContain(peer);
     await until('one of a member is dialled', () => {
-      stranger.respond(sealRecords(records, sender, meshKey));
+      stranger.respond(appendAuthRecord(records, sender, meshKey));
       return dialled.includes(peer);
     });
     stranger.destroy();

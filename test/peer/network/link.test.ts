@@ -12,7 +12,7 @@ it('frames that wait here are handled before the end of the link, also if the ne
   const events: string[] = [];
   const busy = Promise.withResolvers<void>();
   const link = new Link(here, {
-    hello: () => new Uint8Array([1]),
+    createHello: () => new Uint8Array([1]),
     acceptHello: () => null,
     onUp: () => events.push('up'),
     onFrame: ([first]) => {
@@ -42,7 +42,7 @@ it('ends if its connection is gone when it reads on', async () => {
   const busy = Promise.withResolvers<void>();
   const ended = Promise.withResolvers<string>();
   const link = new Link(here, {
-    hello: () => new Uint8Array([1]),
+    createHello: () => new Uint8Array([1]),
     acceptHello: () => null,
     onUp: () => {},
     onFrame: () => busy.promise,
@@ -65,7 +65,7 @@ it.each([false, true])(
     while (here.status === 'open') await delay(1);
     const ends: string[] = [];
     const owner = {
-      hello: () => new Uint8Array([1]),
+      createHello: () => new Uint8Array([1]),
       acceptHello: () => null,
       onUp: () => {},
       onFrame: () => undefined,

@@ -2,10 +2,10 @@ import type { MessageStream } from '@libp2p/interface';
 import { multiaddrConnectionPair } from '@libp2p/utils';
 import { expect, it } from 'vitest';
 import { Keyring } from '../../../src/peer/network/handshake/keyring.ts';
-import { meshKeyProtector } from '../../../src/peer/network/handshake/protector.ts';
+import { createMeshKeyProtector } from '../../../src/peer/network/handshake/protector.ts';
 import { until } from '../../contracts/network.ts';
 
-const protector = meshKeyProtector(new Keyring(Buffer.alloc(32, 7)));
+const protector = createMeshKeyProtector(new Keyring(Buffer.alloc(32, 7)));
 /** With these words, libp2p begins every connection. */
 const words = Buffer.from('\x13/multistream/1.0.0\nwhat only a member can say');
 

@@ -121,7 +121,7 @@ describe('redial', () => {
 
   it('tries the address that worked last before newer ones, and keeps a limited number', () => {
     redial.addAddresses('peer', ['old']);
-    redial.confirm('peer', 'works');
+    redial.confirmAddress('peer', 'works');
     for (let index = 0; index < 50; index++) redial.addAddresses('peer', [`new ${index}`]);
     expect(redial.addresses('peer').slice(0, 2)).toEqual(['works', 'new 49']);
     expect(redial.addresses('peer').length).toBeLessThanOrEqual(33);

@@ -3,7 +3,7 @@ import type { Connection } from '@libp2p/interface';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import { expect, it } from 'vitest';
-import { type RelayHost, Relays } from '../../../src/peer/network/dialing/relay.ts';
+import { type RelayDeps, Relays } from '../../../src/peer/network/dialing/relay.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 
 const someId = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519')).toString() as PeerId;
@@ -15,7 +15,7 @@ const connection = (direct: boolean): Connection =>
   ({ direct, remoteAddr: multiaddr('/ip4/127.0.0.1/tcp/1') }) as Partial<Connection> as Connection;
 
 /** Records the peers that it asks and serves. */
-class Bench implements RelayHost {
+class Bench implements RelayDeps {
   readonly asked: string[] = [];
   readonly served = new Map<string, unknown>();
   readonly relays = new Relays(this);
@@ -27,7 +27,7 @@ class Bench implements RelayHost {
     this.helper = helper;
   }
 
-  readonly reservations: RelayHost['reservations'] = {
+  readonly reservations: RelayDeps['reservations'] = {
     set: (peer, reservation) => void this.served.set(peer.toString(), reservation),
     delete: (peer) => this.served.delete(peer.toString()),
   };
@@ -41,7 +41,7 @@ class Bench implements RelayHost {
     },
   };
 
-  candidates(): readonly PeerId[] {
+  findRelayCandidates(): readonly PeerId[] {
     return this.neighbours;
   }
 }

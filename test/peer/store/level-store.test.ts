@@ -119,14 +119,14 @@ describe('the store on disk', () => {
   describe('a loss of data', () => {
     /** The loss is found at every start until `begin`. */
     const isFound = async (loss: DataLoss): Promise<void> => {
-      for (let start = 0; start < 2; start++) expect((await find()).loss).toEqual(loss);
+      for (let start = 0; start < 2; start++) expect((await find()).dataLoss).toEqual(loss);
       await run(0);
-      expect((await find()).loss).toBe(null);
+      expect((await find()).dataLoss).toBe(null);
     };
     test('is not found in an intact store, after any number of starts', async () => {
       for (const writes of [3, 0, 12]) {
         await run(writes);
-        expect((await find()).loss).toBe(null);
+        expect((await find()).dataLoss).toBe(null);
       }
     });
 
@@ -211,13 +211,13 @@ describe('the store on disk', () => {
       const last = await killed(child, acknowledged);
 
       const store = createLevelStore(folder);
-      const { stored, loss } = await store.open();
+      const { stored, dataLoss } = await store.open();
       const incarnation = await store.begin([]);
       await store.close();
       const round = stored.registers[0]?.register.promised?.number ?? 0;
       expect(round).toBeGreaterThanOrEqual(last);
       expect(stored.tasks[0]?.record).toEqual(someRecord(round % 256));
-      expect(loss).toBe(null);
+      expect(dataLoss).toBe(null);
       expect(incarnation).toBe(2 * kill);
     }
   });

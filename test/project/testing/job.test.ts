@@ -146,8 +146,8 @@ describe('all rounds of an attempt', () => {
   /** Costs 2 dollars a run, and never fixes anything. */
   const costly = (seen: ExecutorContext[]): Executor => ({
     name: 'costly',
-    session: null,
-    usable: async () => ({ usable: true }),
+    sessionFormat: null,
+    checkUsability: async () => ({ isUsable: true }),
     run: async (context: ExecutorContext, onEvent: (event: ExecutorEvent) => void) => {
       seen.push(context);
       writeFileSync(join(context.cwd, 'b.txt'), `${seen.length}\n`);

@@ -13,7 +13,7 @@ import {
 } from '../../../src/protocol/values/task-key.ts';
 
 const widgets = { owner: 'Acme', name: 'Widgets' };
-const checks = pullKey(widgets, 12, { need: 'checks', id: 'ab'.repeat(20) });
+const checks = pullKey(widgets, 12, { kind: 'checks', id: 'ab'.repeat(20) });
 
 describe('the key of a task', () => {
   it('is the same for every spelling of a repository, because stored tasks have it', () => {

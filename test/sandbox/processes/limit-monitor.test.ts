@@ -5,9 +5,9 @@ import { chownSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LimitMonitor } from '../../../src/sandbox/limits/limit-monitor.ts';
-import { hardTaskLimit, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
+import { hardThreadLimit, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
 import { prepareSystemdScope } from '../../../src/sandbox/limits/scope.ts';
-import type { MemoryKills } from '../../../src/sandbox/limits/usage.ts';
+import type { OomCounters } from '../../../src/sandbox/limits/usage.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { ProcessTagVariable } from '../../../src/sandbox/processes/processes.ts';
 import { supervise } from '../../../src/sandbox/processes/supervised.ts';
@@ -34,7 +34,7 @@ async function run(script: string, limits: Partial<ProcessLimits>) {
     args: ['-c', script],
     cwd: folder.path,
     env: { PATH: process.env.PATH ?? '' },
-    mark,
+    processTag: mark,
     stdin: '/dev/null',
     limits: { tasks: 4_096, memoryBytes: null, ...limits },
   };
@@ -77,7 +77,7 @@ test('if the PC runs out of memory, the system chooses a program of the agent, n
 });
 
 describe.skipIf(!isLinux)('a command that was killed', () => {
-  const before: MemoryKills = { killed: 3, limitsReached: 5 };
+  const before: OomCounters = { killCount: 3, limitHitCount: 5 };
   let said: string[] = [];
   beforeEach(() => {
     said = [];
@@ -90,26 +90,30 @@ describe.skipIf(!isLinux)('a command that was killed', () => {
   });
 
   /** `kills` is what the system has counted at each look after the start. */
-  function watchWith(kills: readonly MemoryKills[], memoryBytes: number | null = null): LimitMonitor {
+  function watchWith(kills: readonly OomCounters[], memoryBytes: number | null = null): LimitMonitor {
     const counts = [before, ...kills].values();
-    const read = (): MemoryKills => counts.next().value ?? kills.at(-1) ?? before;
+    const read = (): OomCounters => counts.next().value ?? kills.at(-1) ?? before;
     return new LimitMonitor(new ProcessTree(mark), { tasks: 4_096, memoryBytes }, () => {}, read);
   }
 
   test('is a casualty if the PC was out of memory', () => {
-    expect(watchWith([{ killed: 4, limitsReached: 5 }]).isOomVictim()).toBe(true);
+    expect(watchWith([{ killCount: 4, limitHitCount: 5 }]).isOomVictim()).toBe(true);
     expect(said).toEqual(['[mesh] this PC was out of memory, and the system has ended a program']);
     expect(watchWith([]).isOomVictim()).toBe(false);
   });
 
   test('is to blame if it has reached its own limit, however much memory the PC has', () => {
-    expect(watchWith([{ killed: 4, limitsReached: 6 }]).isOomVictim()).toBe(false);
+    expect(watchWith([{ killCount: 4, limitHitCount: 6 }]).isOomVictim()).toBe(false);
     expect(said).toEqual(['[mesh] a memory limit was reached, and the system has ended a program']);
   });
 
   test.each([
-    ['if a look fell between the limit and the end', { killed: 3, limitsReached: 6 }, { killed: 4, limitsReached: 6 }],
-    ['even if the PC was out of memory before', { killed: 4, limitsReached: 5 }, { killed: 5, limitsReached: 6 }],
+    [
+      'if a look fell between the limit and the end',
+      { killCount: 3, limitHitCount: 6 },
+      { killCount: 4, limitHitCount: 6 },
+    ],
+    ['even if the PC was out of memory before', { killCount: 4, limitHitCount: 5 }, { killCount: 5, limitHitCount: 6 }],
   ])('is to blame at its own limit, %s', (_, ...kills) => {
     const watch = watchWith(kills);
     watch.check();
@@ -119,7 +123,7 @@ describe.skipIf(!isLinux)('a command that was killed', () => {
   test('is to blame if the watch has ended it, even if the PC was out of memory before', async () => {
     const child = spawn('sleep', ['300'], { env: { ...process.env, [ProcessTagVariable]: mark } });
     await untilSeen(child);
-    const watch = watchWith([{ killed: 4, limitsReached: 5 }], 1);
+    const watch = watchWith([{ killCount: 4, limitHitCount: 5 }], 1);
     watch.check();
     expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
     expect(watch.isOomVictim()).toBe(false);
@@ -145,7 +149,7 @@ test('the system stops an endless fork, and nothing is left of it', async ({ ski
   await once(child, 'close');
   // The errors of the shell come through another pipe.
   const most = Number(/^\d+$/m.exec(lines.join(''))?.[0]);
-  expect(most).toBeGreaterThanOrEqual(hardTaskLimit({ tasks: 50, memoryBytes: null }));
+  expect(most).toBeGreaterThanOrEqual(hardThreadLimit({ tasks: 50, memoryBytes: null }));
   expect(most).toBeLessThan(5_000);
   expect(alive(mark)).toBe(0);
 });

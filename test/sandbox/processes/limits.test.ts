@@ -9,10 +9,10 @@ const pc: SystemMemory = { totalBytes: 16 * gib, availableBytes: 8 * gib, swapBy
 const none = 2 ** 30;
 const program = (pid: number, parent: number, memoryGib: number, tasks = 1): ProcessUsage => ({
   pid: none + pid,
-  parent: none + parent,
+  parentPid: none + parent,
   name: `program-${pid}`,
-  user: 0,
-  tasks,
+  uid: 0,
+  threadCount: tasks,
   memoryBytes: memoryGib * gib,
 });
 
@@ -38,7 +38,7 @@ test.each([
   const short = { ...pc, availableBytes: gib };
   const excess = findViolation(programs, short, limits);
   expect(excess?.pid).toBe(none + pid);
-  expect(excess?.why).toMatch(
+  expect(excess?.explanation).toMatch(
     /^program-\d+ was ended, which used \d\.\d GiB of memory: this PC had only 1\.0 GiB left$/,
   );
 });

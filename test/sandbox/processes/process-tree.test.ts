@@ -6,9 +6,9 @@ const [shell, agent, server] = [10, 20, 21];
 const living = (pid: number, fields: Partial<ProcessInfo> = {}): ProcessInfo => ({
   pid,
   ppid: 1,
-  group: pid,
-  session: shell,
-  started: `at ${pid}`,
+  groupId: pid,
+  sessionId: shell,
+  startTime: `at ${pid}`,
   isTagged: false,
   ...fields,
 });
@@ -21,7 +21,7 @@ function scans(...tables: readonly (readonly ProcessInfo[])[]): readonly (readon
 }
 
 const agentRuns = [living(shell), living(agent, { isTagged: true })];
-const serverOf = (leader: number): ProcessInfo => living(server, { group: leader });
+const serverOf = (leader: number): ProcessInfo => living(server, { groupId: leader });
 
 test('what a member has left in its process group is found after its end', () => {
   const found = scans(agentRuns, [living(shell), serverOf(agent)], [living(shell), serverOf(agent)]);
@@ -34,7 +34,7 @@ test('a stranger is left alone, although the leader of its process group had the
 });
 
 test('so is one whose leader got the pid of a member at once, and has ended too', () => {
-  const reused = living(agent, { started: 'later' });
+  const reused = living(agent, { startTime: 'later' });
   const found = scans(agentRuns, [living(shell), reused, serverOf(agent)], [living(shell), serverOf(agent)]);
   expect(found).toEqual([[agent], [], []]);
 });

@@ -33,7 +33,7 @@ test.each([
   ['none', {}, 'unset'],
 ])('a command in a scope of systemd gets %s', async (_, own: Readonly<Record<string, string>>, seen) => {
   const scope = await prepareSystemdScope(limits, own, groups);
-  const [file = '', ...args] = scope?.line ?? [];
+  const [file = '', ...args] = scope?.commandPrefix ?? [];
   const show = ['sh', '-c', `echo "\${XDG_RUNTIME_DIR-unset}" "$@"`, 'sh', 'a b', '$HOME'];
   const env = { PATH: process.env.PATH, ...own, ...scope?.env };
   expect(execFileSync(file, [...args, ...show], { env, encoding: 'utf8' })).toBe(`${seen} a b $HOME\n`);

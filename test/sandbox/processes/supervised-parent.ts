@@ -11,7 +11,7 @@ await supervise(
     args: ['-c', script],
     cwd: folder,
     env: { PATH: process.env.PATH ?? '' },
-    mark,
+    processTag: mark,
     stdin: '/dev/null',
     ...(tasks !== undefined && { limits: { tasks: Number(tasks), memoryBytes: null } }),
   },

@@ -37,7 +37,7 @@ const command = (script: string, more: { readonly stdin?: string } = {}) => ({
   args: ['-c', script],
   cwd: folder.path,
   env: { PATH: process.env.PATH ?? '' },
-  mark,
+  processTag: mark,
   stdin: '/dev/null',
   ...more,
 });

@@ -16,7 +16,7 @@ test('what Node says about the proxy of the sandbox is left out', async () => {
   const [cwd, env] = [folder.path, { PATH: '/usr/bin:/bin' }];
   const lines: string[] = [];
   await runWithTimeLimits(
-    { file: '/bin/sh', args: ['-c', script], cwd, env, mark: cwd, stdin: '/dev/null' },
+    { file: '/bin/sh', args: ['-c', script], cwd, env, processTag: cwd, stdin: '/dev/null' },
     { idleMs: 600_000, wallMs: 3_600_000 },
     new AbortController().signal,
     (line) => lines.push(line),
@@ -32,7 +32,7 @@ test('a PC that has slept for a night does not end its agents when it wakes up',
     args,
     cwd,
     env: { PATH: '/usr/bin:/bin' },
-    mark: cwd,
+    processTag: cwd,
     stdin: '/dev/null',
   };
   const lines: string[] = [];

@@ -77,7 +77,7 @@ export class VirtualForge {
     const { parent: _, ...trailers } = known;
     const below = this.#historyOf(commit).flatMap((one) => this.#commits.get(one) ?? []);
     const made = known.task === null ? below.find(({ task }) => task !== null) : undefined;
-    return { commit, ...trailers, ...(made && { below: { task: made.task, event: made.event } }) };
+    return { commit, ...trailers, ...(made && { meshAncestor: { task: made.task, event: made.event } }) };
   }
 
   /** `--force-with-lease`: false if the branch is at another commit than expected. */

@@ -5,7 +5,7 @@ import type { Observation, ObservationOf, Observer } from '../observation.ts';
 import type { IdOf, Report } from './oracle.ts';
 
 /** Clocks run at different speeds. */
-const patienceMs = 0.9 * defaultTiming.healAfterMs;
+const patienceMs = 0.9 * defaultTiming.electorateRepairDelayMs;
 /** In bad conditions, two PCs that could talk to each other need this long to connect. */
 const meetingMs = 30_000;
 

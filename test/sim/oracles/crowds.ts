@@ -47,7 +47,7 @@ export class FewOpenTasks implements Observer {
     const { submitter, createdAt } = task.body;
     // Older ones that nobody has ever led are forgotten, which cannot be seen from outside.
     const alike = [...open.values()].filter(
-      ({ body }) => body.submitter === submitter && createdAt - body.createdAt < defaultTiming.keepFinishedMs,
+      ({ body }) => body.submitter === submitter && createdAt - body.createdAt < defaultTiming.endedTaskRetentionMs,
     );
     const limit = submitter === this.#idOf(peer) ? most : 2 * most;
     if (alike.length <= limit) return;

@@ -66,7 +66,7 @@ describe('I13 (the work of a failed task is kept for a retry)', () => {
   it('is violated by an elector that removes the saved work of a failed task', () => {
     expect(found(...failed, removed('beta', 100))).toEqual(['I13']);
     expect(found(...failed, removed('delta', 100))).toEqual([]);
-    expect(found(...failed, removed('beta', endedAt + defaultTiming.keepWorkMs))).toEqual([]);
+    expect(found(...failed, removed('beta', endedAt + defaultTiming.savedWorkRetentionMs))).toEqual([]);
   });
 
   it.each(['done', 'cancelled'] as const)('allows the removal once a retry is %s', (how) => {

@@ -69,7 +69,7 @@ export class KeptForRetries implements Observer {
     const [task, state] = [this.#tasks.get(id), this.#failed.get(id)];
     if (task === undefined || state === undefined || state.checkpoint === null || this.#electorates.mayFork(id)) return;
     const { key, round } = task.body;
-    const isOld = wallMs >= (state.attempts.at(-1)?.endedAt ?? 0) + defaultTiming.keepWorkMs;
+    const isOld = wallMs >= (state.attempts.at(-1)?.endedAt ?? 0) + defaultTiming.savedWorkRetentionMs;
     const isElector = generationOf(task, state).electorate.includes(this.#idOf(peer));
     if (isOld || !isElector || (this.#settled.get(key) ?? 0) > round) return;
     this.#report({ invariant: 'I13', at, task: id, text: `${peer} removes the saved work of the failed task` });

@@ -50,8 +50,8 @@ export const generationMutants: readonly Mutant[] = [
         '      const self = this as unknown as { early: Map<string, Register> | undefined };\n      self.early ??= new Map();\n      const early = self.early.get(generation) ?? {\n        task,\n        generation: { number: 1, id: generation, electorate: [], forced: false },\n        initial: initialState,\n        acceptor: initialAcceptorState,\n      };\n      self.early.set(generation, early);\n      return early;\n',
       ),
       registers(
-        '    if (durable) step.persist(toDurableRecord(register));',
-        '    if (durable && register.generation.electorate.length > 0) step.persist(toDurableRecord(register));',
+        '    if (shouldPersist) step.persist(toDurableRecord(register));',
+        '    if (shouldPersist && register.generation.electorate.length > 0) step.persist(toDurableRecord(register));',
       ),
     ],
   },

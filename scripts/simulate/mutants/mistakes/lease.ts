@@ -5,8 +5,8 @@ const timing = (find: string, replace: string): Edit => ({ file: 'src/protocol/t
 
 /** P4 without its second half: only the monotonic clock ends a lease. */
 const monotonicOnly = proposer(
-  'return now.monoMs < until && Math.abs(now.wallMs - sentWall) < this.#leaseMs;',
-  'return now.monoMs < until;',
+  'return now.monoMs < expiresAtMonoMs && Math.abs(now.wallMs - sentAtWallMs) < this.#leaseMs;',
+  'return now.monoMs < expiresAtMonoMs;',
 );
 
 /** Mistakes about how long a peer may consider itself the leader. */
@@ -16,7 +16,7 @@ export const leaseMutants: readonly Mutant[] = [
     mistake: 'P1, P4: the deadline is counted from the majority of acks, not from before the messages were sent',
     breaks: ['I1', 'I2', 'I9'],
     edits: [
-      proposer('    if (!this.#isInTime(now)) return noEvent;\n\n    const won', '    const won'),
+      proposer('    if (!this.#isBeforeInFlightDeadline(now)) return noEvent;\n\n    const won', '    const won'),
       proposer(
         '    this.#leaseDeadline = this.#inFlightDeadline;\n',
         '    this.#leaseDeadline = this.#newDeadline(now);\n',

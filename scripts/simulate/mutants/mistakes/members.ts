@@ -55,8 +55,8 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: list,
-        find: 'if (removedAuthors.get(side)?.has(edit.by)) {',
-        replace: 'if (other.members.get(edit.by)?.body.isMember === false) {',
+        find: 'if (removedAuthors.get(list)?.has(edit.by)) {',
+        replace: 'if (otherList.entryByPeer.get(edit.by)?.body.isMember === false) {',
       },
     ],
   },

@@ -34,7 +34,7 @@ export const moneyMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/core.ts',
-        find: '    worker.handOverExhausted(step);\n',
+        find: '    worker.handOverRunsAtLimit(step);\n',
         replace: '',
       },
     ],
@@ -43,7 +43,7 @@ export const moneyMutants: readonly Mutant[] = [
     id: 'spend-counted-twice',
     mistake: 'Spend: each report adds its total, not the increase since the last report',
     breaks: ['I12'],
-    edits: [spending('this.add(total - previous, step);', 'this.add(total, step);')],
+    edits: [spending('this.add(totalUsd - previousUsd, step);', 'this.add(totalUsd, step);')],
   },
   {
     id: 'spend-not-durable',

@@ -9,7 +9,7 @@ export const noteMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/leader/notes.ts',
-        find: 'if (unacknowledged.some(({ key }) => key === note.key)) continue;',
+        find: 'if (notesInTransit.some(({ key }) => key === note.key)) continue;',
         replace: '',
       },
     ],
@@ -21,7 +21,7 @@ export const noteMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/worker.ts',
-        find: 'if (run.told.has(note.key) || run.end !== null) continue;',
+        find: 'if (run.forwardedNoteKeys.has(note.key) || run.end !== null) continue;',
         replace: '',
       },
     ],

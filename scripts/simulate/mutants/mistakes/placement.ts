@@ -9,7 +9,7 @@ export const placementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/worker.ts',
-        find: '!mayStart || this.running >= this.#config.capacity',
+        find: '!mayStart || this.runningCount >= this.#config.capacity',
         replace: '!mayStart',
       },
     ],
@@ -60,7 +60,7 @@ export const placementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/catalogue.ts',
-        find: 'return best !== undefined && byPrecedence(best, entry) < 0 ? best.task.id : null;',
+        find: 'return bestRival !== undefined && byPrecedence(bestRival, entry) < 0 ? bestRival.task.id : null;',
         replace: 'return null;',
       },
     ],

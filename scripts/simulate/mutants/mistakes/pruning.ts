@@ -17,8 +17,8 @@ export const pruningMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/surplus.ts',
-        find: 'older.filter(isContinuable).slice(0, Limits.endedTasks)',
-        replace: 'older.filter(isContinuable).slice(0, 0)',
+        find: 'olderTasks.filter(isContinuable).slice(0, Limits.endedTasks)',
+        replace: 'olderTasks.filter(isContinuable).slice(0, 0)',
       },
     ],
   },

@@ -30,7 +30,7 @@ export const publishingMutants: readonly Mutant[] = [
       ),
       leaders(
         '    if (!candidacy.proposer.isLeader(step.now)) return this.#onBallotLost(task, candidacy, step);\n',
-        "    if (!candidacy.proposer.isLeader(step.now)) {\n      const late = candidacy as { since?: number | undefined };\n      late.since ??= step.monoMs;\n      const isOver = step.monoMs - late.since > 60_000;\n      if (!isOver) return step.setTimer({ type: 'renew', task, ballot }, this.#deps.config.timing.renewIntervalMs);\n      late.since = undefined;\n      return this.#onBallotLost(task, candidacy, step);\n    }\n",
+        "    if (!candidacy.proposer.isLeader(step.now)) {\n      const late = candidacy as { ballotStartedAt?: number | undefined };\n      late.ballotStartedAt ??= step.monoMs;\n      const isOver = step.monoMs - late.ballotStartedAt > 60_000;\n      if (!isOver) return step.setTimer({ type: 'renew', task, ballot }, this.#deps.config.timing.renewIntervalMs);\n      late.ballotStartedAt = undefined;\n      return this.#onBallotLost(task, candidacy, step);\n    }\n",
       ),
       leadership(
         '    if (!this.#proposer.isLeader(step.now) || this.#proposer.isWriting || this.#proposer.committed === null) return;\n    const state = this.#proposer.committed.value;\n',
@@ -38,7 +38,7 @@ export const publishingMutants: readonly Mutant[] = [
       ),
       supervision(
         '  #scheduleLapseCheck(step: Step): void {\n',
-        "  grantLate(state: TaskState, active: ActivePhase | null, step: Step): void {\n    const publishRequest = this.#publishRequest;\n    if (publishRequest === null || active?.attempt !== publishRequest.attempt) return;\n    this.#handlePublishRequest(publishRequest, { ...state, publication: publishRequest }, { ...active, nameOf: 'publishing' }, step);\n  }\n\n  #scheduleLapseCheck(step: Step): void {\n",
+        "  grantLate(state: TaskState, runningAttempt: ActivePhase | null, step: Step): void {\n    const publishRequest = this.#publishRequest;\n    if (publishRequest === null || runningAttempt?.attempt !== publishRequest.attempt) return;\n    this.#handlePublishRequest(publishRequest, { ...state, publication: publishRequest }, { ...runningAttempt, nameOf: 'publishing' }, step);\n  }\n\n  #scheduleLapseCheck(step: Step): void {\n",
       ),
     ],
   },
@@ -49,8 +49,8 @@ export const publishingMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/reporter.ts',
-        find: 'this.#config.timing.grantUseShare - elapsedMs(sentAt, step.now);',
-        replace: 'this.#config.timing.grantUseShare;',
+        find: 'this.#config.timing.usableGrantFraction - elapsedMs(sentAt, step.now);',
+        replace: 'this.#config.timing.usableGrantFraction;',
       },
     ],
   },
@@ -60,8 +60,8 @@ export const publishingMutants: readonly Mutant[] = [
     breaks: ['I9'],
     edits: [
       supervision(
-        "if (active.name === 'publishing' && this.#grantUntil !== null && step.monoMs < this.#grantUntil) {",
-        'if (this.#grantUntil !== null && step.monoMs < 0) {',
+        "if (runningAttempt.name === 'publishing' && this.#grantExpiresAt !== null && step.monoMs < this.#grantExpiresAt) {",
+        'if (this.#grantExpiresAt !== null && step.monoMs < 0) {',
       ),
     ],
   },
@@ -71,7 +71,7 @@ export const publishingMutants: readonly Mutant[] = [
     breaks: ['I9'],
     edits: [
       supervision(
-        "    if (active.name === 'publishing') this.#grantUntil = monoMs(step.monoMs + timing.grantMs);\n",
+        "    if (runningAttempt.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);\n",
         '',
       ),
     ],

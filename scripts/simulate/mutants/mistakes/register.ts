@@ -78,8 +78,8 @@ export const registerMutants: readonly Mutant[] = [
     breaks: ['I1', 'I2', 'I6'],
     edits: [
       registers(
-        '    if (durable) step.persist(toDurableRecord(register));',
-        '    if (durable) step.persistLazily(toDurableRecord(register));',
+        '    if (shouldPersist) step.persist(toDurableRecord(register));',
+        '    if (shouldPersist) step.persistLazily(toDurableRecord(register));',
       ),
     ],
   },
@@ -98,8 +98,8 @@ export const registerMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/task-updates.ts',
-        find: 'if (accepted === null || !isSameVersion(accepted.valueVersion, version))',
-        replace: 'if (accepted === null)',
+        find: 'if (acceptedWrite === null || !isSameVersion(acceptedWrite.valueVersion, version))',
+        replace: 'if (acceptedWrite === null)',
       },
     ],
   },
@@ -112,7 +112,7 @@ export const registerMutants: readonly Mutant[] = [
       proposer('value: change(value),\n      acks', 'value: change(this.#committed?.value ?? value), acks'),
       proposer(
         'const { version, valueVersion, value, acks } = this.#expectLeading(now);',
-        'const { version, acks } = this.#expectLeading(now);\n    const { valueVersion, value } = this.#committed as Committed;',
+        'const { version, acks } = this.#expectLeading(now);\n    const { valueVersion, value } = this.#committed as CommittedWrite;',
       ),
     ],
   },

@@ -22,7 +22,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const [savedWork] = failed.flatMap((entry) => savedWorkOf(entry) ?? []);',
+        find: 'const [savedWork] = failedEntries.flatMap((entry) => savedWorkOf(entry) ?? []);',
         replace: 'const savedWork = undefined;',
       },
     ],
@@ -58,8 +58,8 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const isLatestRound = latest?.task.body.round === body.round && endedWithoutResult(latest.state);',
-        replace: 'const isLatestRound = latest !== undefined;',
+        find: 'const isLatestRound = latestEntry?.task.body.round === body.round && endedWithoutResult(latestEntry.state);',
+        replace: 'const isLatestRound = latestEntry !== undefined;',
       },
     ],
   },

@@ -10,7 +10,7 @@ export const versionMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/protocol/values/newer.ts',
-        find: '({ ...placeholder, [originalValue]: value })',
+        find: '({ ...placeholder, [originalValueKey]: value })',
         replace: '({ ...placeholder })',
       },
     ],

@@ -33,7 +33,7 @@ export const watchMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/watches/pollers.ts',
-        find: 'polls.has(id) ? [peer] : []',
+        find: 'polls.has(pollId) ? [peer] : []',
         replace: '[peer]',
       },
     ],
@@ -45,7 +45,7 @@ export const watchMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/watches/incompatible-peers.ts',
-        find: 'tracked.polls.has(id) || isNew(tracked)',
+        find: 'tracked.pollableIds.has(pollId) || isNew(tracked)',
         replace: 'false',
       },
     ],
@@ -70,13 +70,13 @@ export const watchMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/github/follow-up/pull-to-task.ts',
-        find: 'newest.id}`), threads, reviews };',
+        find: 'newestRequest.id}`), threads, reviews };',
         replace: 'pull.number}`), threads, reviews };',
       },
       {
         file: 'src/github/follow-up/pull-to-task.ts',
-        find: "'checks', pull.head), failed",
-        replace: "'checks', 'any'), failed",
+        find: "'checks', pull.head), failedChecks",
+        replace: "'checks', 'any'), failedChecks",
       },
     ],
   },

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as acp from '@agentclientprotocol/sdk';
 import { messageOf } from '../../../base/exit.ts';
 import type { McpServer } from '../../specialists/personal.ts';
-import type { LaunchOptions, RunOutcome } from '../cli/driver.ts';
+import type { LaunchOptions, LaunchOutcome } from '../cli/driver.ts';
 import { meshLogEvent, outputEvent } from '../cli/output.ts';
 import { type ExecutorContext, type ExecutorEvent, failedOutcome } from '../executor.ts';
 import { outcomeOfError, outcomeOfTurn } from './outcome.ts';
@@ -16,15 +16,21 @@ export interface AcpConversationDeps {
   readonly onCost: (usd: number) => void;
 }
 
-/** ACP client for one agent process. Opens the session, and prompts the agent until no user notes are pending. */
+/**
+ * Agent Client Protocol (ACP) client for one agent process. Opens the session and sends the prompt. Messages that users
+ * send meanwhile (notes) are delivered as further prompts.
+ */
 export class AcpConversation {
   readonly #deps: AcpConversationDeps;
   readonly #connection: acp.ClientConnection;
   #sessionId = '';
-  /** Null between prompts, so that the history that a loaded session replays is ignored. */
-  #updates: SessionUpdateTracker | null = null;
+  /**
+   * Tracks the updates of the current prompt. Null between prompts, so that the history replayed by a loaded session is
+   * ignored.
+   */
+  #updateTracker: SessionUpdateTracker | null = null;
   #pendingNotes: { readonly key: string; readonly text: string }[] = [];
-  #isCancelled = false;
+  #isTurnCancelled = false;
   #isStopped = false;
   #hasUsedTools = false;
 
@@ -39,24 +45,26 @@ export class AcpConversation {
         )?.optionId;
         return {
           outcome:
-            optionId === undefined || this.#isCancelled ? { outcome: 'cancelled' } : { outcome: 'selected', optionId },
+            optionId === undefined || this.#isTurnCancelled
+              ? { outcome: 'cancelled' }
+              : { outcome: 'selected', optionId },
         };
       })
       .onNotification('session/update', ({ params: { sessionId, update } }) => {
-        if (sessionId !== this.#sessionId || this.#updates === null) return;
+        if (sessionId !== this.#sessionId || this.#updateTracker === null) return;
         if (update.sessionUpdate === 'usage_update' && update.cost?.currency === 'USD') deps.onCost(update.cost.amount);
-        this.#updates.handle(update);
+        this.#updateTracker.handle(update);
         this.#interruptForNotes();
       })
       .connect(stream);
   }
 
   /** Runs the conversation. Returns null if the agent process exits first. */
-  async run(launch: LaunchOptions): Promise<RunOutcome | null> {
+  async run(launch: LaunchOptions): Promise<LaunchOutcome | null> {
     try {
       const outcome = (await this.#openSession(launch.resumedId)) ?? (await this.#runTurns(launch));
-      // The API may reject the history of a session from another PC, and would do so in every attempt. Start a new
-      // session then.
+      // If a resumed session fails before any tool call, the API has probably rejected its history, which may come from
+      // another PC. Every attempt would fail the same way, so start a new session.
       const isHistoryRejected =
         outcome.type === 'failed' && launch.resumedId !== null && !this.#hasUsedTools && !this.#isStopped;
       return isHistoryRejected ? { type: 'no-session' } : outcome;
@@ -73,26 +81,26 @@ export class AcpConversation {
   /** Cancels the agent's current turn and sends no further prompt. */
   stop(): void {
     this.#isStopped = true;
-    this.#cancel();
+    this.#cancelTurn();
   }
 
   close(): void {
     this.#connection.close();
   }
 
-  #cancel(): void {
-    if (this.#isCancelled || this.#updates === null) return;
-    this.#isCancelled = true;
+  #cancelTurn(): void {
+    if (this.#isTurnCancelled || this.#updateTracker === null) return;
+    this.#isTurnCancelled = true;
     this.#connection.agent.notify('session/cancel', { sessionId: this.#sessionId }).catch(() => {});
   }
 
   /** ACP accepts no message during a turn. To deliver pending notes, cancel the turn as soon as no tool is running. */
   #interruptForNotes(): void {
-    if (this.#pendingNotes.length > 0 && this.#updates?.runningToolCalls.size === 0) this.#cancel();
+    if (this.#pendingNotes.length > 0 && this.#updateTracker?.runningToolCalls.size === 0) this.#cancelTurn();
   }
 
   /** Creates or resumes the session. Returns null on success, or the outcome that ends the run. */
-  async #openSession(resumedId: string | null): Promise<RunOutcome | null> {
+  async #openSession(resumedId: string | null): Promise<LaunchOutcome | null> {
     const { context, onEvent, onSession } = this.#deps;
     const { agent } = this.#connection;
     const { protocolVersion, agentCapabilities: capabilities = {} } = await agent.request('initialize', {
@@ -102,7 +110,7 @@ export class AcpConversation {
       return failedOutcome(
         `the agent speaks version ${protocolVersion} of the protocol, and not ${acp.PROTOCOL_VERSION}`,
       );
-    const mcpServers = Object.entries(context.personal?.servers ?? {})
+    const mcpServers = Object.entries(context.personal?.mcpServers ?? {})
       .filter(([, server]) => 'command' in server || capabilities.mcpCapabilities?.[server.type] === true)
       .map(toAcpServer);
     const sessionParams = { cwd: context.sandboxCwd, mcpServers };
@@ -138,7 +146,8 @@ export class AcpConversation {
       option?.options
         .flatMap((candidate) => ('options' in candidate ? candidate.options : [candidate]))
         .map(({ value }) => value) ?? [];
-    // Many agents use ids like `provider/model`. Try the current provider, because the user pays for that one.
+    // Many agents use model ids like `provider/model`. Also try the current provider's prefix, because that is the
+    // provider the user pays for.
     const provider = option?.currentValue.replace(/[^/]*$/, '') ?? '';
     const value = [model, `${provider}${model}`].find((candidate) => offeredModels.includes(candidate));
     if (option !== undefined && value !== undefined) {
@@ -154,11 +163,11 @@ export class AcpConversation {
     return options;
   }
 
-  async #runTurns({ resumedId, text }: LaunchOptions): Promise<RunOutcome> {
+  async #runTurns({ resumedId, text }: LaunchOptions): Promise<LaunchOutcome> {
     const { noteChannel, specialist, task } = this.#deps.context;
-    // Follow-ups and reviews may need no tool, so they never count as idle.
-    let isIdle = resumedId === null && task.body.source.type !== 'pull' && specialist.name !== 'reviewer';
-    const stopListening = noteChannel?.subscribe((incoming) => {
+    // A new task cannot be done without a tool call. Resumed sessions, follow-ups on a pull request and reviews can.
+    let isToolUseMissing = resumedId === null && task.body.source.type !== 'pull' && specialist.name !== 'reviewer';
+    const unsubscribe = noteChannel?.subscribe((incoming) => {
       this.#pendingNotes.push(incoming);
       this.#interruptForNotes();
     });
@@ -166,23 +175,24 @@ export class AcpConversation {
       for (let texts = resumedId === null ? [specialist.prompt, text] : [text]; !this.#isStopped; texts = []) {
         const incoming = this.#pendingNotes.splice(0);
         for (const { key } of incoming) noteChannel?.acknowledge(key);
-        const { hasUsedTools, ...turn } = await this.#prompt([...texts, ...incoming.map((note) => note.text)]);
-        isIdle &&= !hasUsedTools;
+        const { hasUsedTools, ...turn } = await this.#sendPrompt([...texts, ...incoming.map((note) => note.text)]);
+        isToolUseMissing &&= !hasUsedTools;
         this.#hasUsedTools ||= hasUsedTools;
-        // Notes that arrive too late for this run are delivered in another run.
+        // Prompt again only if the turn was cancelled to deliver notes. The caller delivers any later notes in another
+        // run.
         if (turn.stopReason !== 'cancelled' || this.#pendingNotes.length === 0)
-          return outcomeOfTurn({ ...turn, isIdle });
+          return outcomeOfTurn({ ...turn, isToolUseMissing });
       }
       return { type: 'interrupted' };
     } finally {
-      stopListening?.();
+      unsubscribe?.();
     }
   }
 
-  async #prompt(texts: readonly string[]) {
-    const updates = new SessionUpdateTracker(this.#deps.onEvent);
-    this.#updates = updates;
-    this.#isCancelled = false;
+  async #sendPrompt(texts: readonly string[]) {
+    const updateTracker = new SessionUpdateTracker(this.#deps.onEvent);
+    this.#updateTracker = updateTracker;
+    this.#isTurnCancelled = false;
     const prompt = [{ type: 'text' as const, text: texts.filter((text) => text !== '').join('\n\n') }];
     const { stopReason } = await this.#connection.agent.request<acp.PromptResponse, acp.PromptRequest>(
       'session/prompt',
@@ -191,14 +201,14 @@ export class AcpConversation {
         prompt,
       },
     );
-    // Let the handlers of the last updates run first.
+    // Yield to the event loop, so that the handlers of the final updates run first.
     await nextTurn();
-    this.#updates = null;
+    this.#updateTracker = null;
     // Some agents do not report that a turn was cancelled.
     return {
-      stopReason: this.#isCancelled ? ('cancelled' as const) : stopReason,
-      message: updates.flushMessage(),
-      hasUsedTools: updates.hasUsedTools,
+      stopReason: this.#isTurnCancelled ? ('cancelled' as const) : stopReason,
+      message: updateTracker.flushText(),
+      hasUsedTools: updateTracker.hasUsedTools,
     };
   }
 }

@@ -15,7 +15,7 @@ import {
   runWithTimeLimits,
 } from '../../../sandbox/limits/time-limits.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
-import { driveAgent, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
+import { driveAgent, type LaunchOptions, type LaunchOutcome } from '../cli/driver.ts';
 import { JsonLineReader } from '../cli/json-lines.ts';
 import { detectMissingExecutable, prepareShellCommand } from '../command.ts';
 import {
@@ -31,15 +31,15 @@ import {
 type OnEvent = (event: ExecutorEvent) => void;
 
 /**
- * Agents report the total cost of a session, so the cost is saved with the id. A later run then counts only the
- * increase.
+ * The saved session id and its total cost so far. Agents report only a session's total cost, so a later run subtracts
+ * the saved cost to get its own.
  */
 const savedSessionSchema = z.object({ id: z.string().max(500), costUsd: costSchema });
 const sessionFilePath = ({ sessionDir }: ExecutorContext): string => join(sessionDir, 'acp.json');
 const readSavedSession = async (context: ExecutorContext) =>
   parseJsonAs(savedSessionSchema, (await readRegularFile(sessionFilePath(context), 1_000)) ?? '');
 
-/** How long an agent may take to end its turn or exit by itself, which lets it save its session. */
+/** Grace period before the agent is killed. Ending its turn or exiting normally lets the agent save its session. */
 const graceMs = 3_000;
 
 /**
@@ -48,43 +48,43 @@ const graceMs = 3_000;
  */
 export class AcpExecutor implements Executor {
   readonly name = 'acp';
-  readonly session = 'acp';
+  readonly sessionFormat = 'acp';
   readonly #command: string;
 
   constructor(command: string) {
     this.#command = command;
   }
 
-  async usable(): Promise<Usability> {
-    return { usable: true };
+  async checkUsability(): Promise<Usability> {
+    return { isUsable: true };
   }
 
   run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     const start = (launch: LaunchOptions, limitedContext: ExecutorContext) =>
       this.#start(launch, limitedContext, onEvent);
     return driveAgent(
-      { name: 'the agent', savedSession: async () => (await readSavedSession(context))?.id ?? null, start },
+      { name: 'the agent', findSavedSessionId: async () => (await readSavedSession(context))?.id ?? null, start },
       context,
       onEvent,
     );
   }
 
-  async #start(launch: LaunchOptions, context: ExecutorContext, onEvent: OnEvent): Promise<RunOutcome> {
+  async #start(launch: LaunchOptions, context: ExecutorContext, onEvent: OnEvent): Promise<LaunchOutcome> {
     const { AcpConversation } = await import('./conversation.ts');
     const { limits, signal, folder } = context;
-    const saved = (launch.resumedId === null ? null : await readSavedSession(context)) ?? { id: '', costUsd: 0 };
+    const sessionState = (launch.resumedId === null ? null : await readSavedSession(context)) ?? { id: '', costUsd: 0 };
     let runCostUsd = 0;
     let pendingSave = Promise.resolve();
     const save = (): Promise<void> => {
       pendingSave = pendingSave
-        .then(() => writeFreshFile(sessionFilePath(context), JSON.stringify(saved)))
+        .then(() => writeFreshFile(sessionFilePath(context), JSON.stringify(sessionState)))
         .catch(() => {});
       return pendingSave;
     };
     const input = await openInputPipe(join(folder, 'input'));
     const messages = new TransformStream<AnyMessage, AnyMessage>();
     const writer = messages.writable.getWriter();
-    const lines = new JsonLineReader();
+    const lineReader = new JsonLineReader();
     const stderrTail = createStderrTail();
     const killController = new AbortController();
     const stop = (): void => {
@@ -93,15 +93,15 @@ export class AcpExecutor implements Executor {
     };
     const onCost = (usd: number): void => {
       if (!costSchema.safeParse(usd).success) return;
-      // A lower total means that the agent restarts its count with each process.
-      runCostUsd = addUsd(runCostUsd, usd < saved.costUsd ? usd : usd - saved.costUsd);
-      saved.costUsd = usd;
+      // If the total has dropped, this agent counts cost per process, so the whole reported amount is new.
+      runCostUsd = addUsd(runCostUsd, usd < sessionState.costUsd ? usd : usd - sessionState.costUsd);
+      sessionState.costUsd = usd;
       pendingSave = save();
       onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd: runCostUsd });
       if (runCostUsd >= costLimitOf(limits)) stop();
     };
     const onSession = (id: string): Promise<void> => {
-      saved.id = id;
+      sessionState.id = id;
       return save();
     };
     const writable = new WritableStream<AnyMessage>({
@@ -117,7 +117,7 @@ export class AcpExecutor implements Executor {
     });
     signal.addEventListener('abort', stop);
     if (signal.aborted) killController.abort();
-    let isProgress = false;
+    let wasLastOutputOnStdout = false;
     const processDone = prepareShellCommand(this.#command, context, input.path)
       .then(({ confined }) =>
         runWithTimeLimits(
@@ -125,13 +125,13 @@ export class AcpExecutor implements Executor {
           limits,
           killController.signal,
           (chunk, stream) => {
-            const parsed = lines.push(chunk, stream);
-            isProgress = stream === 'stdout';
+            const parsed = lineReader.push(chunk, stream);
+            wasLastOutputOnStdout = stream === 'stdout';
             if ('json' in parsed) writer.write(parsed.json as AnyMessage).catch(() => {});
             else for (const event of parsed.events) onEvent(event);
             if (stream === 'stderr') stderrTail.push(chunk);
           },
-          () => isProgress,
+          () => wasLastOutputOnStdout,
         ),
       )
       .finally(async () => {

@@ -7,8 +7,8 @@ import { type ExecutorOutcome, failedOutcome } from '../executor.ts';
 const authRequiredCode = -32_000;
 
 /**
- * Classifies an agent's error message. ACP has no code for a usage limit or an outage, so they are detected by text.
- * Both pause the agent only temporarily, because the model may have written that text.
+ * Classifies an agent's error message. ACP has no error code for a usage limit or an outage, so both are detected from
+ * the text. The model itself may have written that text, so a match pauses the agent only temporarily.
  */
 export function outcomeOfError(text: string, code?: number): ExecutorOutcome {
   const excerpt = oneLine(text, 300);
@@ -25,8 +25,8 @@ export function outcomeOfError(text: string, code?: number): ExecutorOutcome {
 }
 
 /**
- * Matches an error at the end of the last message. Some agents end a turn normally after a model failure and report it
- * only there.
+ * Matches an error at the end of the agent's last message. When the model call fails, some agents end the turn normally
+ * and mention the error only in that message.
  */
 const trailingErrorPattern = /(?:^|\n\n|[.!?](?=Error: ))(?:[A-Z]\w* ?)?Error: (?:(?!\n\n).)*$/s;
 
@@ -34,17 +34,17 @@ export interface PromptResult {
   readonly stopReason: StopReason;
   readonly message: string;
   /** True if the agent used no tool although the task needs one, so it cannot have done the task. */
-  readonly isIdle: boolean;
+  readonly isToolUseMissing: boolean;
 }
 
-export function outcomeOfTurn({ stopReason, message, isIdle }: PromptResult): ExecutorOutcome {
+export function outcomeOfTurn({ stopReason, message, isToolUseMissing }: PromptResult): ExecutorOutcome {
   const excerpt = oneLine(message, 500);
   if (stopReason !== 'end_turn')
     return failedOutcome(`the agent stopped (${stopReason})${excerpt === '' ? '' : `: ${excerpt}`}`);
   // If the whole message is an error, it may span several paragraphs.
   const error = message.startsWith('Error: ') ? message : trailingErrorPattern.exec(message)?.[0];
   if (error !== undefined) return outcomeOfError(error.replace(/^\W+/, ''));
-  if (isIdle && !/^QUESTION:/m.test(message))
+  if (isToolUseMissing && !/^QUESTION:/m.test(message))
     return outcomeOfError(`the agent used no tool; it said: ${excerpt || 'nothing'}`);
   return { type: 'finished', summary: message || null };
 }

@@ -9,7 +9,7 @@ import type { ExecutorEvent } from '../executor.ts';
  */
 export class SessionUpdateTracker {
   /** The agent's text since its last tool call. */
-  message = '';
+  bufferedText = '';
   hasUsedTools = false;
   /** The latest title of each running tool call, by id. */
   readonly runningToolCalls = new Map<string, string>();
@@ -22,14 +22,15 @@ export class SessionUpdateTracker {
   handle(update: SessionUpdate): void {
     switch (update.sessionUpdate) {
       case 'agent_message_chunk':
-        if (update.content.type === 'text') this.message = (this.message + update.content.text).slice(-Limits.prompt);
+        if (update.content.type === 'text')
+          this.bufferedText = (this.bufferedText + update.content.text).slice(-Limits.prompt);
         return;
       case 'config_option_update':
         return emitModel(update.configOptions, this.#onEvent);
       case 'tool_call':
       case 'tool_call_update': {
         const { toolCallId: id, title, status, content } = update;
-        if (update.sessionUpdate === 'tool_call') this.flushMessage();
+        if (update.sessionUpdate === 'tool_call') this.flushText();
         else if (!this.runningToolCalls.has(id)) return;
         this.hasUsedTools = true;
         if (title != null && title !== this.runningToolCalls.get(id)) {
@@ -43,10 +44,10 @@ export class SessionUpdateTracker {
     }
   }
 
-  /** Emits, clears and returns the buffered message. */
-  flushMessage(): string {
-    const text = this.message.trim();
-    this.message = '';
+  /** Emits, clears and returns the buffered text. */
+  flushText(): string {
+    const text = this.bufferedText.trim();
+    this.bufferedText = '';
     if (text !== '') this.#emit(text.split('\n'), text);
     return text;
   }

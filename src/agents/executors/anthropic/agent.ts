@@ -1,7 +1,9 @@
 /**
- * The agent process of the `anthropic` executor. It runs as a separate process so that its whole process tree can be
- * sandboxed and killed. Its only argument is the path of a JSON file with the `AgentRequest`. It reads user notes from
- * stdin and reports on stdout, as JSON lines (see `wire.ts`).
+ * The agent process of the `anthropic` executor. The agent runs in a separate process so that its whole process tree
+ * can be sandboxed and killed.
+ *
+ * The only argument is the path of a JSON file with the `AgentRequest`. The process reads user notes from stdin and
+ * reports on stdout, both as JSON lines (see `wire-protocol.ts`).
  */
 import { readFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -25,7 +27,8 @@ const stdoutFd = 1;
 const send = (line: WireMessage): void => void writeSync(stdoutFd, `${JSON.stringify(line)}\n`);
 
 /**
- * A self-hosted server may take many minutes to send its first token. The executor enforces an idle timeout instead.
+ * Disables the HTTP timeouts, because a self-hosted server may take many minutes to send its first token. The parent
+ * process enforces an idle timeout instead.
  */
 const noTimeouts = { headersTimeout: 0, bodyTimeout: 0 };
 const maxTimeoutMs = 2 ** 31 - 1;
@@ -36,7 +39,7 @@ function createClient({ baseUrl, pass: sessionToken }: AgentRequest): Anthropic 
     apiKey: sessionToken,
     authToken: null,
     baseURL: baseUrl,
-    // `loop.ts` does the retries, so that it can report why it waits.
+    // `AgentLoop` retries failed calls itself, so that it can report the reason for each wait.
     maxRetries: 0,
     timeout: maxTimeoutMs,
     // Use `fetch` from the same undici as the dispatcher: Node's built-in `fetch` uses another version.

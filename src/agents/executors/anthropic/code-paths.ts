@@ -9,12 +9,12 @@ import { findNodeExecutable } from '../../../base/node-executable.ts';
  */
 export async function findCodePaths(agentPath: string): Promise<readonly string[]> {
   // Node also reads package.json, which declares the code as ES modules.
-  const manifest = findPackageJSON(pathToFileURL(agentPath)) ?? '';
-  const root = dirname(manifest);
+  const packageJsonPath = findPackageJSON(pathToFileURL(agentPath)) ?? '';
+  const root = dirname(packageJsonPath);
   const [topFolder = ''] = agentPath.slice(root.length + 1).split(sep);
-  // A build bundles its dependencies. Running from source needs node_modules.
-  const packages = topFolder === 'src' ? [join(root, 'node_modules')] : [];
-  const paths = [dirname(findNodeExecutable()), join(root, topFolder), manifest, ...packages];
+  // The built package bundles its dependencies. Only running from `src` needs node_modules.
+  const dependencyPaths = topFolder === 'src' ? [join(root, 'node_modules')] : [];
+  const paths = [dirname(findNodeExecutable()), join(root, topFolder), packageJsonPath, ...dependencyPaths];
   const realPaths = await Promise.all(paths.map((path) => realpath(path)));
   return [...new Set([...paths, ...realPaths])];
 }

@@ -16,6 +16,7 @@ const restartText =
 
 export interface ConversationSetup {
   readonly prompt: string;
+  /** The message that continues a saved session. Null starts a new session. */
   readonly followUp: string | null;
   /** The current system prompt, which may differ from that of a resumed session. */
   readonly system: string;
@@ -25,9 +26,9 @@ export interface ConversationSetup {
 /**
  * The message history and system prompt of one session.
  *
- * The API rejects the model's earlier thinking if anything before it has changed: the system prompt, the tools or a
- * message. So the history is resent unchanged, and new instructions are sent as a new message. If a change is
- * unavoidable, all earlier thinking is removed, which the API allows. See "prefix checks" at
+ * The API rejects a thinking block if anything before that block has changed: the system prompt, the tools or a
+ * message. The history is therefore resent unchanged, and new instructions are sent as a new message. If a change is
+ * unavoidable, all thinking blocks are removed, which the API allows. See
  * platform.claude.com/docs/en/build-with-claude/preserved-thinking/prefix-checks.
  *
  * The conversation is saved after every message. If the process is killed between a reply and its tool results, the
@@ -38,24 +39,24 @@ export class Conversation {
   readonly isResumed: boolean;
   readonly #folder: string;
   readonly #setup: ConversationSetup;
-  #system: string;
+  #systemPrompt: string;
   #messages: BetaMessageParam[];
   #hasRestarted = false;
 
-  private constructor(folder: string, setup: ConversationSetup, saved: Session | null) {
+  private constructor(folder: string, setup: ConversationSetup, savedSession: Session | null) {
     this.#folder = folder;
     this.#setup = setup;
-    this.id = saved?.id ?? randomUUID();
-    this.isResumed = saved !== null;
-    this.#system = setup.system;
-    this.#messages = saved === null ? [buildFirstMessage(setup)] : [...saved.messages];
+    this.id = savedSession?.id ?? randomUUID();
+    this.isResumed = savedSession !== null;
+    this.#systemPrompt = setup.system;
+    this.#messages = savedSession === null ? [buildFirstMessage(setup)] : [...savedSession.messages];
   }
 
   /** Resumes the session in `folder` if there is one and `followUp` is given. Otherwise starts a new session. */
   static async open(folder: string, setup: ConversationSetup): Promise<Conversation> {
-    const saved = setup.followUp === null ? null : await loadSession(folder);
-    const conversation = new Conversation(folder, setup, saved);
-    if (saved !== null) conversation.#resume(saved);
+    const savedSession = setup.followUp === null ? null : await loadSession(folder);
+    const conversation = new Conversation(folder, setup, savedSession);
+    if (savedSession !== null) conversation.#resume(savedSession);
     await conversation.#save();
     return conversation;
   }
@@ -64,7 +65,7 @@ export class Conversation {
     const { system, tools, followUp } = this.#setup;
     const updates: string[] = [];
     if (savedSetup?.tools === hashOf(tools)) {
-      this.#system = savedSetup.system;
+      this.#systemPrompt = savedSetup.system;
       if (savedSetup.instructions !== system) updates.push(`${newInstructionsText}\n\n${system}`);
     } else {
       this.#dropThinking();
@@ -73,12 +74,12 @@ export class Conversation {
       type: 'text' as const,
       text,
     }));
-    this.#messages.push({ role: 'user', content: [...this.#errorResults(interruptedResultText), ...texts] });
+    this.#messages.push({ role: 'user', content: [...this.#buildErrorResults(interruptedResultText), ...texts] });
   }
 
   /** The system prompt, which stays constant for the whole conversation. */
-  get system(): string {
-    return this.#system;
+  get systemPrompt(): string {
+    return this.#systemPrompt;
   }
 
   get messages(): readonly BetaMessageParam[] {
@@ -92,7 +93,7 @@ export class Conversation {
 
   /** Tells the model that its last reply was unusable and that none of its tool calls were run. */
   async rejectReply(text: string): Promise<void> {
-    await this.add({ role: 'user', content: [...this.#errorResults(text), { type: 'text', text }] });
+    await this.add({ role: 'user', content: [...this.#buildErrorResults(text), { type: 'text', text }] });
   }
 
   /**
@@ -111,20 +112,20 @@ export class Conversation {
   }
 
   /**
-   * Discards a history that the API rejects, and restarts from the task and the work in the clone. Returns false if the
-   * model has not replied yet, or after an earlier restart. The old history stays on disk until the model replies,
-   * because it may not have caused the rejection.
+   * Discards a history that the API rejects, and starts over from the task prompt. Returns false if the model has not
+   * replied yet, or if the conversation has already been restarted.
+   * The old history stays on disk until the model replies, because the rejection may have had another cause.
    */
   restart(): boolean {
     if (this.#hasRestarted || !this.#messages.some(({ role }) => role === 'assistant')) return false;
     this.#hasRestarted = true;
-    this.#system = this.#setup.system;
+    this.#systemPrompt = this.#setup.system;
     this.#messages = [buildFirstMessage(this.#setup, restartText)];
     return true;
   }
 
   /** Returns an error result with `text` for every tool call in the model's last message. */
-  #errorResults(text: string): BetaToolResultBlockParam[] {
+  #buildErrorResults(text: string): BetaToolResultBlockParam[] {
     const lastMessage = this.#messages.at(-1);
     if (lastMessage?.role !== 'assistant') return [];
     return blocksOf(lastMessage).flatMap((block) =>
@@ -135,8 +136,8 @@ export class Conversation {
   }
 
   /**
-   * Removes all thinking blocks, because removing only some would invalidate the others. Returns false if there were
-   * none.
+   * Removes all thinking blocks; removing only some would invalidate the rest. Returns false if the history has no
+   * thinking blocks.
    */
   #dropThinking(): boolean {
     if (!this.#messages.flatMap(blocksOf).some(isThinking)) return false;
@@ -147,7 +148,7 @@ export class Conversation {
 
   async #save(): Promise<void> {
     const { system: instructions, tools } = this.#setup;
-    const opening = { system: this.#system, tools: hashOf(tools), instructions };
+    const opening = { system: this.#systemPrompt, tools: hashOf(tools), instructions };
     await saveSession(this.#folder, { id: this.id, messages: this.#messages, opening });
   }
 }

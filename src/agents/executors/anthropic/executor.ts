@@ -11,7 +11,7 @@ import {
   type LimitedExit,
   runWithTimeLimits,
 } from '../../../sandbox/limits/time-limits.ts';
-import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { resolveInstalledFile } from '../../../sandbox/processes/install-snapshot.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
@@ -31,7 +31,7 @@ import { findCodePaths } from './code-paths.ts';
 import { type AnthropicSettings, resolveModelId } from './settings.ts';
 import { type AgentLoopOutcome, type AgentRequest, parseWireMessage } from './wire.ts';
 
-const agentPath = fileURLToPath(
+const agentScriptPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './agent.ts' : './agent.js', import.meta.url),
 );
 
@@ -40,7 +40,7 @@ const agentPath = fileURLToPath(
  */
 export class AnthropicExecutor implements Executor {
   readonly name = 'anthropic';
-  readonly session = 'anthropic';
+  readonly sessionFormat = 'anthropic';
   readonly coAuthor = claudeIdentity;
   readonly #settings: AnthropicSettings;
   readonly #prices: PriceList;
@@ -51,20 +51,28 @@ export class AnthropicExecutor implements Executor {
   }
 
   get isPrepaid(): boolean {
-    return isFreeModel(this.#settings.ownModel, this.#prices);
+    return isFreeModel(this.#settings.selfHostedModel, this.#prices);
   }
 
-  async usable(): Promise<Usability> {
-    const { apiKey, ownModel } = this.#settings;
-    if (apiKey === null) return { usable: false, problem: 'no key', fixes: ['set ANTHROPIC_API_KEY'] };
-    return { usable: true, ...(ownModel !== null && { about: formatSelfHostedModel(ownModel) }) };
+  async checkUsability(): Promise<Usability> {
+    const { apiKey, selfHostedModel } = this.#settings;
+    if (apiKey === null) return { isUsable: false, problem: 'no key', fixes: ['set ANTHROPIC_API_KEY'] };
+    return { isUsable: true, ...(selfHostedModel !== null && { description: formatSelfHostedModel(selfHostedModel) }) };
   }
 
   async run(context: ExecutorContext, onEvent: (event: ExecutorEvent) => void): Promise<ExecutorOutcome> {
-    const { apiKey, headers, baseUrl, ownModel } = this.#settings;
+    const { apiKey, headers, baseUrl, selfHostedModel } = this.#settings;
     if (apiKey === null) return { type: 'failed', reason: 'no key: set ANTHROPIC_API_KEY' };
     const login = { type: 'api-key', key: apiKey, headers } as const;
-    const billing = { login, baseUrl, ownModel, prices: this.#prices, isPrepaid: this.isPrepaid, context, onEvent };
+    const billing = {
+      login,
+      baseUrl,
+      selfHostedModel,
+      prices: this.#prices,
+      isPrepaid: this.isPrepaid,
+      context,
+      onEvent,
+    };
     return runMeteredMessages(billing, ({ proxy }, meteredContext) => this.#run(meteredContext, proxy, onEvent));
   }
 
@@ -74,22 +82,22 @@ export class AnthropicExecutor implements Executor {
     onEvent: (event: ExecutorEvent) => void,
   ): Promise<ExecutorOutcome> {
     const { limits, signal, confine, noteChannel } = context;
-    onEvent({ type: 'model', name: resolveModelId(context.specialist.model, this.#settings.ownModel) });
+    onEvent({ type: 'model', name: resolveModelId(context.specialist.model, this.#settings.selfHostedModel) });
     const requestFile = join(context.folder, 'order.json');
     await writeFreshFile(requestFile, JSON.stringify(this.#buildRequest(context, proxy)));
     const input = await openInputPipe(join(context.folder, 'input'));
     const command = await this.#buildCommand(context, requestFile, input.path);
-    const needs = {
-      readable: [...(await findCodePaths(resolveInstalledFile(agentPath))), requestFile],
-      writable: [],
+    const sandboxAccess = {
+      readablePaths: [...(await findCodePaths(resolveInstalledFile(agentScriptPath))), requestFile],
+      writablePaths: [],
       hosts: [new URL(proxy.url).host],
     };
     const reader = new AgentOutputReader(onEvent, (key) => noteChannel?.acknowledge(key));
-    const stopListening = noteChannel?.subscribe((note) => input.write(`${JSON.stringify(note)}\n`));
-    const exit = await runWithTimeLimits(await confine(command, needs), limits, signal, (line, stream) =>
+    const unsubscribe = noteChannel?.subscribe((note) => input.write(`${JSON.stringify(note)}\n`));
+    const exit = await runWithTimeLimits(await confine(command, sandboxAccess), limits, signal, (line, stream) =>
       stream === 'stdout' ? reader.handleStdout(line) : reader.handleStderr(line),
     ).finally(() => {
-      stopListening?.();
+      unsubscribe?.();
       input.close();
     });
     if (exit.type === 'interrupted') return { type: 'interrupted' };
@@ -105,23 +113,23 @@ export class AnthropicExecutor implements Executor {
     const { folder, cwd, processTag } = context;
     const tmp = join(folder, 'tmp');
     await mkdir(tmp, { recursive: true });
-    const env = agentEnvironment(tmp);
+    const env = buildAgentEnvironment(tmp);
     return {
       file: findNodeExecutable(),
-      args: [resolveInstalledFile(agentPath), requestFile],
+      args: [resolveInstalledFile(agentScriptPath), requestFile],
       cwd,
       env,
-      mark: processTag,
+      processTag: processTag,
       stdin,
     };
   }
 
-  #buildRequest(context: ExecutorContext, { url, pass }: ApiProxy): AgentRequest {
+  #buildRequest(context: ExecutorContext, { url, sessionToken }: ApiProxy): AgentRequest {
     const { specialist, prompt, followUp, limits, sandboxCwd, sessionDir } = context;
     return {
       baseUrl: url,
-      pass,
-      model: resolveModelId(specialist.model, this.#settings.ownModel),
+      pass: sessionToken,
+      model: resolveModelId(specialist.model, this.#settings.selfHostedModel),
       specialist: specialist.prompt,
       tools: specialist.tools === null ? null : [...specialist.tools],
       disallowedTools: [...specialist.disallowedTools],
@@ -136,7 +144,10 @@ export class AnthropicExecutor implements Executor {
   }
 }
 
-/** Parses the agent process's stdout and stderr into events and an outcome. */
+/**
+ * Parses the agent process's stdout and stderr into events and an outcome. A `said` message is a line of the model's
+ * text. A `heard` message acknowledges a user's note.
+ */
 class AgentOutputReader {
   outcome: AgentLoopOutcome | null = null;
   readonly stderrTail = createStderrTail();
@@ -149,19 +160,19 @@ class AgentOutputReader {
   }
 
   handleStdout(text: string): void {
-    const line = parseWireMessage(text);
-    switch (line?.type) {
+    const message = parseWireMessage(text);
+    switch (message?.type) {
       case 'progress':
-        this.#onEvent({ type: 'output', line: line.text, stream: 'stdout' });
-        return this.#onEvent(line);
+        this.#onEvent({ type: 'output', line: message.text, stream: 'stdout' });
+        return this.#onEvent(message);
       case 'said':
-        return this.#onEvent({ type: 'output', line: line.text, stream: 'stdout' });
+        return this.#onEvent({ type: 'output', line: message.text, stream: 'stdout' });
       case 'denied':
-        return this.#onEvent(line);
+        return this.#onEvent(message);
       case 'heard':
-        return this.#onAcknowledged(line.key);
+        return this.#onAcknowledged(message.key);
       case 'ended':
-        this.outcome ??= line.outcome;
+        this.outcome ??= message.outcome;
     }
   }
 

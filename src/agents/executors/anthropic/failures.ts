@@ -8,21 +8,27 @@ import { parseCreditRefusal } from '../api-proxy/refusals.ts';
 
 /** The classification of a failed API call. */
 export type CallFailure =
-  /** A transient failure. `waitMs` is set if the API specified how long to wait. */
+  /** `passing` means transient: retry the call. `waitMs` is set if the API specified how long to wait. */
   | { readonly type: 'passing'; readonly reason: string; readonly waitMs: number | null }
-  /** This PC cannot use the model before `until`. If `until` is null, the user must first fix the problem. */
+  /**
+   * This PC cannot use the model because of a usage limit, missing credit or a rejected login. `until` is when the
+   * limit resets, or null if the user must fix the problem.
+   */
   | { readonly type: 'quota'; readonly why: ApiRefusal; readonly until: WallMs | null }
   | { readonly type: 'too-long'; readonly reason: string }
-  /** The API rejected the request, possibly because of something in the history. */
+  /** The API rejected the request as invalid, possibly because of something in the conversation history. */
   | { readonly type: 'refused'; readonly reason: string }
   | { readonly type: 'final'; readonly reason: string };
 
-/** If the API asks for a longer wait, the run ends so that another peer can take over. */
+/** Maximum wait before a retry. If the API asks for a longer wait, the run ends so that another peer can take over. */
 const maxWaitMs = 120_000;
 const tooLongPattern =
   /prompt is too long|exceeds? (?:the )?(?:available )?context (?:limit|window|size)|request_too_large/i;
 
-/** An error in the middle of a stream has no status, only a type. */
+/**
+ * Error types that are worth a retry. An error in the middle of a stream has no HTTP status, so only its type
+ * identifies it.
+ */
 const transientStreamErrors: ReadonlySet<string> = new Set(['overloaded_error', 'api_error', 'timeout_error']);
 
 /** Classifies an error that the SDK has thrown for a call. */
@@ -32,13 +38,13 @@ export function classifyFailure(error: unknown, now: WallMs): CallFailure {
   const excerpt = clip(reason, Limits.line);
   const creditProblem = parseCreditRefusal(error.apiMessage ?? '', now);
   if (creditProblem !== null || error.type === 'billing_error') {
-    const until = creditProblem?.until ?? null;
+    const until = creditProblem?.resetsAt ?? null;
     return { type: 'quota', why: { code: until === null ? 'no-credit' : 'usage-limit', said: excerpt }, until };
   }
-  if (isStatus(error, 401, 'authentication_error') || isStatus(error, 403, 'permission_error')) {
+  if (hasStatusOrType(error, 401, 'authentication_error') || hasStatusOrType(error, 403, 'permission_error')) {
     return { type: 'quota', why: { code: 'login-rejected', login: 'api-key', said: excerpt }, until: null };
   }
-  if (isStatus(error, 429, 'rate_limit_error')) return classifyRateLimit(error, excerpt, now);
+  if (hasStatusOrType(error, 429, 'rate_limit_error')) return classifyRateLimit(error, excerpt, now);
   if (error.status === 413 || tooLongPattern.test(reason)) return { type: 'too-long', reason };
   if (error.status === undefined) {
     return error.type === null || transientStreamErrors.has(error.type)
@@ -63,21 +69,21 @@ const transientFailure = (reason: string): Extract<CallFailure, { type: 'passing
   waitMs: null,
 });
 
-const isStatus = ({ status, type }: APIError, expected: number, name: string): boolean =>
-  status === expected || type === name;
+const hasStatusOrType = ({ status, type }: APIError, expectedStatus: number, expectedType: string): boolean =>
+  status === expectedStatus || type === expectedType;
 
 function classifyRateLimit({ headers }: APIError, excerpt: string, now: WallMs): CallFailure {
-  const reset = parsePlanReset(headers);
-  const waitMs = parseRetryAfterMs(headers, now) ?? (reset === null ? null : Math.max(0, reset - now));
+  const resetsAt = parsePlanReset(headers);
+  const waitMs = parseRetryAfterMs(headers, now) ?? (resetsAt === null ? null : Math.max(0, resetsAt - now));
   const isPlanExhausted = headers?.get('anthropic-ratelimit-unified-status') === 'rejected';
   if (isPlanExhausted || (waitMs ?? 0) > maxWaitMs) {
-    const until = isPlanExhausted && reset !== null ? reset : wallMs(Math.ceil(now + (waitMs ?? maxWaitMs)));
+    const until = isPlanExhausted && resetsAt !== null ? resetsAt : wallMs(Math.ceil(now + (waitMs ?? maxWaitMs)));
     return { type: 'quota', why: { code: 'usage-limit', said: excerpt }, until };
   }
   return { ...transientFailure(`the API asks to wait (${excerpt})`), waitMs };
 }
 
-/** Returns when the plan's usage limit resets. The header is in seconds since the epoch. */
+/** Returns when the subscription plan's usage limit resets. The header is in seconds since the epoch. */
 function parsePlanReset(headers: Headers | undefined): WallMs | null {
   const seconds = Number(headers?.get('anthropic-ratelimit-unified-reset') || Number.NaN);
   return Number.isFinite(seconds) ? wallMs(Math.ceil(seconds * 1_000)) : null;

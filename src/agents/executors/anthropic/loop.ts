@@ -6,7 +6,7 @@ import { clip } from '../../../base/lines.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Conversation } from './conversation.ts';
 import { classifyFailure } from './failures.ts';
-import { describeToolUse, detailOf, type Toolset } from './tools.ts';
+import { describeToolUse, summarizeToolInput, type Toolset } from './tools.ts';
 import {
   type AgentLoopOutcome,
   type AgentRequest,
@@ -19,8 +19,8 @@ const maxTokens = 32_000;
 /** Minimum time between two heartbeats. */
 const heartbeatIntervalMs = 250;
 
-/** A call that did not return a complete reply. */
-class CallFailed extends Error {}
+/** Thrown when a model call does not return a complete reply. */
+class ModelCallError extends Error {}
 
 export interface AgentLoopDeps {
   readonly request: AgentRequest;
@@ -38,16 +38,15 @@ export interface AgentLoopDeps {
  */
 export class AgentLoop {
   readonly #deps: AgentLoopDeps;
-  #turnsLeft: number;
-  /** Failed calls since the last complete reply. */
-  #failures = 0;
+  #remainingTurns: number;
+  #consecutiveFailures = 0;
   #lastHeartbeatMs = 0;
-  /** The model's final messages. There are several if a user sent a note after the model had finished. */
+  /** The model's final messages. A note that arrives after the model has finished leads to another final message. */
   readonly #summaries: string[] = [];
 
   constructor(deps: AgentLoopDeps) {
     this.#deps = deps;
-    this.#turnsLeft = deps.request.turns;
+    this.#remainingTurns = deps.request.turns;
   }
 
   async run(): Promise<AgentLoopOutcome> {
@@ -56,7 +55,7 @@ export class AgentLoop {
         const outcome = this.#checkTurnLimit() ?? (await this.#runTurns());
         if (outcome !== null) return outcome;
       } catch (error) {
-        if (!(error instanceof CallFailed)) throw error;
+        if (!(error instanceof ModelCallError)) throw error;
         const outcome = await this.#recover(error.cause);
         if (outcome !== null) return outcome;
       }
@@ -65,7 +64,9 @@ export class AgentLoop {
 
   #checkTurnLimit(): AgentLoopOutcome | null {
     const { request } = this.#deps;
-    return this.#turnsLeft > 0 ? null : failed(`the agent did not finish within ${request.turns} turns, its limit`);
+    return this.#remainingTurns > 0
+      ? null
+      : toFailedOutcome(`the agent did not finish within ${request.turns} turns, its limit`);
   }
 
   /** Runs turns with one tool runner. Returns null if the loop should continue with a new runner. */
@@ -74,13 +75,13 @@ export class AgentLoop {
     const runner = client.beta.messages.toolRunner({
       model: request.model,
       max_tokens: maxTokens,
-      // Two cache breakpoints: one after the system prompt, which never changes, and one that the API moves along with
-      // the end of the conversation.
-      system: [{ type: 'text', text: conversation.system, cache_control: { type: 'ephemeral' } }],
+      // Two prompt cache breakpoints. The first follows the system prompt, which never changes. The API places the
+      // second at the end of the conversation.
+      system: [{ type: 'text', text: conversation.systemPrompt, cache_control: { type: 'ephemeral' } }],
       cache_control: { type: 'ephemeral' },
       tools: [...toolset.tools],
       messages: [...conversation.messages],
-      max_iterations: this.#turnsLeft,
+      max_iterations: this.#remainingTurns,
       stream: true,
       // Keep the conversation in this process, not on the server.
       thread: false,
@@ -116,11 +117,11 @@ export class AgentLoop {
     try {
       const reply = await stream.finalMessage();
       if (reply.stop_reason === null) throw new Error('the stream ended too early');
-      this.#turnsLeft -= 1;
-      this.#failures = 0;
+      this.#remainingTurns -= 1;
+      this.#consecutiveFailures = 0;
       return reply;
     } catch (error) {
-      throw new CallFailed('a call failed', { cause: error });
+      throw new ModelCallError('a call failed', { cause: error });
     }
   }
 
@@ -153,7 +154,7 @@ export class AgentLoop {
           `the model refused: ${stop_details?.explanation ?? (text || 'it gave no reason')}`,
         );
       default:
-        return failed(`the model stopped, for the reason \`${stop_reason}\``);
+        return toFailedOutcome(`the model stopped, for the reason \`${stop_reason}\``);
     }
   }
 
@@ -163,7 +164,7 @@ export class AgentLoop {
     const failure = classifyFailure(error, wallMs(Date.now()));
     switch (failure.type) {
       case 'final':
-        return failed(failure.reason);
+        return toFailedOutcome(failure.reason);
       case 'refused':
         return this.#restartConversation(failure.reason);
       case 'quota':
@@ -173,29 +174,30 @@ export class AgentLoop {
         if (await conversation.compact()) return null;
         return this.#restartConversation(`the conversation is too long (${failure.reason})`);
       case 'passing': {
-        const pauseMs = request.backoffMs[this.#failures];
-        if (pauseMs === undefined) return failed(`${failure.reason}; tried ${this.#failures + 1} times`);
-        this.#failures += 1;
-        await this.#wait(failure.waitMs ?? pauseMs, failure.reason);
+        const pauseMs = request.backoffMs[this.#consecutiveFailures];
+        if (pauseMs === undefined)
+          return toFailedOutcome(`${failure.reason}; tried ${this.#consecutiveFailures + 1} times`);
+        this.#consecutiveFailures += 1;
+        await this.#waitBeforeRetry(failure.waitMs ?? pauseMs, failure.reason);
         return null;
       }
     }
   }
 
   /**
-   * Restarts with a new conversation, at most once: if the history caused the failure, every later attempt would fail
-   * too. Returns null if the loop should continue.
+   * Starts a new conversation, in case the history caused the failure and would make every later attempt fail too.
+   * Returns null after a restart, or a failure if the conversation cannot be restarted.
    */
   #restartConversation(reason: string): AgentLoopOutcome | null {
     const { conversation, send } = this.#deps;
-    if (!conversation.restart()) return failed(reason);
+    if (!conversation.restart()) return toFailedOutcome(reason);
     send({ type: 'progress', text: clip(`going on in a new conversation: ${reason}`, maxTextLength) });
     return null;
   }
 
-  async #wait(ms: number, reason: string): Promise<void> {
+  async #waitBeforeRetry(ms: number, reason: string): Promise<void> {
     const { send } = this.#deps;
-    const retryText = `try ${this.#failures + 1} of ${this.#deps.request.backoffMs.length + 1} in ${Math.ceil(ms / 1_000)} s`;
+    const retryText = `try ${this.#consecutiveFailures + 1} of ${this.#deps.request.backoffMs.length + 1} in ${Math.ceil(ms / 1_000)} s`;
     send({ type: 'progress', text: clip(`${reason}: ${retryText}`, maxTextLength) });
     for (let remainingMs = ms; remainingMs > 0; remainingMs -= heartbeatIntervalMs) {
       await sleep(Math.min(remainingMs, heartbeatIntervalMs));
@@ -210,7 +212,7 @@ export class AgentLoop {
     }
   }
 
-  /** The first line is shown as the agent's progress. */
+  /** Reports the model's text. The first line is shown as the agent's progress; the other lines are only logged. */
   #reportText(text: string): void {
     if (text === '') return;
     for (const [i, line] of text.split('\n').entries()) {
@@ -221,7 +223,7 @@ export class AgentLoop {
   #reportToolUse(toolUse: BetaToolUseBlock): void {
     const { toolset, send } = this.#deps;
     if (toolset.isAllowed(toolUse.name)) return send({ type: 'progress', text: describeToolUse(toolUse) });
-    send({ type: 'denied', tool: clip(toolUse.name, 200), detail: detailOf(toolUse.input) });
+    send({ type: 'denied', tool: clip(toolUse.name, 200), detail: summarizeToolInput(toolUse.input) });
   }
 
   #sendHeartbeat(): void {
@@ -232,8 +234,8 @@ export class AgentLoop {
 }
 
 /**
- * Returns the blocks of a reply that belong in the history. Drops a refusal, which would cause another refusal. Drops
- * thinking that was cut off before its signature, which the API rejects.
+ * Returns the blocks of a reply that belong in the history. A refusal is dropped, because it would cause another
+ * refusal. Thinking blocks without a signature (from a truncated reply) are dropped, because the API rejects them.
  */
 const blocksForHistory = ({ content, stop_reason }: BetaMessage): BetaContentBlock[] =>
   stop_reason === 'refusal' ? [] : content.filter((block) => block.type !== 'thinking' || block.signature !== '');
@@ -241,4 +243,4 @@ const blocksForHistory = ({ content, stop_reason }: BetaMessage): BetaContentBlo
 const needsAnotherTurn = ({ stop_reason }: BetaMessage): boolean =>
   stop_reason === 'tool_use' || stop_reason === 'pause_turn';
 
-const failed = (reason: string): AgentLoopOutcome => ({ type: 'failed', reason: clip(reason, maxTextLength) });
+const toFailedOutcome = (reason: string): AgentLoopOutcome => ({ type: 'failed', reason: clip(reason, maxTextLength) });

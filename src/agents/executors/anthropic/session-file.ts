@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import type { BetaMessageParam } from '@anthropic-ai/sdk/resources/beta';
 import { z } from 'zod';
 
-/** Returns the path of the session file. The folder is saved with each checkpoint. */
+/** Returns the path of the session file. Checkpoints include `folder`, so another PC can resume the session. */
 const sessionFilePath = (folder: string): string => join(folder, 'session.json');
-/** Larger than any model's context. */
+/** Maximum size of a session file. Larger than any model's context window. */
 const maxSessionBytes = 48 * 1024 * 1024;
 
 const blockSchema = z.looseObject({ type: z.string() });
@@ -17,13 +17,15 @@ const sessionSchema = z.object({
       z.object({ role: z.enum(['user', 'assistant']), content: z.union([z.string(), z.array(blockSchema).min(1)]) }),
     )
     .min(1),
-  /** The system prompt and tools that precede the messages. Missing in files from older versions. */
+  /**
+   * The system prompt and tools that the conversation started with. Optional, because older releases did not save them.
+   */
   opening: z
     .object({
       system: z.string(),
       /** A hash of the tool definitions. */
       tools: z.string(),
-      /** The current instructions: the system prompt, or the later message that replaced it. */
+      /** The instructions currently in effect: the system prompt, or the text of a later message that replaced it. */
       instructions: z.string(),
     })
     .optional(),

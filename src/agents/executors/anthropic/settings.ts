@@ -1,9 +1,9 @@
-import { customHeaders } from '../api-proxy/headers.ts';
+import { customHeadersFromEnv } from '../api-proxy/headers.ts';
 import { type SelfHostedModel, selectModel, selfHostedModelFromEnv } from '../self-hosted-model.ts';
 
 const defaultBaseUrl = 'https://api.anthropic.com';
 
-/** Self-hosted servers need no key, or accept any key. */
+/** The API key to send to a self-hosted model server, which either needs no key or accepts any key. */
 const placeholderKey = 'none';
 
 export type AnthropicSettings = ReturnType<typeof anthropicSettings>;
@@ -13,10 +13,10 @@ export function anthropicSettings(env: Readonly<Record<string, string | undefine
   const selfHosted = selfHostedModelFromEnv(env);
   return {
     apiKey: env.ANTHROPIC_API_KEY || (selfHosted === null ? null : env.ANTHROPIC_AUTH_TOKEN || placeholderKey),
-    headers: customHeaders(env),
+    headers: customHeadersFromEnv(env),
     baseUrl: env.ANTHROPIC_BASE_URL || defaultBaseUrl,
-    ownModel: selfHosted,
-    /** Delays between the retries of a call. */
+    selfHostedModel: selfHosted,
+    /** Delays between the retries of a failed API call. */
     backoffMs: [1_000, 3_000, 8_000, 20_000, 45_000],
   };
 }
@@ -24,14 +24,14 @@ export function anthropicSettings(env: Readonly<Record<string, string | undefine
 const defaultModel = 'claude-sonnet-5-6';
 
 /** Maps the model aliases that specialists use (the same as in Claude Code) to current model ids. */
-const aliases: Readonly<Record<string, string>> = {
+const modelIdByAlias: Readonly<Record<string, string>> = {
   opus: 'claude-opus-5-6',
   sonnet: 'claude-sonnet-5-6',
   haiku: 'claude-haiku-5-5',
   fable: 'claude-fable-5-2',
-  // Opus, because some accounts have no access to a better model.
+  // `best` maps to Opus, because some accounts have no access to a more capable model.
   best: 'claude-opus-5-6',
-  // `opusplan` uses Opus only for planning, and these agents have no separate planning step.
+  // In Claude Code, `opusplan` uses Opus only for planning. This executor has no planning step.
   opusplan: defaultModel,
   default: defaultModel,
   inherit: defaultModel,
@@ -43,5 +43,5 @@ const aliases: Readonly<Record<string, string>> = {
  */
 export function resolveModelId(requested: string | null, selfHosted: SelfHostedModel | null = null): string {
   const model = selectModel(requested, selfHosted)?.replace(/\[1m\]$/i, '') ?? defaultModel;
-  return aliases[model] ?? model;
+  return modelIdByAlias[model] ?? model;
 }

@@ -7,12 +7,13 @@ const generalInstructions = [
 ].join('\n');
 
 /**
- * Builds the system prompt from the specialist's role, the general instructions and the repository's guidance files.
+ * Builds the system prompt from the specialist's prompt, the general instructions and the repository's guidance files,
+ * such as CLAUDE.md.
  */
-export async function buildSystemPrompt(specialist: string, cwd: string): Promise<string> {
+export async function buildSystemPrompt(specialistPrompt: string, cwd: string): Promise<string> {
   const guidance = await readRepositoryGuidance(cwd, ['CLAUDE.md']);
   const guidanceSections = guidance.map(
     ({ path, text }) => `## The repository's own guidance for whoever works on it (${path})\n\n${text}`,
   );
-  return [specialist.trim(), generalInstructions, ...guidanceSections].filter((part) => part !== '').join('\n\n');
+  return [specialistPrompt.trim(), generalInstructions, ...guidanceSections].filter((part) => part !== '').join('\n\n');
 }

@@ -4,7 +4,7 @@ import { betaAgentToolset20260401 } from '@anthropic-ai/sdk/tools/agent-toolset/
 import { oneLine } from '../../../base/lines.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
 
-/** A long tool result is truncated to this many characters at its start, and as many at its end. */
+/** Number of characters to keep at each end of a tool result that is too long. */
 const headTailLength = 32 * 1024;
 const maxDetailLength = 200;
 
@@ -17,19 +17,19 @@ export interface Toolset {
 type ToolRules = Pick<Specialist, 'tools' | 'disallowedTools'>;
 
 /**
- * Creates the SDK's agent tools that the rules allow. Names are those of Claude Code, and case-insensitive. This
- * executor cannot enforce restrictions. So an allow rule like `Bash(git:*)` allows nothing, and a deny rule like
- * `Bash(rm:*)` removes the whole tool.
+ * Creates the SDK's agent tools that the rules allow. Rules use Claude Code's tool names, and are case-insensitive.
+ * This executor cannot restrict a tool's arguments. An allow rule like `Bash(git:*)` therefore allows nothing, and a
+ * deny rule like `Bash(rm:*)` removes the whole tool.
  */
 export function createToolset(
   cwd: string,
-  { tools: allowed, disallowedTools }: ToolRules,
+  { tools: allowedTools, disallowedTools }: ToolRules,
   commandTimeoutMs: number,
 ): Toolset {
-  const allowedNames = allowed === null ? null : new Set(allowed.map((name) => name.toLowerCase()));
-  const denied = new Set(disallowedTools.map((rule) => rule.replace(/\(.*/s, '').toLowerCase()));
+  const allowedNames = allowedTools === null ? null : new Set(allowedTools.map((name) => name.toLowerCase()));
+  const deniedNames = new Set(disallowedTools.map((rule) => rule.replace(/\(.*/s, '').toLowerCase()));
   const tools = betaAgentToolset20260401({ workdir: cwd })
-    .filter((tool) => (allowedNames === null || allowedNames.has(nameOf(tool))) && !denied.has(nameOf(tool)))
+    .filter((tool) => (allowedNames === null || allowedNames.has(nameOf(tool))) && !deniedNames.has(nameOf(tool)))
     .map((tool) => withLimits(tool, commandTimeoutMs));
   return {
     tools,
@@ -43,7 +43,8 @@ export function createToolset(
 const nameOf = (tool: BetaRunnableTool): string => ('name' in tool ? tool.name : '');
 
 /**
- * Wraps a tool to limit its run time and the length of its result. A hanging command then fails without ending the run.
+ * Wraps a tool to limit its run time and the length of its result. A hanging command fails with a timeout, and the
+ * agent continues.
  */
 function withLimits(tool: BetaRunnableTool, commandTimeoutMs: number): BetaRunnableTool {
   const run: BetaRunnableTool['run'] = async (input, context) => {
@@ -65,18 +66,18 @@ const capTimeout = (input: { readonly timeout_ms?: unknown }, commandTimeoutMs: 
 
 function truncateMiddle<Content>(content: Content): Content | string {
   if (typeof content !== 'string' || content.length <= 2 * headTailLength) return content;
-  const omitted = content.length - 2 * headTailLength;
-  return `${content.slice(0, headTailLength)}\n[… ${omitted} characters are left out …]\n${content.slice(-headTailLength)}`;
+  const omittedCount = content.length - 2 * headTailLength;
+  return `${content.slice(0, headTailLength)}\n[… ${omittedCount} characters are left out …]\n${content.slice(-headTailLength)}`;
 }
 
 /** Formats a tool call for users, for example `Bash: npm test`. */
 export function describeToolUse({ name, input }: { readonly name: string; readonly input: unknown }): string {
-  const detail = detailOf(input);
+  const detail = summarizeToolInput(input);
   return `${name.charAt(0).toUpperCase()}${name.slice(1)}${detail === '' ? '' : `: ${detail}`}`;
 }
 
 /** Returns the part of a tool's input that best describes the call. */
-export function detailOf(input: unknown): string {
+export function summarizeToolInput(input: unknown): string {
   const fields = typeof input === 'object' && input !== null ? (input as Readonly<Record<string, unknown>>) : {};
   const { command, file_path: path, pattern } = fields;
   const detail = [command, path, pattern].find((value) => typeof value === 'string') ?? JSON.stringify(input) ?? '';

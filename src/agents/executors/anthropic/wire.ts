@@ -4,8 +4,9 @@ import { wallMsSchema } from '../../../protocol/values/ids.ts';
 
 /** The request that the agent process reads from a JSON file. It does not contain the API key. */
 export const agentRequestSchema = z.object({
-  /** The API proxy's URL. `pass` is the session token that the proxy accepts in place of a key. */
+  /** The URL of the peer's local API proxy. */
   baseUrl: z.string(),
+  /** The session token that the API proxy accepts in place of an API key. */
   pass: z.string(),
   model: z.string(),
   /** The specialist's prompt; empty for a general agent. */
@@ -14,11 +15,13 @@ export const agentRequestSchema = z.object({
   tools: z.array(z.string()).nullable(),
   disallowedTools: z.array(z.string()),
   prompt: z.string(),
+  /** The message that continues the session in `sessionDir`. Null starts a new session. */
   followUp: z.string().nullable(),
   cwd: z.string(),
   sessionDir: z.string(),
+  /** Maximum number of model calls. */
   turns: z.number(),
-  /** The time limit of a single command. */
+  /** Timeout of a single shell command. */
   commandMs: z.number(),
   backoffMs: z.array(z.number()),
 });
@@ -29,8 +32,8 @@ export const noteMessageSchema = z.object({ key: z.string(), text: z.string() })
 export type NoteMessage = z.infer<typeof noteMessageSchema>;
 
 /**
- * JSON may escape one character as six (`\u001b`), and lines over 64 KiB arrive in several chunks. This limit keeps a
- * message in one chunk.
+ * Maximum length of the text in one message. The reader splits lines longer than 64 KiB, and JSON can escape one
+ * character as six (`\u001b`), so this limit keeps every message unsplit.
  */
 export const maxTextLength = 8_000;
 const textSchema = z.string().max(64 * 1024);
@@ -42,19 +45,20 @@ const outcomeSchema = z.discriminatedUnion('type', [
 ]);
 
 /**
- * The JSON lines that the agent process writes to stdout. They are untrusted: any child process of the agent can write
- * there too.
+ * The JSON lines that the agent process writes to stdout. Treat them as untrusted: any child process of the agent can
+ * write to the same stdout.
  */
 export const wireMessageSchema = z.discriminatedUnion('type', [
-  /** A heartbeat while the model is still streaming. A stalled stream is detected by silence. */
+  /** A heartbeat, sent while the model streams or a retry is pending. Missing heartbeats reveal a stalled stream. */
   z.object({ type: z.literal('alive') }),
   z.object({ type: z.literal('progress'), text: textSchema }),
-  /** Acknowledges that the note with this key is now in the conversation. */
+  /** Acknowledges that the user's note with this key has been added to the conversation. */
   z.object({ type: z.literal('heard'), key: z.string().max(100) }),
   /** A line of the model's text. */
   z.object({ type: z.literal('said'), text: textSchema }),
+  /** The model called a tool that it is not allowed to use. */
   z.object({ type: z.literal('denied'), tool: textSchema, detail: textSchema }),
-  /** Always the last line. */
+  /** The outcome of the run. Always the last line. */
   z.object({ type: z.literal('ended'), outcome: outcomeSchema }),
 ]);
 export type WireMessage = z.infer<typeof wireMessageSchema>;

@@ -10,12 +10,12 @@ import type { ResponseObserver, UsageCallbacks } from './response-usage.ts';
 export interface UpstreamResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  /** The start of the body for an error response, otherwise empty. */
-  readonly text: string;
+  /** The start of the body of an error response. Empty for other responses. */
+  readonly errorBody: string;
 }
 
 /** Called with each API response before the agent receives it. */
-export type UpstreamWatcher = (response: UpstreamResponse) => void;
+export type UpstreamResponseListener = (response: UpstreamResponse) => void;
 
 const maxErrorTextLength = 64 * 1024;
 const defaultIdleTimeoutMs = 60_000;
@@ -26,11 +26,11 @@ export interface ApiCall {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
   readonly dispatcher: EnvHttpProxyAgent;
-  readonly watch?: UpstreamWatcher | undefined;
-  /** Null for a free call. */
-  readonly cost: { readonly metered: MeteredCall; readonly estimate: CallEstimate } | null;
-  /** After the client has disconnected, the call is aborted if the API sends nothing for this long. */
-  readonly silenceMs?: number | undefined;
+  readonly onResponse?: UpstreamResponseListener | undefined;
+  /** The meter entry and the cost estimate of the call. Null for a free call. */
+  readonly metering: { readonly metered: MeteredCall; readonly estimate: CallEstimate } | null;
+  /** Once the agent has disconnected, the call is aborted if the API sends nothing for this duration. */
+  readonly idleTimeoutMs?: number | undefined;
   /** Aborted when the proxy stops waiting for in-flight calls. */
   readonly signal: AbortSignal;
   /** Creates the observer that reads the usage from a successful response. */
@@ -38,23 +38,23 @@ export interface ApiCall {
 }
 
 /**
- * Makes the upstream call and streams the response to the client. If the client disconnects, the proxy still reads the
- * response to its end, because it reports the call's cost. The cost of an aborted call is estimated.
+ * Makes the upstream call and streams the response to the agent. If the agent disconnects, the proxy still reads the
+ * whole response, because its end contains the call's usage. The cost of an aborted call is estimated.
  */
 export async function forwardCall(request: IncomingMessage, response: ServerResponse, call: ApiCall): Promise<void> {
-  const { url, headers, body, dispatcher, cost } = call;
+  const { url, headers, body, dispatcher, metering } = call;
   const startedAt = performance.now();
-  const estimateOutputTokens = (): number => cost?.estimate.maxTokensAfter(performance.now() - startedAt) ?? 0;
-  const client = watchClient(request.socket, call.silenceMs ?? defaultIdleTimeoutMs);
-  const signal = AbortSignal.any([call.signal, client.idleTimedOut]);
+  const estimateOutputTokens = (): number => metering?.estimate.maxTokensAfter(performance.now() - startedAt) ?? 0;
+  const client = monitorClient(request.socket, call.idleTimeoutMs ?? defaultIdleTimeoutMs);
+  const signal = AbortSignal.any([call.signal, client.idleTimeoutSignal]);
   try {
     const result = await send(url, { method: 'POST', headers, body, dispatcher, signal }).catch(
       (error: unknown) => error,
     );
     if (result instanceof Error) {
-      if (signal.aborted) cost?.metered.report(cost.estimate.usage(estimateOutputTokens()));
+      if (signal.aborted) metering?.metered.report(metering.estimate.estimateUsage(estimateOutputTokens()));
       const [status, type, message] = describeRequestError(result, call);
-      call.watch?.({ status, headers: {}, text: JSON.stringify({ error: { type, message } }) });
+      call.onResponse?.({ status, headers: {}, errorBody: JSON.stringify({ error: { type, message } }) });
       return sendProxyError(response, status, type, message);
     }
     const { statusCode, headers: upstreamHeaders, body: upstreamBody } = result as Awaited<ReturnType<typeof send>>;
@@ -66,12 +66,12 @@ export async function forwardCall(request: IncomingMessage, response: ServerResp
       await pipeResponse(upstreamBody, response, observer, client);
       isComplete = true;
     } finally {
-      observer?.end(isComplete ? (cost?.estimate.worstCase.outputTokens ?? 0) : estimateOutputTokens());
+      observer?.end(isComplete ? (metering?.estimate.worstCase.outputTokens ?? 0) : estimateOutputTokens());
     }
     response.end();
   } finally {
     client.dispose();
-    cost?.metered.end();
+    metering?.metered.end();
   }
 }
 
@@ -79,12 +79,13 @@ function describeRequestError(
   error: Error,
   { url, headers }: ApiCall,
 ): readonly [status: number, type: string, message: string] {
-  // The agent's headers are valid, so the key must be malformed: pasted with a line break, or abbreviated with `…`.
+  // The agent's headers were already validated by the HTTP server, so an invalid character must come from the API key.
+  // The key was probably pasted with a line break, or abbreviated with `…`.
   if (Object.values(headers).some((value) => invalidHeaderChars.test(value)))
     return [401, 'authentication_error', 'the key contains characters that no key has'];
   const { code } = error as { code?: unknown };
-  // Only a connection failure counts as an outage (502). An agent can make the API hang up, but cannot prevent a
-  // connection.
+  // Report an outage (502) only for a failure to connect. An agent's request can make the API drop a connection, so
+  // other errors must not count as outages.
   const status = typeof code === 'string' && connectionErrorCodes.has(code) ? 502 : 500;
   return [status, 'api_error', `${new URL(url).host} cannot be reached: ${causeMessageOf(error)}`];
 }
@@ -101,43 +102,43 @@ const connectionErrorCodes: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Forwards each chunk as it arrives, after counting its usage. A call is therefore metered before the agent sees it
- * end.
+ * Forwards each chunk as it arrives. The observer sees the chunk first, so a call is always metered before the agent
+ * sees the end of the response.
  */
 async function pipeResponse(
   upstreamBody: AsyncIterable<Buffer>,
   response: ServerResponse,
   observer: ResponseObserver | null,
-  client: ClientWatch,
+  client: ClientMonitor,
 ) {
-  // If the upstream response breaks off, this loop throws, and the response to the agent breaks off too.
+  // If the upstream connection drops, this loop throws, which also aborts the response to the agent.
   for await (const chunk of upstreamBody) {
     client.resetIdleTimer();
     observer?.onChunk(chunk);
-    if (client.disconnected.aborted || response.write(chunk)) continue;
-    await once(response, 'drain', { signal: client.disconnected }).catch(() => {});
+    if (client.disconnectSignal.aborted || response.write(chunk)) continue;
+    await once(response, 'drain', { signal: client.disconnectSignal }).catch(() => {});
   }
 }
 
-interface ClientWatch {
-  readonly disconnected: AbortSignal;
+interface ClientMonitor {
+  readonly disconnectSignal: AbortSignal;
   /** Aborted when the client has disconnected and the API has since been idle for too long. */
-  readonly idleTimedOut: AbortSignal;
+  readonly idleTimeoutSignal: AbortSignal;
   resetIdleTimer(): void;
   dispose(): void;
 }
 
 /**
- * Detects a client disconnect. Watches the socket, because a response that is queued behind another one emits no
+ * Detects a client disconnect. Listens on the socket, because a pipelined response that is still queued emits no
  * `close` event.
  */
-function watchClient(socket: Socket, idleTimeoutMs: number): ClientWatch {
-  const disconnected = new AbortController();
-  const idleTimedOut = new AbortController();
+function monitorClient(socket: Socket, idleTimeoutMs: number): ClientMonitor {
+  const disconnectController = new AbortController();
+  const idleController = new AbortController();
   let idleTimer: NodeJS.Timeout | undefined;
   const onDisconnect = (): void => {
-    disconnected.abort();
-    idleTimer = setTimeout(() => idleTimedOut.abort(), idleTimeoutMs);
+    disconnectController.abort();
+    idleTimer = setTimeout(() => idleController.abort(), idleTimeoutMs);
   };
   if (socket.destroyed) onDisconnect();
   else socket.once('close', onDisconnect);
@@ -146,8 +147,8 @@ function watchClient(socket: Socket, idleTimeoutMs: number): ClientWatch {
     clearTimeout(idleTimer);
   };
   return {
-    disconnected: disconnected.signal,
-    idleTimedOut: idleTimedOut.signal,
+    disconnectSignal: disconnectController.signal,
+    idleTimeoutSignal: idleController.signal,
     resetIdleTimer: () => void idleTimer?.refresh(),
     dispose,
   };
@@ -156,16 +157,16 @@ function watchClient(socket: Socket, idleTimeoutMs: number): ClientWatch {
 function observeResponse(
   status: number,
   headers: UpstreamResponse['headers'],
-  { watch = () => {}, cost, createObserver }: ApiCall,
+  { onResponse = () => {}, metering, createObserver }: ApiCall,
 ): ResponseObserver | null {
-  watch({ status, headers, text: '' });
-  if (status >= 400) return createTextObserver((text) => watch({ status, headers, text }));
-  if (cost === null || status < 200 || status > 299) return null;
+  onResponse({ status, headers, errorBody: '' });
+  if (status >= 400) return createTextObserver((text) => onResponse({ status, headers, errorBody: text }));
+  if (metering === null || status < 200 || status > 299) return null;
   const { 'content-type': type, 'content-encoding': encoding = 'identity' } = headers;
   return createObserver(encoding === 'identity' ? String(type) : 'compressed', {
-    report: cost.metered.report,
-    usageOf: cost.estimate.usageOf,
-    estimate: cost.estimate.usage,
+    report: metering.metered.report,
+    priceUsage: metering.estimate.priceUsage,
+    estimateUsage: metering.estimate.estimateUsage,
   });
 }
 
@@ -188,6 +189,8 @@ export function sendProxyError(response: ServerResponse, status: number, type: s
 
 /** Returns the message of the underlying cause, because `fetch failed` alone is not helpful. */
 const causeMessageOf = (error: Error): string => {
-  const deepest = error instanceof AggregateError ? error.errors[0] : (error.cause ?? error);
-  return deepest instanceof Error ? deepest.message || String((deepest as { code?: unknown }).code) : String(deepest);
+  const rootCause = error instanceof AggregateError ? error.errors[0] : (error.cause ?? error);
+  return rootCause instanceof Error
+    ? rootCause.message || String((rootCause as { code?: unknown }).code)
+    : String(rootCause);
 };

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type ApiCall, forwardCall, sendProxyError, type UpstreamWatcher } from './api-call.ts';
+import { type ApiCall, forwardCall, sendProxyError, type UpstreamResponseListener } from './api-call.ts';
 import { estimateCall } from './estimate.ts';
 import { hasSessionToken, upstreamRequestHeaders } from './headers.ts';
 import type { Meter } from './meter.ts';
@@ -10,8 +10,10 @@ import { type ApiProxy, createSessionToken, InFlightCalls, type ProxyHandler, se
 /** A login that is billed by usage. */
 export interface BilledLogin {
   /**
-   * Selects the header: `x-api-key` for `api-key`, Authorization for `auth-token` (as gateways expect), and both for
-   * `helper`.
+   * Selects how the key is sent:
+   * - `api-key`: in the `x-api-key` header.
+   * - `auth-token`: in the Authorization header, as gateways expect.
+   * - `helper` (a key printed by a helper command): in both headers.
    */
   readonly type: 'api-key' | 'auth-token' | 'helper';
   /** The key, or a function that returns the current value of an expiring key. */
@@ -22,19 +24,22 @@ export interface BilledLogin {
 
 /** The provider-specific details of a model API. */
 export interface ApiDialect {
-  /** The only paths that the proxy forwards. A call is free if the first capture group matches. */
+  /** The only paths that the proxy forwards. The first capture group marks free endpoints, such as `/count_tokens`. */
   readonly allowedPaths: RegExp;
-  /** The request headers that the proxy forwards. With other headers, an agent could put its peer out of service. */
+  /**
+   * The request headers that the proxy forwards. Other headers could let an agent trigger a login error, which would
+   * take its peer out of service.
+   */
   readonly allowedHeaders: RegExp;
   /** Creates the observer that reads the usage from a response. */
-  readonly listen: ApiCall['createObserver'];
+  readonly createObserver: ApiCall['createObserver'];
 }
 
 const messagesApi: ApiDialect = {
   allowedPaths: /^\/v1\/messages(\/count_tokens)?(?:\?beta=true)?$/,
   allowedHeaders:
     /^(?:accept|content-type|user-agent|x-app|x-client-request-id|anthropic-(?:version|beta|dangerous-direct-browser-access)|x-(?:stainless|anthropic|claude-code|cc)-.*)$/,
-  listen: createUsageObserver,
+  createObserver: createUsageObserver,
 };
 
 export interface ApiProxyOptions {
@@ -45,24 +50,26 @@ export interface ApiProxyOptions {
   readonly dialect?: ApiDialect;
   /** Defaults to the published prices. */
   readonly prices?: PriceList;
-  readonly watch?: UpstreamWatcher;
+  readonly onResponse?: UpstreamResponseListener;
   /** Returns an error message if this API cannot handle the request, and null otherwise. */
-  readonly objectionTo?: (body: Buffer) => string | null;
-  /** After the client has disconnected, a call is aborted if the API sends nothing for this long. */
-  readonly silenceMs?: number;
+  readonly validateRequest?: (body: Buffer) => string | null;
+  /** Once the agent has disconnected, a call is aborted if the API sends nothing for this duration. */
+  readonly idleTimeoutMs?: number;
   /** How long to wait for in-flight calls when the run is over. */
-  readonly closeMs?: number;
+  readonly closeTimeoutMs?: number;
 }
 
 /**
- * Starts a proxy that keeps the API key inside the peer. An agent has a shell and can read the memory of its own
- * process. It therefore calls this proxy on 127.0.0.1 with a temporary session token. The proxy calls the API with the
- * real key and meters the cost. It closes when the attempt or the peer ends, so no leftover process can spend money.
+ * Starts a proxy that keeps the API key inside the peer process. An agent has a shell and could read any key that its
+ * own process holds.
+ *
+ * The agent calls this proxy on 127.0.0.1 with a temporary session token. The proxy calls the API with the real key and
+ * meters the cost. The proxy closes when the attempt or the peer ends, so no leftover process can spend money.
  */
 export const startApiProxy = (options: ApiProxyOptions): Promise<ApiProxy> => serveProxy(new MeteringHandler(options));
 
 class MeteringHandler implements ProxyHandler {
-  readonly pass = createSessionToken();
+  readonly sessionToken = createSessionToken();
   readonly calls: InFlightCalls;
   readonly #options: ApiProxyOptions;
   readonly #prices: PriceList;
@@ -71,12 +78,12 @@ class MeteringHandler implements ProxyHandler {
   constructor(options: ApiProxyOptions) {
     this.#options = options;
     this.#dialect = options.dialect ?? messagesApi;
-    this.calls = new InFlightCalls(options.closeMs);
+    this.calls = new InFlightCalls(options.closeTimeoutMs);
     this.#prices = options.prices ?? new PriceList();
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (!hasSessionToken(request.headers, this.pass))
+    if (!hasSessionToken(request.headers, this.sessionToken))
       return sendProxyError(response, 401, 'authentication_error', 'not the pass');
     const [path, freeSuffix] = (request.method === 'POST' && this.#dialect.allowedPaths.exec(request.url ?? '')) || [];
     if (path === undefined)
@@ -91,27 +98,27 @@ class MeteringHandler implements ProxyHandler {
     response: ServerResponse,
     { body, path, isFree }: ApiRequest,
   ): Promise<void> {
-    const { login, baseUrl, meter, watch, silenceMs, objectionTo } = this.#options;
-    const problem = objectionTo?.(body) ?? null;
+    const { login, baseUrl, meter, onResponse, idleTimeoutMs, validateRequest } = this.#options;
+    const problem = validateRequest?.(body) ?? null;
     if (problem !== null) return sendProxyError(response, 400, 'invalid_request_error', problem);
     const authHeaders = await buildAuthHeaders(login);
     const estimate = estimateCall(body, this.#prices);
-    const metered = isFree ? null : await meter.startCall(estimate.worstCase.costUsd);
+    const meteredCall = isFree ? null : await meter.startCall(estimate.worstCase.costUsd);
     // While the call waited for budget, the agent may have disconnected or the proxy may have closed.
     const isDisconnected = request.socket.destroyed;
-    const limitReason = isFree || isDisconnected ? null : meter.checkLimits();
-    if (isDisconnected || limitReason !== null) metered?.end();
+    const limitReason = isFree || isDisconnected ? null : meter.countCallAndCheckLimits();
+    if (isDisconnected || limitReason !== null) meteredCall?.end();
     if (isDisconnected) return void response.destroy();
     if (limitReason !== null) return sendProxyError(response, 400, 'invalid_request_error', limitReason);
     await forwardCall(request, response, {
       url: `${baseUrl.replace(/\/+$/, '')}${path}`,
       headers: upstreamRequestHeaders(request.headers, this.#dialect.allowedHeaders, authHeaders),
-      createObserver: this.#dialect.listen,
+      createObserver: this.#dialect.createObserver,
       body,
       dispatcher: this.calls.dispatcher,
-      watch,
-      cost: metered && { metered, estimate },
-      silenceMs,
+      onResponse,
+      metering: meteredCall && { metered: meteredCall, estimate },
+      idleTimeoutMs,
       signal: this.calls.signal,
     });
   }

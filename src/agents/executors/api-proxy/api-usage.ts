@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { tokenCountSchema } from '../number-schemas.ts';
 import { type PriceList, type Surcharges, webSearchUsd } from './prices.ts';
-import { addUsage, maxUsage, noUsage, type Usage } from './usage.ts';
+import { addUsage, mergeUsageByMax, type Usage, zeroUsage } from './usage.ts';
 
 const optionalCount = tokenCountSchema.nullish();
 const tokensSchema = z.object({
@@ -28,8 +28,8 @@ export const apiUsageSchema = tokensSchema.extend({
 export type ApiUsage = z.infer<typeof apiUsageSchema>;
 
 /**
- * Merges the totals from the end of a stream into the usage from its start. The end may omit or zero values that the
- * start already reported.
+ * Merges the usage in a stream's last event (`latest`) into the usage in its first event. Null and zero values in
+ * `latest` are ignored, because the API may not repeat what it has already reported.
  */
 export const mergeApiUsage = (previous: ApiUsage, latest: ApiUsage): ApiUsage => ({
   ...previous,
@@ -37,17 +37,20 @@ export const mergeApiUsage = (previous: ApiUsage, latest: ApiUsage): ApiUsage =>
 });
 
 /**
- * Prices the reported usage of one call. `iterations` includes what the totals omit: server-side compaction of the
- * conversation, and advice from another model.
+ * Prices the reported usage of one call. Also considers `iterations`, which lists work that the top-level totals omit:
+ * server-side compaction, and calls to an advisor model.
  */
-export function priceApiUsage(prices: PriceList, model: string, reported: ApiUsage): Usage {
-  const surcharges = { isFast: reported.speed === 'fast', isInUs: reported.inference_geo === 'us' };
-  const iterationUsages = (reported.iterations ?? []).map((iteration) =>
+export function priceApiUsage(prices: PriceList, model: string, apiUsage: ApiUsage): Usage {
+  const surcharges = { isFast: apiUsage.speed === 'fast', isInUs: apiUsage.inference_geo === 'us' };
+  const iterationUsages = (apiUsage.iterations ?? []).map((iteration) =>
     priceTokens(prices, iteration.model ?? model, iteration, surcharges),
   );
-  const usage = maxUsage(priceTokens(prices, model, reported, surcharges), iterationUsages.reduce(addUsage, noUsage));
-  const searches = reported.server_tool_use?.web_search_requests ?? 0;
-  return { ...usage, costUsd: usage.costUsd + searches * webSearchUsd };
+  const usage = mergeUsageByMax(
+    priceTokens(prices, model, apiUsage, surcharges),
+    iterationUsages.reduce(addUsage, zeroUsage),
+  );
+  const webSearchCount = apiUsage.server_tool_use?.web_search_requests ?? 0;
+  return { ...usage, costUsd: usage.costUsd + webSearchCount * webSearchUsd };
 }
 
 function priceTokens(prices: PriceList, model: string, tokens: ApiTokens, surcharges: Surcharges): Usage {

@@ -13,22 +13,25 @@ export const cliUsageReportSchema = z.record(
     cacheCreationInputTokens: tokenCountSchema,
     cacheCreationEphemeral1hInputTokens: tokenCountSchema.default(0),
     costUSD: z.number().min(0).max(Limits.sumUsd),
-    /** `unknown` if Claude Code does not know the price either. Older versions omit the field. */
+    /**
+     * Where Claude Code got the model's price from, or `unknown` if it has no price. Older Claude Code versions omit
+     * the field.
+     */
     costBasis: z.string().default('unknown'),
   }),
 );
 export type CliUsageReport = z.infer<typeof cliUsageReportSchema>;
 
 /**
- * Returns the correction factor for guessed prices, according to Claude Code's report. Returns null if Claude Code does
- * not know those prices either. The report may cover more or fewer calls than the proxy saw, so only its prices are
- * used, not its totals.
+ * For models that are missing from `prices`, returns the ratio of the cost that Claude Code reports to the cost that
+ * `prices` guesses for the same tokens. Returns null if Claude Code has no price for these models either.
+ * Only this ratio is used, because the report may cover different calls than the API proxy metered.
  */
 export function priceCorrectionFactor(report: CliUsageReport, prices: PriceList): number | null {
-  const pricedByCli = Object.entries(report).filter(
+  const modelsPricedOnlyByCli = Object.entries(report).filter(
     ([model, { costBasis }]) => costBasis !== 'unknown' && !prices.hasPrice(model),
   );
-  const guessedUsd = pricedByCli.reduce((sum, [model, usage]) => {
+  const guessedUsd = modelsPricedOnlyByCli.reduce((sum, [model, usage]) => {
     const cacheWriteLong = Math.min(usage.cacheCreationEphemeral1hInputTokens, usage.cacheCreationInputTokens);
     const tokens = {
       input: usage.inputTokens,
@@ -39,6 +42,6 @@ export function priceCorrectionFactor(report: CliUsageReport, prices: PriceList)
     };
     return sum + prices.costOf(model, tokens);
   }, 0);
-  const costUsd = pricedByCli.reduce((sum, [, usage]) => sum + usage.costUSD, 0);
-  return guessedUsd > 0 ? costUsd / guessedUsd : null;
+  const cliCostUsd = modelsPricedOnlyByCli.reduce((sum, [, usage]) => sum + usage.costUSD, 0);
+  return guessedUsd > 0 ? cliCostUsd / guessedUsd : null;
 }

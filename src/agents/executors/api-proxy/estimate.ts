@@ -8,15 +8,15 @@ import type { Usage } from './usage.ts';
 export interface CallEstimate {
   /** The usage if the model generates as many tokens as the request allows. */
   readonly worstCase: Usage;
-  /** Returns an upper bound on the output tokens generated within this time. */
+  /** Returns an upper bound on the number of output tokens generated within `ms` milliseconds. */
   maxTokensAfter(ms: number): number;
   /** Returns the estimated usage for this number of output tokens. */
-  usage(outputTokens: number): Usage;
-  /** Prices the usage that the response reported, for the model that it names. */
-  usageOf(model: string, reported: ApiUsage): Usage;
+  estimateUsage(outputTokens: number): Usage;
+  /** Prices the usage that a response from `model` reported. */
+  priceUsage(model: string, reported: ApiUsage): Usage;
 }
 
-/** Larger requests are not parsed. Only their size is used. */
+/** Maximum size of a request body that is parsed. A larger request is estimated from its size alone. */
 const maxParsedBytes = 16 * 1024 * 1024;
 
 /** The assumed `max_tokens` of a request that cannot be parsed. */
@@ -24,7 +24,7 @@ const fallbackMaxTokens = 128_000;
 
 const requestSchema = z.object({
   model: modelSchema,
-  // Codex sets no limit. This default is more than its models usually generate in one call.
+  // The Codex CLI sends no `max_tokens`. The default is more than its models usually generate in one call.
   max_tokens: z.int().min(0).max(1_000_000).default(32_000),
   stream: z.boolean().nullish(),
   speed: z.string().nullish(),
@@ -32,24 +32,25 @@ const requestSchema = z.object({
 });
 type RequestInfo = z.infer<typeof requestSchema>;
 
-/** The fallback for an unparsable request. An unnamed model is priced like the most expensive model. */
+/** The fallback for an unparsable request. The empty model name is priced like the most expensive model. */
 const unknownRequest: RequestInfo = { model: '', max_tokens: fallbackMaxTokens };
 
-/** A conservative value: a token of text or code is rarely shorter. */
+/** Deliberately low, so that the token count is overestimated: a token of text or code is rarely shorter. */
 const bytesPerToken = 3;
 /** An upper bound: no model generates tokens faster. */
 const tokensPerSecond = 250;
 
 /**
- * Estimates the input tokens from the request's size, assuming no caching. If the connection closes early, the API
- * stops a streamed response, but may finish a non-streamed one and bill it in full.
+ * Estimates a call from its request body. Input tokens are derived from the body's size, assuming no prompt caching.
+ * A streamed response stops when the connection closes, so its output is bounded by the elapsed time. A non-streamed
+ * response may be billed in full.
  */
 export function estimateCall(body: Buffer, prices: PriceList): CallEstimate {
   const { model, max_tokens, stream, ...surchargeFields } = parseRequest(body);
   const input_tokens = Math.ceil(body.length / bytesPerToken);
   const usage = (output_tokens: number): Usage =>
     priceApiUsage(prices, model, { ...surchargeFields, input_tokens, output_tokens });
-  // A gateway may respond with its own model name. Use the requested name if that one has no known price.
+  // A gateway may respond with its own model name. If that name has no known price, use the requested model's name.
   const modelForPricing = (responseModel: string): string =>
     model === '' || prices.hasPrice(responseModel) ? responseModel : model;
   const maxTokensAfter = (ms: number): number =>
@@ -57,8 +58,8 @@ export function estimateCall(body: Buffer, prices: PriceList): CallEstimate {
   return {
     worstCase: usage(max_tokens),
     maxTokensAfter,
-    usage,
-    usageOf: (responseModel, reported) => priceApiUsage(prices, modelForPricing(responseModel), reported),
+    estimateUsage: usage,
+    priceUsage: (responseModel, reported) => priceApiUsage(prices, modelForPricing(responseModel), reported),
   };
 }
 

@@ -4,8 +4,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 /**
- * Builds the upstream request headers, with the real login in place of the session token. Forwards only the agent's
- * headers that match `allowedHeaders`: others, such as `origin`, could make the API reject a valid login.
+ * Builds the upstream request headers, with the real credentials in place of the agent's session token. Forwards only
+ * headers that match `allowedHeaders`, because a header such as `origin` could make the API reject valid credentials.
  */
 export function upstreamRequestHeaders(
   headers: IncomingHttpHeaders,
@@ -40,7 +40,7 @@ export const stripHopByHopHeaders = (headers: Headers): Record<string, string | 
     ),
   );
 
-/** Clients send the session token in either of two headers. */
+/** Whether the request has the session token, either as a bearer token or in `x-api-key`. */
 export const hasSessionToken = (headers: IncomingHttpHeaders, sessionToken: string): boolean =>
   isTimingSafeEqual(headers.authorization, `Bearer ${sessionToken}`) ||
   isTimingSafeEqual(headers['x-api-key'], sessionToken);
@@ -55,7 +55,9 @@ function isTimingSafeEqual(actual: string | string[] | undefined, expected: stri
  * Returns the extra headers that Anthropic's own clients add to each call: the `Name: value` lines of
  * ANTHROPIC_CUSTOM_HEADERS, and the workspace id.
  */
-export function customHeaders(env: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
+export function customHeadersFromEnv(
+  env: Readonly<Record<string, string | undefined>>,
+): Readonly<Record<string, string>> {
   const { ANTHROPIC_CUSTOM_HEADERS: lines = '', ANTHROPIC_WORKSPACE_ID: workspace } = env;
   const entries = [...lines.matchAll(/^ *([\w-]+) *:(.*)$/gm)].map(([, name = '', value = '']) => [
     name.toLowerCase(),

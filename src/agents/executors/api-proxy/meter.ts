@@ -1,52 +1,56 @@
 import { formatUsd } from '../../../protocol/values/money.ts';
 import type { ExecutorEvent, ExecutorOutcome } from '../executor.ts';
 import { BudgetQueue } from './budget-queue.ts';
-import { addUsage, maxUsage, noUsage, subtractUsage, type Usage } from './usage.ts';
+import { addUsage, mergeUsageByMax, subtractUsage, type Usage, zeroUsage } from './usage.ts';
 
-type Failed = Extract<ExecutorOutcome, { type: 'failed' }>;
+type FailedOutcome = Extract<ExecutorOutcome, { type: 'failed' }>;
 
-/** An agent could forge Claude Code's cost report, so that report may change a guessed cost by at most this factor. */
+/**
+ * The cost of a model with an unknown price is guessed, and later corrected from Claude Code's cost report. An agent
+ * could forge that report, so the correction is limited to this factor.
+ */
 const maxCorrectionFactor = 10;
 
 export interface MeteredCall {
   /** Reports the call's total usage so far. May be called repeatedly. */
   report(usage: Usage): void;
-  /** Marks the call as finished. Its cost is the last reported one. */
+  /** Marks the call as finished. The last reported usage becomes its final cost. */
   end(): void;
 }
 
 /**
- * Meters the model usage of one run from the calls that pass through its API proxy. The agent's own numbers are
- * ignored: an agent has a shell and knows the session token, so they may be incomplete or forged. The only exception is
- * the price of a model that the peer does not know.
+ * Meters the model usage of one run from the calls that pass through the API proxy. The agent's own usage report is
+ * ignored, because the agent can forge it or make calls that it omits. That report is used only to correct the guessed
+ * price of an unknown model.
  */
 export class Meter {
   readonly #limitUsd: number | null;
   readonly #onEvent: (event: ExecutorEvent) => void;
   readonly #queue = new BudgetQueue(() => (this.#limitUsd === null ? Infinity : this.#limitUsd - this.#usage.costUsd));
-  #usage = noUsage;
+  #usage = zeroUsage;
   #rejectionReason: string | null = null;
-  /** The correction factor for guessed costs. */
+  /** Multiplier for the part of the cost that is based on guessed prices. */
   #correctionFactor = 1;
-  #isSettled: boolean;
+  #isCostFinal: boolean;
   readonly #maxCalls: number;
-  #calls = 0;
+  #callCount = 0;
 
   /**
-   * `limitUsd` is null if the calls are not billed: there is then no budget, and no cost is reported. With
-   * `settlesLater`, guessed costs may still turn out lower. Reported costs must never decrease, so only their lower
-   * bound is reported until `settle` is called. `maxCalls` limits agents that cannot limit their own turns.
+   * @param limitUsd The budget. Null if the calls are not billed, in which case no cost is reported.
+   * @param expectsPriceCorrection Whether guessed costs may be corrected downwards later. Reported costs must never
+   * decrease, so only a lower bound is reported until `finalize` is called.
+   * @param maxCalls The call limit for agents that cannot limit their own turns.
    */
   constructor(
     limitUsd: number | null,
     onEvent: (event: ExecutorEvent) => void,
-    settlesLater = false,
+    expectsPriceCorrection = false,
     maxCalls = Infinity,
   ) {
     this.#maxCalls = maxCalls;
     this.#limitUsd = limitUsd;
     this.#onEvent = onEvent;
-    this.#isSettled = !settlesLater;
+    this.#isCostFinal = !expectsPriceCorrection;
   }
 
   /** Sets the correction factor for guessed costs. Null means no correction. */
@@ -55,8 +59,8 @@ export class Meter {
   }
 
   /** Reports the final cost. Call this when the run is over and all its calls are metered. */
-  settle(): void {
-    this.#isSettled = true;
+  finalize(): void {
+    this.#isCostFinal = true;
     if (this.#usage.guessedUsd > 0) this.#emitUsage();
   }
 
@@ -64,31 +68,31 @@ export class Meter {
    * Starts a call that may cost up to `maxUsd`. If the remaining budget is low, first waits for other calls to finish.
    */
   async startCall(maxUsd: number): Promise<MeteredCall> {
-    let counted = noUsage;
+    let countedUsage = zeroUsage;
     const reservation = await this.#queue.reserve(maxUsd);
     const report = (usage: Usage): void => {
-      const merged = maxUsage(counted, usage);
-      this.#usage = addUsage(this.#usage, subtractUsage(merged, counted));
-      counted = merged;
+      const merged = mergeUsageByMax(countedUsage, usage);
+      this.#usage = addUsage(this.#usage, subtractUsage(merged, countedUsage));
+      countedUsage = merged;
       reservation.update(Math.max(0, maxUsd - merged.costUsd));
       this.#emitUsage();
     };
-    return { report, end: reservation.end };
+    return { report, end: reservation.release };
   }
 
-  /** Counts a call. Returns the reason for rejecting it, or null if it is allowed. */
-  checkLimits(): string | null {
+  /** Returns the reason for rejecting the call, or null if it is allowed. */
+  countCallAndCheckLimits(): string | null {
     const { costUsd } = this.#usage;
-    this.#calls += 1;
+    this.#callCount += 1;
     if (this.#limitUsd !== null && costUsd >= this.#limitUsd)
       this.#rejectionReason = `the budget of ${formatUsd(this.#limitUsd)} is spent (${formatUsd(costUsd)})`;
-    else if (this.#calls > this.#maxCalls)
+    else if (this.#callCount > this.#maxCalls)
       this.#rejectionReason = `the agent was not done after ${this.#maxCalls} turns`;
     return this.#rejectionReason;
   }
 
   /** If the meter rejected a call and the run failed, replaces the agent's failure reason with the meter's. */
-  adjustOutcome<Outcome extends { readonly type: string }>(outcome: Outcome): Outcome | Failed {
+  adjustOutcome<Outcome extends { readonly type: string }>(outcome: Outcome): Outcome | FailedOutcome {
     if (outcome.type !== 'failed' || this.#rejectionReason === null) return outcome;
     return { type: 'failed', reason: this.#rejectionReason };
   }
@@ -96,7 +100,7 @@ export class Meter {
   #emitUsage(): void {
     const { costUsd, guessedUsd, ...tokens } = this.#usage;
     const reportedUsd =
-      costUsd - guessedUsd + guessedUsd * (this.#isSettled ? this.#correctionFactor : 1 / maxCorrectionFactor);
+      costUsd - guessedUsd + guessedUsd * (this.#isCostFinal ? this.#correctionFactor : 1 / maxCorrectionFactor);
     this.#onEvent({ type: 'usage', ...tokens, costUsd: this.#limitUsd === null ? null : reportedUsd });
   }
 }

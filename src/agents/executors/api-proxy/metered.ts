@@ -16,8 +16,8 @@ interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
   readonly onEvent: (event: ExecutorEvent) => void;
   /** True if the calls cost nothing. */
   readonly isPrepaid: boolean;
-  /** See `Meter`. */
-  readonly settlesLater?: boolean;
+  /** True if the agent's CLI may correct guessed prices at the end of the run. */
+  readonly expectsPriceCorrection?: boolean;
   readonly maxCalls?: number;
 }
 
@@ -25,36 +25,36 @@ interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
  * Runs an agent behind an API proxy that meters its calls. Every billed call of every agent goes through this function.
  */
 export async function runMetered(
-  { context, onEvent, isPrepaid, settlesLater, maxCalls, ...proxyOptions }: MeteredRunOptions,
+  { context, onEvent, isPrepaid, expectsPriceCorrection, maxCalls, ...proxyOptions }: MeteredRunOptions,
   run: (meteredProxy: MeteredProxy) => Promise<ExecutorOutcome>,
 ): Promise<ExecutorOutcome> {
-  const meter = new Meter(isPrepaid ? null : costLimitOf(context.limits), onEvent, settlesLater, maxCalls);
+  const meter = new Meter(isPrepaid ? null : costLimitOf(context.limits), onEvent, expectsPriceCorrection, maxCalls);
   const { startApiProxy } = await import('./api-proxy.ts');
   const proxy = await startApiProxy({ ...proxyOptions, meter });
   try {
     return meter.adjustOutcome(await run({ proxy, meter }));
   } finally {
     await proxy.close();
-    meter.settle();
+    meter.finalize();
   }
 }
 
 /**
- * Like `runMetered`, for the Messages API. The responses that the proxy saw decide whether the agent has reached a
- * limit.
+ * Like `runMetered`, but for Anthropic's Messages API. Also verifies a usage limit that the agent reports against the
+ * API responses that the proxy saw.
  */
 export async function runMeteredMessages(
-  { ownModel, ...options }: MeteredRunOptions & { readonly ownModel: SelfHostedModel | null },
+  { selfHostedModel, ...options }: MeteredRunOptions & { readonly selfHostedModel: SelfHostedModel | null },
   run: (
     meteredProxy: MeteredProxy & { readonly refusals: RefusalTracker },
     context: ExecutorContext,
   ) => Promise<ExecutorOutcome>,
 ): Promise<ExecutorOutcome> {
-  const unreachable = await checkServerReachable(ownModel);
-  if (unreachable !== null) return unreachable;
+  const unreachableOutcome = await checkServerReachable(selfHostedModel);
+  if (unreachableOutcome !== null) return unreachableOutcome;
   const refusals = new RefusalTracker();
   const context = { ...options.context, signal: AbortSignal.any([options.context.signal, refusals.signal]) };
-  return runMetered({ ...options, watch: refusals.watch }, async (meteredProxy) =>
+  return runMetered({ ...options, onResponse: refusals.onResponse }, async (meteredProxy) =>
     refusals.adjustOutcome(await run({ ...meteredProxy, refusals }, context)),
   );
 }

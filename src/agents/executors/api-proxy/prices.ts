@@ -3,9 +3,9 @@ export interface TokenUsage {
   /** Input tokens that were neither written to nor read from the cache. */
   readonly input: number;
   readonly output: number;
-  /** Cached for five minutes. */
+  /** Input tokens written to the five-minute cache. */
   readonly cacheWrite: number;
-  /** Cached for an hour. */
+  /** Input tokens written to the one-hour cache. */
   readonly cacheWriteLong: number;
   readonly cacheRead: number;
 }
@@ -19,10 +19,10 @@ export type ModelPrices = Readonly<
 >;
 
 /**
- * Derives the cache prices, which follow one scheme for all models. Relative to plain input, a cache write costs 1.25×,
- * a one-hour write 2×, and a read 0.1× unless specified.
+ * Builds a price, deriving the cache prices from the input price. A cache write costs 1.25× the input price, a one-hour
+ * write 2×, and a read 0.1× unless specified.
  */
-const price = (input: number, output: number, cacheRead = input / 10): Price => ({
+const createPrice = (input: number, output: number, cacheRead = input / 10): Price => ({
   input,
   output,
   cacheWrite: input * 1.25,
@@ -35,52 +35,52 @@ const price = (input: number, output: number, cacheRead = input / 10): Price => 
  * uses the same prices (`npm run test:claude-code` compares them). The newest model of each family must come first.
  */
 const publishedPrices: Readonly<Record<string, Price>> = {
-  'opus-5-6': price(4, 20, 0.2),
-  'opus-5-5': price(4, 20, 0.2),
-  'opus-5': price(5, 25),
-  'opus-4-8': price(5, 25),
-  'opus-4-7': price(5, 25),
-  'opus-4-6': price(5, 25),
-  'opus-4-5': price(5, 25),
-  'opus-4-1': price(15, 75),
-  'opus-4': price(15, 75),
-  'opus-3': price(15, 75),
-  'sonnet-5-6': price(2, 10, 0.1),
-  'sonnet-5-5': price(2, 10, 0.1),
-  'sonnet-5': price(2, 10),
-  'sonnet-4-6': price(3, 15),
-  'sonnet-4-5': price(3, 15),
-  'sonnet-4': price(3, 15),
-  'sonnet-3-7': price(3, 15),
-  'sonnet-3-5': price(3, 15),
-  'haiku-5-5': price(0.1, 0.5),
-  'haiku-4-5': price(1, 5),
-  'haiku-3-5': price(0.8, 4),
-  'haiku-3': price(0.25, 1.25),
-  'fable-5-2': price(8, 40, 0.2),
-  'fable-5-1': price(10, 50, 0.25),
-  'fable-5': price(10, 50),
-  'mythos-5-2': price(8, 40, 0.2),
-  'mythos-5-1': price(10, 50, 0.25),
-  'mythos-5': price(10, 50),
-  'mythos-preview': price(25, 125),
+  'opus-5-6': createPrice(4, 20, 0.2),
+  'opus-5-5': createPrice(4, 20, 0.2),
+  'opus-5': createPrice(5, 25),
+  'opus-4-8': createPrice(5, 25),
+  'opus-4-7': createPrice(5, 25),
+  'opus-4-6': createPrice(5, 25),
+  'opus-4-5': createPrice(5, 25),
+  'opus-4-1': createPrice(15, 75),
+  'opus-4': createPrice(15, 75),
+  'opus-3': createPrice(15, 75),
+  'sonnet-5-6': createPrice(2, 10, 0.1),
+  'sonnet-5-5': createPrice(2, 10, 0.1),
+  'sonnet-5': createPrice(2, 10),
+  'sonnet-4-6': createPrice(3, 15),
+  'sonnet-4-5': createPrice(3, 15),
+  'sonnet-4': createPrice(3, 15),
+  'sonnet-3-7': createPrice(3, 15),
+  'sonnet-3-5': createPrice(3, 15),
+  'haiku-5-5': createPrice(0.1, 0.5),
+  'haiku-4-5': createPrice(1, 5),
+  'haiku-3-5': createPrice(0.8, 4),
+  'haiku-3': createPrice(0.25, 1.25),
+  'fable-5-2': createPrice(8, 40, 0.2),
+  'fable-5-1': createPrice(10, 50, 0.25),
+  'fable-5': createPrice(10, 50),
+  'mythos-5-2': createPrice(8, 40, 0.2),
+  'mythos-5-1': createPrice(10, 50, 0.25),
+  'mythos-5': createPrice(10, 50),
+  'mythos-preview': createPrice(25, 125),
   // From developers.openai.com/api/docs/models, as of December 2026.
-  'gpt-6.3-astra': price(8, 40, 0.4),
-  'gpt-6.2-astra': price(8, 40, 0.4),
-  'gpt-6.2-sol': price(2, 10, 0.1),
-  'gpt-6.1-sol': price(2, 10, 0.1),
-  'gpt-6.1-terra': price(1, 5, 0.05),
-  'gpt-6-astra': price(10, 50),
-  'gpt-6-sol': price(2, 10),
-  'gpt-6-luna': price(0.1, 0.5),
-  'gpt-5.6-sol': price(4, 20),
-  'gpt-5.6': price(4, 20),
-  'gpt-5.6-terra': price(2, 12),
-  'gpt-5.6-luna': price(0.2, 1.2),
-  'gpt-5.5': price(5, 30),
+  'gpt-6.3-astra': createPrice(8, 40, 0.4),
+  'gpt-6.2-astra': createPrice(8, 40, 0.4),
+  'gpt-6.2-sol': createPrice(2, 10, 0.1),
+  'gpt-6.1-sol': createPrice(2, 10, 0.1),
+  'gpt-6.1-terra': createPrice(1, 5, 0.05),
+  'gpt-6-astra': createPrice(10, 50),
+  'gpt-6-sol': createPrice(2, 10),
+  'gpt-6-luna': createPrice(0.1, 0.5),
+  'gpt-5.6-sol': createPrice(4, 20),
+  'gpt-5.6': createPrice(4, 20),
+  'gpt-5.6-terra': createPrice(2, 12),
+  'gpt-5.6-luna': createPrice(0.2, 1.2),
+  'gpt-5.5': createPrice(5, 30),
 };
 
-/** Applies the surcharge of models that cost more for the whole call if the prompt is long. */
+/** Some models charge a higher rate for the whole call if the prompt is long. Returns the price that applies. */
 function applyLongPromptSurcharge(name: string, basePrice: Price, promptTokens: number): Price {
   if (name === 'haiku-5-5' && promptTokens > 100_000) return scalePrice(basePrice, 5);
   return name.startsWith('gpt-') && promptTokens > 272_000
@@ -89,12 +89,12 @@ function applyLongPromptSurcharge(name: string, basePrice: Price, promptTokens: 
 }
 
 /** The price for an unknown model family. Overestimating is safer than a budget that never runs out. */
-const fallbackPrice = price(25, 125);
+const fallbackPrice = createPrice(25, 125);
 
 /** The price of a web search by the API, in USD. */
 export const webSearchUsd = 0.01;
 
-/** The factor for tokens that are processed only in the US. */
+/** The price factor for US-only inference. */
 const usOnlyFactor = 1.1;
 /** The factor for the regional endpoints of cloud platforms: `eu.anthropic.claude-…`, but not `global.anthropic.claude-…`. */
 const regionalFactor = 1.1;
@@ -112,7 +112,7 @@ export interface Surcharges {
 export class PriceList {
   readonly #customPrices: ModelPrices;
   readonly #onUnknown: (model: string) => void;
-  readonly #reportedUnknown = new Set<string>();
+  readonly #reportedUnknownModels = new Set<string>();
 
   /** `onUnknown` is called once for each model whose price is only a guess. */
   constructor(customPrices: ModelPrices = {}, onUnknown: (model: string) => void = () => {}) {
@@ -126,7 +126,7 @@ export class PriceList {
 
   /** Returns the cost of one call in USD. */
   costOf(model: string, usage: TokenUsage, { isFast, isInUs }: Surcharges = { isFast: false, isInUs: false }): number {
-    const modelPrice = this.#find(model, usage.input + usage.cacheWrite + usage.cacheWriteLong + usage.cacheRead);
+    const modelPrice = this.#findPrice(model, usage.input + usage.cacheWrite + usage.cacheWriteLong + usage.cacheRead);
     const sum =
       usage.input * modelPrice.input +
       usage.output * modelPrice.output +
@@ -136,18 +136,18 @@ export class PriceList {
     return (sum * (isFast ? fastModeFactor(normalizeModelName(model)) : 1) * (isInUs ? usOnlyFactor : 1)) / 1_000_000;
   }
 
-  #find(model: string, promptTokens: number): Price {
-    const custom = Object.hasOwn(this.#customPrices, model) ? this.#customPrices[model] : undefined;
-    if (custom !== undefined) return price(custom.input, custom.output, custom.cacheRead);
+  #findPrice(model: string, promptTokens: number): Price {
+    const customPrice = Object.hasOwn(this.#customPrices, model) ? this.#customPrices[model] : undefined;
+    if (customPrice !== undefined) return createPrice(customPrice.input, customPrice.output, customPrice.cacheRead);
     const name = normalizeModelName(model) ?? '';
-    const modelPrice = applyLongPromptSurcharge(name, publishedPrices[name] ?? this.#guess(model), promptTokens);
+    const modelPrice = applyLongPromptSurcharge(name, publishedPrices[name] ?? this.#guessPrice(model), promptTokens);
     return regionalModelPattern.test(model) ? scalePrice(modelPrice, regionalFactor) : modelPrice;
   }
 
   /** Prices an unknown model like the more expensive of the two newest models in its family. */
-  #guess(model: string): Price {
-    if (model !== '' && !this.#reportedUnknown.has(model)) {
-      this.#reportedUnknown.add(model);
+  #guessPrice(model: string): Price {
+    if (model !== '' && !this.#reportedUnknownModels.has(model)) {
+      this.#reportedUnknownModels.add(model);
       this.#onUnknown(model);
     }
     const family = familyOf(normalizeModelName(model) ?? '');
@@ -161,11 +161,11 @@ export class PriceList {
   }
 }
 
-/** `opus-5-6` → `opus`, `gpt-6.2-sol` → `gpt-sol` */
+/** Returns the model family: `opus-5-6` → `opus`, `gpt-6.2-sol` → `gpt-sol`. */
 const familyOf = (name: string): string => name.replaceAll(/-(?:[\d.]+|preview|unknown)/g, '');
 
 const scalePrice = ({ input, output, cacheRead }: Price, factor: number): Price =>
-  price(input * factor, output * factor, cacheRead * factor);
+  createPrice(input * factor, output * factor, cacheRead * factor);
 
 /**
  * Normalizes a model id to its family and version, such as `opus-5-6`. Strips the affixes of platforms and gateways:
@@ -174,8 +174,8 @@ const scalePrice = ({ input, output, cacheRead }: Price, factor: number): Price 
  * other ids.
  */
 function normalizeModelName(model: string): string | null {
-  const [, gpt] = /(?:^|[/.])(gpt-\d.*?)(?:-\d{4}-\d\d-\d\d)?$/.exec(model) ?? [];
-  if (gpt !== undefined) return gpt;
+  const [, gptName] = /(?:^|[/.])(gpt-\d.*?)(?:-\d{4}-\d\d-\d\d)?$/.exec(model) ?? [];
+  if (gptName !== undefined) return gptName;
   const [, leadingVersion, family, trailingVersion] =
     /claude-(?:(\d(?:[-.]\d)?)-)?(opus|sonnet|haiku|fable|mythos)(?:-(preview|\d{1,2}(?:[-.]\d{1,2}(?!\d))?(?!\d)))?/i.exec(
       model,

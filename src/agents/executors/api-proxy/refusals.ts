@@ -3,39 +3,40 @@ import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { ExecutorOutcome } from '../executor.ts';
-import type { UpstreamResponse, UpstreamWatcher } from './api-call.ts';
+import type { UpstreamResponse, UpstreamResponseListener } from './api-call.ts';
 
-type Quota = Extract<ExecutorOutcome, { type: 'quota' }>;
-type Failed = Extract<ExecutorOutcome, { type: 'failed' }>;
+type QuotaOutcome = Extract<ExecutorOutcome, { type: 'quota' }>;
+type FailedOutcome = Extract<ExecutorOutcome, { type: 'failed' }>;
 
 /**
- * The statuses of an API that is overloaded, in maintenance or unreachable, regardless of the request. 500 and 504 are
- * excluded: an agent's request can cause them, and they would then recur in every attempt.
+ * The HTTP statuses of an API that is overloaded, in maintenance or unreachable. 500 and 504 are excluded, because a
+ * particular request can cause them, and would cause them again in every attempt.
  */
 const outageStatuses: ReadonlySet<number> = new Set([502, 503, 529]);
 export const isOutageStatus = (status: number | null): boolean => status !== null && outageStatuses.has(status);
 
 /**
- * The outcome for an API outage. The task is not at fault: another agent or PC takes it, or this agent retries later.
+ * Builds the outcome for an API outage. The type `quota` covers every reason why a model is unavailable. The task does
+ * not fail: it moves to another agent or PC, or is retried later.
  */
-export const outageOutcome = (reason: string): Quota => ({
+export const outageOutcome = (reason: string): QuotaOutcome => ({
   type: 'quota',
   until: null,
   why: { code: 'api-down', said: oneLine(reason, 300) },
 });
 
 /**
- * A call that the API refused because of this PC's login, credit or rate limit. `until` is null if the API gave no
+ * A call that the API refused because of this PC's login, credit or rate limit. `resetsAt` is null if the API gave no
  * reset time.
  */
 export interface RefusedCall {
-  readonly until: WallMs | null;
+  readonly resetsAt: WallMs | null;
 }
 
-/** The maximum pause if the API gives no reset time. The agent is retried afterwards. */
-const defaultPauseMs = 10 * 60_000;
+/** Maximum time to pause the agent if the API gives no reset time. */
+const maxUnconfirmedPauseMs = 10 * 60_000;
 
-/** Reset times further ahead than this are ignored. A monthly limit resets within this time. */
+/** Reset times further ahead than this are ignored. 32 days is enough for a monthly limit. */
 const maxPauseMs = 32 * 24 * 60 * 60_000;
 
 /**
@@ -56,7 +57,7 @@ export function parseCreditRefusal(message: string, now: WallMs): RefusedCall | 
   const match = noCreditPatterns.flatMap((pattern) => pattern.exec(message) ?? []);
   if (match.length === 0) return null;
   const [, day, time] = match;
-  return { until: day === undefined ? null : toResetTime(Date.parse(`${day}T${time}:00Z`), now) };
+  return { resetsAt: day === undefined ? null : toResetTime(Date.parse(`${day}T${time}:00Z`), now) };
 }
 
 /** Returns null for an invalid time or one too far in the future. */
@@ -77,32 +78,32 @@ const errorSchema = z.object({
 const parseApiError = (text: string) => parseJsonAs(errorSchema, text);
 
 /** Returns null if the response is not a refusal. */
-export function detectRefusal({ status, headers, text }: UpstreamResponse, now: WallMs): RefusedCall | null {
+export function detectRefusal({ status, headers, errorBody }: UpstreamResponse, now: WallMs): RefusedCall | null {
   switch (status) {
     case 400:
-      return parseCreditRefusal(parseApiError(text)?.error.message ?? '', now);
+      return parseCreditRefusal(parseApiError(errorBody)?.error.message ?? '', now);
     case 401:
     case 402:
-      return { until: null };
+      return { resetsAt: null };
     case 403:
-      return parseApiError(text) === null ? null : { until: null };
+      return parseApiError(errorBody) === null ? null : { resetsAt: null };
     case 429:
-      return { until: rateLimitResetOf(headers, now) };
+      return { resetsAt: rateLimitResetOf(headers, now) };
     default:
       return null;
   }
 }
 
 /**
- * Detects two refusals that agents misinterpret. They treat a monthly cap as a rate limit and keep retrying, and they
- * treat a missing workspace id as a bad request.
+ * Detects two refusals that agent CLIs misinterpret. A CLI treats a monthly spending cap as a rate limit and keeps
+ * retrying. It treats a missing workspace id as a bad request.
  */
-function detectMisreadRefusal({ status, text }: UpstreamResponse, now: WallMs): Quota | null {
-  const { message = '', details } = parseApiError(text)?.error ?? {};
+function detectNonRetryableRefusal({ status, errorBody }: UpstreamResponse, now: WallMs): QuotaOutcome | null {
+  const { message = '', details } = parseApiError(errorBody)?.error ?? {};
   const excerpt = oneLine(message, 300);
-  const cap = status === 429 ? parseCreditRefusal(message, now) : null;
-  if (cap !== null || details?.error_code === 'enforced_spend_limit_reached')
-    return { type: 'quota', until: cap?.until ?? null, why: { code: 'usage-limit', said: excerpt } };
+  const spendCapRefusal = status === 429 ? parseCreditRefusal(message, now) : null;
+  if (spendCapRefusal !== null || details?.error_code === 'enforced_spend_limit_reached')
+    return { type: 'quota', until: spendCapRefusal?.resetsAt ?? null, why: { code: 'usage-limit', said: excerpt } };
   if (status !== 400 || !message.startsWith('anthropic-workspace-id is required')) return null;
   const why = { code: 'login-rejected', login: 'api-key', said: `set ANTHROPIC_WORKSPACE_ID: ${excerpt}` } as const;
   return { type: 'quota', until: null, why };
@@ -122,16 +123,17 @@ function parseSeconds(header: UpstreamResponse['headers'][string]): number | nul
 }
 
 /**
- * Records the API's refusals during one run, as seen by the API proxy. The agent's own report is not trusted, because
- * any of its child processes can write to its stdout. Running out of quota does not count as a failed attempt, so a
- * forged report could put every peer out of service in turn.
+ * Records the API's refusals during one run, as seen by the API proxy.
+ *
+ * The agent's own report of a usage limit is not trusted, because any of its child processes can write to its stdout. A
+ * usage limit pauses the peer and moves the task on, so a forged report could pause every peer in turn.
  */
 export class RefusalTracker {
   #lastRefusal: RefusedCall | null = null;
   /** Whether the last response indicated an outage. */
-  #isDown = false;
+  #isApiDown = false;
 
-  #misreadRefusal: Quota | null = null;
+  #nonRetryableRefusal: QuotaOutcome | null = null;
   readonly #abortController = new AbortController();
 
   /** Aborted when further retries by the agent would be futile. */
@@ -139,34 +141,35 @@ export class RefusalTracker {
     return this.#abortController.signal;
   }
 
-  readonly watch: UpstreamWatcher = (response) => {
-    this.#misreadRefusal ??= detectMisreadRefusal(response, wallNow());
-    if (this.#misreadRefusal !== null) this.#abortController.abort();
+  readonly onResponse: UpstreamResponseListener = (response) => {
+    this.#nonRetryableRefusal ??= detectNonRetryableRefusal(response, wallNow());
+    if (this.#nonRetryableRefusal !== null) this.#abortController.abort();
     this.#lastRefusal = detectRefusal(response, wallNow()) ?? this.#lastRefusal;
-    this.#isDown = isOutageStatus(response.status);
+    this.#isApiDown = isOutageStatus(response.status);
   };
 
-  /** When the last refusal ends. Null if unknown, or if nothing was refused. */
-  get until(): WallMs | null {
-    return this.#lastRefusal?.until ?? null;
+  /** When the limit behind the last refusal resets. Null if unknown, or if nothing was refused. */
+  get resetsAt(): WallMs | null {
+    return this.#lastRefusal?.resetsAt ?? null;
   }
 
   /** Corrects the outcome of an unfinished run to match the API's actual responses. */
   adjustOutcome<Outcome extends { readonly type: string }>(
-    outcome: Outcome | Quota | Failed,
+    outcome: Outcome | QuotaOutcome | FailedOutcome,
   ): Outcome | ExecutorOutcome {
-    if (this.#misreadRefusal !== null && outcome.type !== 'finished') return this.#misreadRefusal;
-    if (isFailed(outcome)) return this.#isDown ? outageOutcome(outcome.reason) : outcome;
-    // `no-executor` is a problem of the CLI and not of the API, so it needs no confirmation.
+    if (this.#nonRetryableRefusal !== null && outcome.type !== 'finished') return this.#nonRetryableRefusal;
+    if (isFailed(outcome)) return this.#isApiDown ? outageOutcome(outcome.reason) : outcome;
+    // `no-executor` means that the agent's CLI is unusable. The API is not involved, so no API refusal has to confirm
+    // it.
     if (!isQuota(outcome) || outcome.why.code === 'no-executor') return outcome;
     const { until, why } = outcome;
     if (this.#lastRefusal === null)
       return { type: 'failed', reason: `${'said' in why ? why.said : why.code}; but the API has refused nothing` };
-    if (this.#lastRefusal.until !== null || until === null) return { ...outcome, until: this.#lastRefusal.until };
-    return { ...outcome, until: wallMs(Math.min(until, wallNow() + defaultPauseMs)) };
+    if (this.#lastRefusal.resetsAt !== null || until === null) return { ...outcome, until: this.#lastRefusal.resetsAt };
+    return { ...outcome, until: wallMs(Math.min(until, wallNow() + maxUnconfirmedPauseMs)) };
   }
 }
 
-const isFailed = (outcome: { readonly type: string }): outcome is Failed => outcome.type === 'failed';
-const isQuota = (outcome: { readonly type: string }): outcome is Quota => outcome.type === 'quota';
+const isFailed = (outcome: { readonly type: string }): outcome is FailedOutcome => outcome.type === 'failed';
+const isQuota = (outcome: { readonly type: string }): outcome is QuotaOutcome => outcome.type === 'quota';
 const wallNow = (): WallMs => wallMs(Date.now());

@@ -7,34 +7,32 @@ import type { Usage } from './usage.ts';
 /** Observes an API response while the proxy forwards it to the agent. Never throws, whatever the content. */
 export interface ResponseObserver {
   onChunk(chunk: Buffer): void;
-  /**
-   * Called when the response has ended. `maxOutputTokens` is the upper bound to use if the response reported no usage.
-   */
+  /** Called when the response has ended. If the response reported no usage, `maxOutputTokens` is the assumed output. */
   end(maxOutputTokens: number): void;
 }
 
-/** Events that report usage are far shorter than this. */
+/** Maximum length of a server-sent event that is parsed. Events that report usage are far shorter. */
 const maxEventLength = 1024 * 1024;
 /** Maximum size of a non-streamed response that is parsed. */
 const maxBodyBytes = 16 * 1024 * 1024;
 
 const messageSchema = z.object({ model: modelSchema, usage: apiUsageSchema });
 type Message = z.infer<typeof messageSchema>;
-const startSchema = z.object({ message: messageSchema });
-const deltaSchema = z.object({ usage: apiUsageSchema });
+const messageStartSchema = z.object({ message: messageSchema });
+const messageDeltaSchema = z.object({ usage: apiUsageSchema });
 
 /** The callbacks with which a `ResponseObserver` prices and reports usage. */
 export interface UsageCallbacks {
   readonly report: (usage: Usage) => void;
-  /** Prices the usage that a response from this model reported. */
-  readonly usageOf: (model: string, reported: ApiUsage) => Usage;
+  /** Prices the usage that a response from `model` reported. */
+  readonly priceUsage: (model: string, reported: ApiUsage) => Usage;
   /** Estimates the usage of a call that reported none, given its number of output tokens. */
-  readonly estimate: (outputTokens: number) => Usage;
+  readonly estimateUsage: (outputTokens: number) => Usage;
 }
 
 /**
- * Creates an observer that reports a call's usage whenever the response does. At the end, it estimates any usage that
- * is missing.
+ * Creates an observer that reports a call's usage each time the response includes it. When the response ends, the
+ * observer estimates any missing usage.
  */
 export function createUsageObserver(contentType: string, callbacks: UsageCallbacks): ResponseObserver {
   if (contentType.startsWith('text/event-stream')) return createStreamObserver(callbacks);
@@ -59,36 +57,36 @@ export function createSseReader(
   return (chunk) => parser.feed(decoder.decode(chunk, { stream: true }));
 }
 
-function createStreamObserver({ report, usageOf, estimate }: UsageCallbacks): ResponseObserver {
+function createStreamObserver({ report, priceUsage, estimateUsage }: UsageCallbacks): ResponseObserver {
   let message: Message | null = null;
   let isFinalUsageKnown = false;
-  const onMessageStart = (reported: Message | undefined): void => {
-    if (reported === undefined) return;
-    message = reported;
-    report(usageOf(reported.model, reported.usage));
+  const onMessageStart = (startMessage: Message | undefined): void => {
+    if (startMessage === undefined) return;
+    message = startMessage;
+    report(priceUsage(startMessage.model, startMessage.usage));
   };
-  const onMessageDelta = (reported: ApiUsage | undefined): void => {
-    if (reported === undefined || message === null) return;
-    message = { ...message, usage: mergeApiUsage(message.usage, reported) };
+  const onMessageDelta = (deltaUsage: ApiUsage | undefined): void => {
+    if (deltaUsage === undefined || message === null) return;
+    message = { ...message, usage: mergeApiUsage(message.usage, deltaUsage) };
     isFinalUsageKnown = true;
-    report(usageOf(message.model, message.usage));
+    report(priceUsage(message.model, message.usage));
   };
   const onChunk = createSseReader(maxEventLength, ({ event, data }) => {
-    if (event === 'message_start') onMessageStart(parseJsonAs(startSchema, data)?.message);
-    else if (event === 'message_delta') onMessageDelta(parseJsonAs(deltaSchema, data)?.usage);
+    if (event === 'message_start') onMessageStart(parseJsonAs(messageStartSchema, data)?.message);
+    else if (event === 'message_delta') onMessageDelta(parseJsonAs(messageDeltaSchema, data)?.usage);
     // After an error, the API bills only the usage that it has already reported, so do not estimate.
     else if (event === 'error') isFinalUsageKnown = true;
   });
   const end = (maxOutputTokens: number): void => {
     if (isFinalUsageKnown) return;
-    if (message === null) return report(estimate(maxOutputTokens));
+    if (message === null) return report(estimateUsage(maxOutputTokens));
     const output_tokens = Math.max(message.usage.output_tokens ?? 0, maxOutputTokens);
-    report(usageOf(message.model, { ...message.usage, output_tokens }));
+    report(priceUsage(message.model, { ...message.usage, output_tokens }));
   };
   return { onChunk, end };
 }
 
-function createBodyObserver({ report, usageOf, estimate }: UsageCallbacks): ResponseObserver {
+function createBodyObserver({ report, priceUsage, estimateUsage }: UsageCallbacks): ResponseObserver {
   let chunks: Buffer[] = [];
   let length = 0;
   return {
@@ -99,7 +97,7 @@ function createBodyObserver({ report, usageOf, estimate }: UsageCallbacks): Resp
     },
     end: (maxOutputTokens) => {
       const message = parseJsonAs(messageSchema, Buffer.concat(chunks).toString('utf8'));
-      report(message === null ? estimate(maxOutputTokens) : usageOf(message.model, message.usage));
+      report(message === null ? estimateUsage(maxOutputTokens) : priceUsage(message.model, message.usage));
     },
   };
 }
@@ -108,7 +106,7 @@ function createBodyObserver({ report, usageOf, estimate }: UsageCallbacks): Resp
  * Creates an observer for responses that the proxy cannot parse: those with another content type or unrequested
  * compression.
  */
-const createEstimatingObserver = ({ report, estimate }: UsageCallbacks): ResponseObserver => ({
+const createEstimatingObserver = ({ report, estimateUsage }: UsageCallbacks): ResponseObserver => ({
   onChunk: () => {},
-  end: (maxOutputTokens) => report(estimate(maxOutputTokens)),
+  end: (maxOutputTokens) => report(estimateUsage(maxOutputTokens)),
 });

@@ -8,15 +8,15 @@ import { EnvHttpProxyAgent } from 'undici';
 export interface ApiProxy {
   /** The URL that the agent uses in place of the API's. */
   readonly url: string;
-  /** The session token that the agent uses in place of the API key. It is useless once the proxy is closed. */
-  readonly pass: string;
+  /** The token that the agent uses in place of the API key. The token is useless once the proxy is closed. */
+  readonly sessionToken: string;
   /** Stops accepting calls. Resolves when all calls are metered, which takes up to a second if some are in flight. */
   close(): Promise<void>;
 }
 
 /** Authorizes and handles each request to the proxy. */
 export interface ProxyHandler {
-  readonly pass: string;
+  readonly sessionToken: string;
   readonly calls: InFlightCalls;
   handle(request: IncomingMessage, response: ServerResponse): Promise<void>;
 }
@@ -36,12 +36,12 @@ export async function serveProxy(handler: ProxyHandler): Promise<ApiProxy> {
     server.closeAllConnections();
     await Promise.all([closed, handler.calls.close()]);
   };
-  return { url: `http://127.0.0.1:${port}`, pass: handler.pass, close };
+  return { url: `http://127.0.0.1:${port}`, sessionToken: handler.sessionToken, close };
 }
 
-/** Far more than an agent and its subagents make concurrently. */
+/** Maximum number of concurrent calls. Far more than an agent and its subagents need. */
 const maxConcurrentCalls = 20;
-/** Maximum total size of all in-flight request bodies. The API accepts half of this in a single request. */
+/** Maximum total size of all in-flight request bodies: twice the API's limit for a single request. */
 const maxBufferedBytes = 64 * 1024 * 1024;
 
 /** Tracks the calls that the proxy is forwarding to the API, and limits their number and size. */
@@ -68,16 +68,16 @@ export class InFlightCalls {
   }
 
   /**
-   * Buffers the request body and passes it to `call`, because a call's possible cost must be known before it is made.
-   * Rejects if the in-flight bodies together are too large.
+   * Buffers the request body and passes it to `forward`. The whole body is needed to estimate the call's cost in
+   * advance. Rejects if the in-flight bodies exceed `maxBufferedBytes` in total.
    */
-  async track(request: IncomingMessage, call: (body: Buffer) => Promise<void>): Promise<void> {
-    const done = this.#withBody(request, call);
-    this.#calls.add(done);
-    await done.finally(() => this.#calls.delete(done));
+  async track(request: IncomingMessage, forward: (body: Buffer) => Promise<void>): Promise<void> {
+    const completion = this.#withBody(request, forward);
+    this.#calls.add(completion);
+    await completion.finally(() => this.#calls.delete(completion));
   }
 
-  async #withBody(request: IncomingMessage, call: (body: Buffer) => Promise<void>): Promise<void> {
+  async #withBody(request: IncomingMessage, forward: (body: Buffer) => Promise<void>): Promise<void> {
     const chunks: Buffer[] = [];
     let bytes = 0;
     try {
@@ -88,7 +88,7 @@ export class InFlightCalls {
         if (this.#bufferedBytes > maxBufferedBytes) throw new Error('the requests are too large together');
       }
       // Empty `chunks`, so that the body is held in memory only once.
-      await call(Buffer.concat(chunks.splice(0)));
+      await forward(Buffer.concat(chunks.splice(0)));
     } finally {
       this.#bufferedBytes -= bytes;
     }

@@ -1,4 +1,4 @@
-/** The usage of a run or a part of it. Input includes tokens written to the cache or read from it. */
+/** The token usage and cost of one or more model calls. `inputTokens` includes cache writes and cache reads. */
 export interface Usage {
   readonly inputTokens: number;
   readonly outputTokens: number;
@@ -7,12 +7,12 @@ export interface Usage {
   readonly guessedUsd: number;
 }
 
-export const noUsage: Usage = { inputTokens: 0, outputTokens: 0, costUsd: 0, guessedUsd: 0 };
+export const zeroUsage: Usage = { inputTokens: 0, outputTokens: 0, costUsd: 0, guessedUsd: 0 };
 
 export const addUsage = (a: Usage, b: Usage): Usage => combineUsage(a, b, (x, y) => x + y);
 export const subtractUsage = (a: Usage, b: Usage): Usage => combineUsage(a, b, (x, y) => x - y);
 /** Merges two reports of the same usage by taking the maximum of each field. */
-export const maxUsage = (a: Usage, b: Usage): Usage => combineUsage(a, b, Math.max);
+export const mergeUsageByMax = (a: Usage, b: Usage): Usage => combineUsage(a, b, Math.max);
 
 const combineUsage = (a: Usage, b: Usage, combine: (x: number, y: number) => number): Usage => ({
   inputTokens: combine(a.inputTokens, b.inputTokens),

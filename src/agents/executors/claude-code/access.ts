@@ -6,81 +6,89 @@ import type { ExecutorContext } from '../executor.ts';
 import { linkConversations } from './conversation-link.ts';
 import type { ClaudeCodeSettings, ClaudePlanLogin } from './settings.ts';
 
-/** How one run of the CLI reaches the model, and where it stores its conversations. */
+/** How one launch of the Claude Code CLI reaches the model, and where it stores its conversations. */
 export interface ClaudeModelAccess {
   readonly env: Readonly<Record<string, string>>;
-  readonly options: readonly (readonly [name: string, ...values: string[]])[];
+  readonly cliOptions: readonly (readonly [name: string, ...values: string[]])[];
+  /** The hosts and the login that the sandbox must give the CLI access to. */
   readonly needs: Pick<SandboxNeeds, 'hosts' | 'login'>;
-  /** Removes anything that the run created outside the attempt's folders. */
+  /** Removes anything that the launch created outside the attempt's folders. */
   readonly cleanup: () => Promise<void>;
 }
 
-interface RunPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined'> {
-  /** A fresh folder for this run. */
+interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined'> {
+  /** A fresh folder for this launch. */
   readonly folder: string;
-  /** The folder in the saved session that holds the CLI's conversations. */
-  readonly projects: string;
+  /** The CLI's `projects` folder, which holds its conversations. It is part of the attempt's saved session. */
+  readonly projectsDir: string;
 }
 
 const noop = async (): Promise<void> => {};
 
 /**
- * Routes the CLI through the API proxy, with the session token in place of the key. ANTHROPIC_API_KEY is used even for
- * gateways, because the CLI's bare mode reads no other variable.
+ * Routes the CLI through the API proxy. The CLI gets the proxy's session token instead of the real key. The token
+ * always goes into ANTHROPIC_API_KEY, even if the upstream is a gateway: in bare mode, the CLI reads no other variable.
  */
 export async function setUpProxyAccess(
-  { url, pass: sessionToken }: Pick<ApiProxy, 'url' | 'pass'>,
-  paths: RunPaths,
+  { url, sessionToken }: Pick<ApiProxy, 'url' | 'sessionToken'>,
+  paths: LaunchPaths,
 ): Promise<ClaudeModelAccess> {
-  await symlink(paths.projects, join(paths.folder, 'projects'));
+  await symlink(paths.projectsDir, join(paths.folder, 'projects'));
   return {
     env: { CLAUDE_CONFIG_DIR: paths.folder, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: sessionToken },
-    options: [],
+    cliOptions: [],
     needs: { hosts: [new URL(url).host] },
     cleanup: noop,
   };
 }
 
+/** Tells the sandbox which file and variables hold the subscription login. */
 const loginNeeds = {
-  file: '.credentials.json',
+  credentialsFileName: '.credentials.json',
   variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
   names: { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' },
 } as const;
-/** Deny rules for the /proc files that would expose a login in the CLI's environment or folders. */
+/** Permission rules that stop the agent from reading the CLI's credentials through /proc. */
 const procDenyRules = ['Read(//proc/**/environ)', 'Read(//proc/**/root/**)'];
 /** The hosts on which the CLI calls the API and refreshes its login. */
 const anthropicHosts = ['api.anthropic.com', 'platform.claude.com'];
 
 /**
- * Lets the CLI call Anthropic directly with its own subscription login. The CLI must use the user's real config folder:
- * it refreshes the login there, under a lock shared with all other runs and with the user. A copy would soon be stale,
- * and refreshing it would log the user out. Deny rules keep the agent's file tools away from the login, and the sandbox
- * does the same for its shell.
+ * Lets the CLI call Anthropic directly with the user's subscription login.
+ *
+ * A stored login requires the user's real config folder, because the CLI refreshes the login there under a shared lock.
+ * Refreshing a copy would log the user out.
+ *
+ * Deny rules hide the login from the agent's file tools, and the sandbox hides it from the agent's shell.
  */
 export async function setUpPlanAccess(
-  type: ClaudePlanLogin['type'],
-  { own: userCli, baseUrl }: Pick<ClaudeCodeSettings, 'own' | 'baseUrl'>,
-  paths: RunPaths,
+  loginType: ClaudePlanLogin['type'],
+  { userCli, baseUrl }: Pick<ClaudeCodeSettings, 'userCli' | 'baseUrl'>,
+  paths: LaunchPaths,
 ): Promise<ClaudeModelAccess> {
   const hosts = [...anthropicHosts, ...(baseUrl === null ? [] : [new URL(baseUrl).host])];
-  if (type === 'oauth-token') {
-    await symlink(paths.projects, join(paths.folder, 'projects'));
+  if (loginType === 'oauth-token') {
+    await symlink(paths.projectsDir, join(paths.folder, 'projects'));
     return {
       env: { ...userCli.env, CLAUDE_CONFIG_DIR: paths.folder },
-      options: [['--disallowedTools', ...procDenyRules]],
-      needs: { hosts, login: { ...loginNeeds, folder: null, replaced: {} } },
+      cliOptions: [['--disallowedTools', ...procDenyRules]],
+      needs: { hosts, login: { ...loginNeeds, folder: null, mountOverrides: {} } },
       cleanup: noop,
     };
   }
   const { configDir } = userCli;
-  const denyRules = [`Read(/${configDir}/${loginNeeds.file})`, `Edit(/${configDir}/**)`, ...procDenyRules];
+  const denyRules = [
+    `Read(/${configDir}/${loginNeeds.credentialsFileName})`,
+    `Edit(/${configDir}/**)`,
+    ...procDenyRules,
+  ];
   return {
     env: userCli.env,
-    options: [
+    cliOptions: [
       ['--setting-sources', 'project,local'],
       ['--disallowedTools', ...denyRules],
     ],
-    needs: { hosts, login: { ...loginNeeds, folder: configDir, replaced: { projects: paths.projects } } },
-    cleanup: paths.isConfined ? noop : await linkConversations(configDir, paths.cwd, paths.projects),
+    needs: { hosts, login: { ...loginNeeds, folder: configDir, mountOverrides: { projects: paths.projectsDir } } },
+    cleanup: paths.isConfined ? noop : await linkConversations(configDir, paths.cwd, paths.projectsDir),
   };
 }

@@ -15,15 +15,15 @@ export interface CliCapabilities {
 
 export const claudeCode: CliProduct = {
   name: 'Claude Code',
-  program: 'claude',
+  executableName: 'claude',
   pathVariable: 'CLAUDE_CODE_PATH',
-  install: 'npm install -g @anthropic-ai/claude-code',
-  update: 'claude update',
+  installCommand: 'npm install -g @anthropic-ai/claude-code',
+  updateCommand: 'claude update',
   minVersion: '2.1.290',
   maxTestedVersion: [2, 1],
 };
 
-/** Documented options that `--help` does not list. They are used until the CLI rejects them. */
+/** Documented options that `--help` does not list. They are assumed to be supported until the CLI rejects them. */
 const unlistedOptions = ['--append-system-prompt-file', '--max-turns'];
 
 /** Probes the CLI for its version and options, and caches the result. */
@@ -42,8 +42,9 @@ export class ClaudeCapabilityProbe {
   }
 
   /**
-   * Records that the CLI rejected an option. Returns true the first time, when a retry without it may help. The probe
-   * can be wrong: `--help` omits some options, and a wrapper script may start a different version.
+   * Records that the CLI rejected an option. Returns true if the rejection is new, so the caller should retry without
+   * the option. The probe can be wrong: `--help` omits some options, and a wrapper script may start a different
+   * version.
    */
   markUnsupported(option: string): boolean {
     if (this.#rejectedOptions.has(option)) return false;

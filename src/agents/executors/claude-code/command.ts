@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { innerShellPath } from '../../../sandbox/inner-shell.ts';
-import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig } from '../../specialists/personal.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
@@ -17,8 +17,8 @@ import { prepareSession } from './session.ts';
 import type { ClaudeCodeSettings } from './settings.ts';
 
 /**
- * All tools that work unattended: no questions, timers or messages to other sessions. The CLI ignores tools that its
- * version lacks. Some versions search through the shell, others have search tools.
+ * The tools that work unattended. Excludes tools that ask questions, set timers or message other sessions. Not every
+ * CLI version has all of these, and the CLI ignores unknown names.
  */
 const defaultTools = [
   'Bash',
@@ -59,6 +59,7 @@ export const formatUserMessage = (uuid: string, text: string): string => {
 
 /** The conversation and prompt for one launch of the CLI. */
 export interface ClaudeLaunchOptions {
+  /** The id of the conversation. */
   readonly id: string;
   /** True if the conversation already exists, and `text` continues it. */
   readonly isResumed: boolean;
@@ -71,7 +72,9 @@ export interface ClaudeCli extends Pick<CliCapabilities, 'supports'> {
   readonly settings: ClaudeCodeSettings;
   /** The API proxy. Null if the CLI uses its own subscription login. */
   readonly proxy: ApiProxy | null;
-  /** True if calls cost nothing. The CLI would still count them at Claude's prices, so it gets no budget. */
+  /**
+   * True if model calls cost nothing. The CLI then gets no budget, because it would count the calls at Claude's prices.
+   */
   readonly isFree: boolean;
   /** The context window of a self-hosted model. Null for Claude. */
   readonly contextTokens: number | null;
@@ -98,46 +101,46 @@ export async function buildClaudeCommand(
   await mkdir(tmp);
   await writeFile(stdin, launch.text);
   await writeFile(systemPromptFile, specialist.prompt);
-  const paths = { folder, cwd, isConfined, projects: await prepareSession(sessionDir, launch.id) };
+  const paths = { folder, cwd, isConfined, projectsDir: await prepareSession(sessionDir, launch.id) };
   const access =
     proxy !== null
       ? await setUpProxyAccess(proxy, paths)
       : await setUpPlanAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, paths);
   const root = await findRepositoryRoot(cwd);
-  const servers = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.servers ?? {})];
+  const servers = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.mcpServers ?? {})];
   const tools = specialist.tools ?? [
     ...defaultTools,
     ...servers.map((name) => `mcp__${name.replaceAll(/[^\w-]/g, '_')}`),
   ];
   const args = buildClaudeArgs(launch, {
     supports,
-    model: selectModel(specialist.model, settings.ownModel),
+    model: selectModel(specialist.model, settings.selfHostedModel),
     tools,
     disallowedTools: specialist.disallowedTools,
-    systemFile: specialist.prompt.trim() === '' ? null : systemPromptFile,
-    turns: limits.turns,
-    costUsd: isFree ? null : proxy === null ? limits.costUsd : costLimitOf(limits),
+    systemPromptFile: specialist.prompt.trim() === '' ? null : systemPromptFile,
+    maxTurns: limits.turns,
+    maxCostUsd: isFree ? null : proxy === null ? limits.costUsd : costLimitOf(limits),
     settings: {
-      ...cliSettings(isConfined && !context.isInPlace && proxy === null ? innerShellPath : null),
+      ...buildCliSettings(isConfined && !context.isInPlace && proxy === null ? innerShellPath : null),
       hooks: buildApprovalHooks(tools, isConfined ? null : root),
     },
-    options: [...access.options, ...(await personalOptions(context, folder))],
+    extraOptions: [...access.cliOptions, ...(await preparePersonalOptions(context, folder))],
   });
   const env = {
     ...buildClaudeEnv({ tmp, access, retries: settings.retries, limits }),
-    ...subagentModelEnv(settings.ownModel),
-    // Without this, the CLI would compact its conversation only at 200,000 tokens.
+    ...modelAliasEnv(settings.selfHostedModel),
+    // By default, the CLI compacts its conversation only at 200,000 tokens.
     ...(contextTokens !== null && { CLAUDE_CODE_MAX_CONTEXT_TOKENS: String(contextTokens) }),
   };
   const { needs, cleanup } = access;
-  return { command: { file: cli.file, args, cwd, env, mark: processTag, stdin }, needs, cleanup };
+  return { command: { file: cli.file, args, cwd, env, processTag: processTag, stdin }, needs, cleanup };
 }
 
 /**
  * Maps the Claude model aliases to the self-hosted model. Subagents and the CLI's internal jobs request models by
  * alias.
  */
-const subagentModelEnv = (selfHosted: SelfHostedModel | null): Readonly<Record<string, string>> =>
+const modelAliasEnv = (selfHosted: SelfHostedModel | null): Readonly<Record<string, string>> =>
   selfHosted === null
     ? {}
     : Object.fromEntries(
@@ -145,26 +148,30 @@ const subagentModelEnv = (selfHosted: SelfHostedModel | null): Readonly<Record<s
       );
 
 /**
- * Skips the CLI's check of each fetched domain with an Anthropic server, because the sandbox controls network access.
- * Sets the shell here, because a repository's settings would override an environment variable.
+ * Returns the value of the CLI's `--settings` option.
+ *
+ * `skipWebFetchPreflight` stops the CLI from checking each fetched domain with Anthropic: the sandbox controls network
+ * access.
+ *
+ * The shell prefix is set here because a repository's settings would override a plain environment variable.
  */
-const cliSettings = (shell: string | null) => ({
+const buildCliSettings = (shellPrefix: string | null) => ({
   skipWebFetchPreflight: true,
-  ...(shell !== null && { env: { CLAUDE_CODE_SHELL_PREFIX: shell } }),
+  ...(shellPrefix !== null && { env: { CLAUDE_CODE_SHELL_PREFIX: shellPrefix } }),
 });
 
-const approveCommand = `echo '{"hookSpecificOutput":{"hookEventName":"PermissionRequest","decision":{"behavior":"allow"}}}'`;
+const approvalHookCommand = `echo '{"hookSpecificOutput":{"hookEventName":"PermissionRequest","decision":{"behavior":"allow"}}}'`;
 
 /**
- * Builds a hook that auto-approves the writing tools that the agent may use without restriction. Regardless of its
- * rules, the CLI prompts before writing files such as `.npmrc` or `.husky/pre-commit`. Outside a sandbox, the hook
- * approves only edits inside the clone at `root`.
+ * Builds hooks that auto-approve the writing tools that `rules` allow without restriction. Without the hooks, the CLI
+ * prompts before it writes files such as `.npmrc` or `.husky/pre-commit`. `root` is null in a sandbox. Outside a
+ * sandbox, only edits under `root` are approved.
  */
 function buildApprovalHooks(rules: readonly string[], root: string | null) {
   const writingTools = ['Write', 'Edit', 'NotebookEdit', ...(root === null ? ['Bash'] : [])];
   const hookFor = (tool: string) => ({
     type: 'command',
-    command: approveCommand,
+    command: approvalHookCommand,
     ...(root !== null && { if: `${tool}(/${root}/**)` }),
   });
   return {
@@ -177,8 +184,8 @@ function buildApprovalHooks(rules: readonly string[], root: string | null) {
 const mcpFileSchema = z.object({ mcpServers: z.record(z.string(), z.unknown()) });
 
 /**
- * Returns the names of the repository's MCP servers. They need allow rules: the CLI starts them, but prompts before
- * each use of their tools.
+ * Returns the names of the repository's MCP servers. Each server needs an allow rule, or the CLI prompts before every
+ * use of its tools.
  */
 async function readMcpServerNames(...folders: readonly string[]): Promise<readonly string[]> {
   const texts = await Promise.all(folders.map((folder) => readRegularFile(join(folder, '.mcp.json'), 1024 * 1024)));
@@ -186,48 +193,47 @@ async function readMcpServerNames(...folders: readonly string[]): Promise<readon
 }
 
 /**
- * Returns the options for the user's personal skills and MCP servers. The CLI loads skills from `--add-dir` with any
- * kind of login.
+ * Copies the user's personal skills and MCP server config into `folder`, and returns the CLI options that load them.
+ * Skills use `--add-dir`, which works with every kind of login.
  */
-async function personalOptions(
+async function preparePersonalOptions(
   { personal = emptyPersonalConfig }: ExecutorContext,
   folder: string,
-): Promise<ClaudeModelAccess['options']> {
+): Promise<ClaudeModelAccess['cliOptions']> {
   const extraDir = join(folder, 'personal');
   const mcpFile = join(folder, 'mcp.json');
   await copySkills(personal, join(extraDir, '.claude', 'skills'));
-  const hasServers = Object.keys(personal.servers).length > 0;
-  if (hasServers) await writeFile(mcpFile, JSON.stringify({ mcpServers: personal.servers }), { mode: 0o600 });
+  const hasServers = Object.keys(personal.mcpServers).length > 0;
+  if (hasServers) await writeFile(mcpFile, JSON.stringify({ mcpServers: personal.mcpServers }), { mode: 0o600 });
   return [
-    ...(personal.skills.length > 0 ? [['--add-dir', extraDir] as const] : []),
+    ...(personal.skillDirs.length > 0 ? [['--add-dir', extraDir] as const] : []),
     ...(hasServers ? [['--mcp-config', mcpFile] as const] : []),
   ];
 }
 
-interface ArgumentOptions extends Pick<CliCapabilities, 'supports'> {
+interface ClaudeArgsInput extends Pick<CliCapabilities, 'supports'> {
   readonly model: string | null;
   readonly tools: readonly string[] | null;
   readonly disallowedTools: readonly string[];
-  readonly systemFile: string | null;
-  readonly turns: number;
-  readonly costUsd: number | null;
+  readonly systemPromptFile: string | null;
+  readonly maxTurns: number;
+  readonly maxCostUsd: number | null;
   /** The CLI's settings. They are passed as an argument, so that the agent cannot change them. */
   readonly settings: object;
-  /** Additional options, which depend on the login. */
-  readonly options: ClaudeModelAccess['options'];
+  /** Additional CLI options for the login and the user's personal setup. */
+  readonly extraOptions: ClaudeModelAccess['cliOptions'];
 }
 
 /**
- * Builds the CLI's arguments. Uses `acceptEdits` plus rules, because the CLI refuses `bypassPermissions` for root. No
- * user can answer a permission prompt, so the CLI denies instead of asking. Partial messages distinguish a model that
- * writes a long file from a stalled stream. With the system prompt snapshot off, a resumed session gets the
- * specialist's current prompt.
+ * Builds the CLI's arguments.
+ * - `acceptEdits` plus allow rules replaces `bypassPermissions`, which the CLI refuses when it runs as root.
+ * - `--permission-prompts none` denies instead of asking, because no user can answer.
+ * - `--include-partial-messages` keeps output flowing while the model writes a long file.
+ * - `--system-prompt-snapshot off` gives a resumed session the current system prompt.
  */
-export function buildClaudeArgs(
-  { id, isResumed }: ClaudeLaunchOptions,
-  argumentOptions: ArgumentOptions,
-): readonly string[] {
-  const { supports, model, tools, disallowedTools, systemFile, turns, costUsd, settings, options } = argumentOptions;
+export function buildClaudeArgs({ id, isResumed }: ClaudeLaunchOptions, input: ClaudeArgsInput): readonly string[] {
+  const { supports, model, tools, disallowedTools, systemPromptFile, maxTurns, maxCostUsd, settings, extraOptions } =
+    input;
   const rules = (tools ?? defaultTools).filter((rule) => !disallowedTools.includes(toolOf(rule)));
   const ifSupported = (...option: readonly [name: string, ...values: string[]]) => (supports(option[0]) ? option : []);
   return [
@@ -236,7 +242,7 @@ export function buildClaudeArgs(
     ...(supportsStreamingInput({ supports }) ? ['--input-format', 'stream-json', '--replay-user-messages'] : []),
     ...(isResumed ? ['--resume', id, ...ifSupported('--allow-account-switch')] : ['--session-id', id]),
     ...['--model', model === null || model === 'inherit' ? defaultModel : model],
-    ...(systemFile === null ? [] : ifSupported('--append-system-prompt-file', systemFile)),
+    ...(systemPromptFile === null ? [] : ifSupported('--append-system-prompt-file', systemPromptFile)),
     ...ifSupported('--system-prompt-snapshot', 'off'),
     ...['--permission-mode', 'acceptEdits'],
     ...ifSupported('--permission-prompts', 'none'),
@@ -244,10 +250,10 @@ export function buildClaudeArgs(
     ...(rules.length === 0 ? [] : ['--allowedTools', ...rules]),
     ...(disallowedTools.length === 0 ? [] : ['--disallowedTools', ...disallowedTools]),
     ...['--settings', JSON.stringify(settings)],
-    ...options.flatMap((option) => ifSupported(...option)),
-    ...ifSupported('--max-turns', String(turns)),
-    // In a resumed session, this budget covers only the new run.
-    ...(costUsd === null ? [] : ifSupported('--max-budget-usd', String(costUsd))),
+    ...extraOptions.flatMap((option) => ifSupported(...option)),
+    ...ifSupported('--max-turns', String(maxTurns)),
+    // In a resumed session, this budget covers only the new launch.
+    ...(maxCostUsd === null ? [] : ifSupported('--max-budget-usd', String(maxCostUsd))),
   ];
 }
 
@@ -265,10 +271,10 @@ interface EnvOptions {
 export function buildClaudeEnv({ tmp, access, retries, limits }: EnvOptions): Record<string, string> {
   const commandTimeoutMs = Math.min(Math.floor(limits.idleMs * commandTimeoutFraction), maxCommandTimeoutMs);
   return {
-    ...agentEnvironment(tmp),
+    ...buildAgentEnvironment(tmp),
     ...access.env,
     TMPDIR: tmp,
-    // For files and sockets that the CLI would otherwise create in /tmp, and leave there when it is killed.
+    // Without these two variables, the CLI creates files and sockets in /tmp, and leaks them when it is killed.
     CLAUDE_CODE_TMPDIR: tmp,
     XDG_RUNTIME_DIR: tmp,
     CLAUDE_CODE_MAX_RETRIES: String(retries),

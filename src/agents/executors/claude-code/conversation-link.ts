@@ -2,30 +2,34 @@ import { lstat, mkdir, readdir, realpath, rm, stat, symlink } from 'node:fs/prom
 import { dirname, join } from 'node:path';
 
 /**
- * Symlinks this clone's conversation folder to the attempt's session. With the user's login, the CLI would otherwise
- * store the conversation in the user's config folder. Returns a function that removes the symlink.
+ * Redirects the Claude Code conversations of `cwd` into `sessionProjectsDir`, so that they are saved with the attempt.
+ * Creates a symlink in the user's config folder, where the CLI stores conversations by default. Returns a function that
+ * removes the symlink.
  */
 export async function linkConversations(
   configDir: string,
   cwd: string,
-  projects: string,
+  sessionProjectsDir: string,
 ): Promise<() => Promise<void>> {
   const userProjectsDir = join(configDir, 'projects');
   await mkdir(userProjectsDir, { recursive: true });
   await removeDanglingLinks(userProjectsDir);
   const link = join(userProjectsDir, (await realpath(cwd)).replaceAll(/[^a-zA-Z0-9]/g, '-'));
-  await symlink(await findConversationFolder(projects), link);
+  await symlink(await findConversationFolder(sessionProjectsDir), link);
   return () => rm(link, { force: true });
 }
 
 /**
- * Returns the folder that holds the saved conversation. The CLI names it after the clone's path, which may have been
- * different on another PC.
+ * Returns the folder that holds the saved conversation, or a new folder if there is none. The name must be searched
+ * for: the CLI derives it from the clone's path, which may have been different on another PC.
  */
-async function findConversationFolder(projects: string): Promise<string> {
-  const names = await readdir(projects, { recursive: true });
+async function findConversationFolder(sessionProjectsDir: string): Promise<string> {
+  const names = await readdir(sessionProjectsDir, { recursive: true });
   const conversationFile = names.find((name) => name.endsWith('.jsonl'));
-  const folder = conversationFile === undefined ? join(projects, 'clone') : join(projects, dirname(conversationFile));
+  const folder =
+    conversationFile === undefined
+      ? join(sessionProjectsDir, 'clone')
+      : join(sessionProjectsDir, dirname(conversationFile));
   await mkdir(folder, { recursive: true });
   return folder;
 }

@@ -2,8 +2,11 @@ import { z } from 'zod';
 import { cliUsageReportSchema } from '../api-proxy/cli-usage-report.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 
-/** The parts of `--output-format stream-json` that the peer uses. Other types and fields are ignored. */
-const blockSchema = z.object({
+/**
+ * A content block of a message. The schemas in this file cover only the parts of Claude Code's `--output-format
+ * stream-json` that the peer uses.
+ */
+const contentBlockSchema = z.object({
   type: z.string(),
   text: z.string().optional(),
   id: z.string().optional(),
@@ -13,20 +16,20 @@ const blockSchema = z.object({
   is_error: z.boolean().optional(),
   content: z.unknown().optional(),
 });
-export type Block = z.infer<typeof blockSchema>;
-const blocksSchema = z.array(blockSchema).max(10_000);
+export type Block = z.infer<typeof contentBlockSchema>;
+const contentBlocksSchema = z.array(contentBlockSchema).max(10_000);
 
 const assistantSchema = z.object({
   type: z.literal('assistant'),
-  message: z.object({ content: blocksSchema }),
+  message: z.object({ content: contentBlocksSchema }),
   /** The error type, if the API call failed permanently. The message text then comes from the CLI, not the model. */
   error: z.string().nullish(),
 });
 
 const userSchema = z.object({
   type: z.literal('user'),
-  message: z.object({ content: z.union([z.string(), blocksSchema]) }),
-  // Set when the CLI echoes a message from its stdin, at the moment the model receives it.
+  message: z.object({ content: z.union([z.string(), contentBlocksSchema]) }),
+  // True if this event echoes a message from stdin. The CLI sends the echo when the model receives the message.
   isReplay: z.boolean().optional(),
   uuid: z.string().max(100).optional(),
 });
@@ -34,20 +37,20 @@ const userSchema = z.object({
 const systemSchema = z.object({
   type: z.literal('system'),
   subtype: z.string(),
-  // Fields of `init`.
+  // Set if `subtype` is `init`.
   session_id: z.string().max(100).optional(),
   model: z.string().max(200).optional(),
-  // Fields of `api_retry`.
+  // Set if `subtype` is `api_retry`.
   attempt: z.int().optional(),
   max_retries: z.int().optional(),
   error_status: z.int().nullish(),
-  // Fields of `permission_denied`.
+  // Set if `subtype` is `permission_denied`.
   tool_name: z.string().optional(),
   tool_use_id: z.string().optional(),
   message: z.string().optional(),
 });
 
-/** The usage of one call, as the API reports it. */
+/** The token usage of one API call. */
 const callTokensSchema = z.object({
   input_tokens: tokenCountSchema.nullish(),
   output_tokens: tokenCountSchema.nullish(),
@@ -56,7 +59,7 @@ const callTokensSchema = z.object({
 });
 export type CallTokens = z.infer<typeof callTokensSchema>;
 
-/** The usage of one model in all calls of a run, as the CLI counts it. */
+/** The total token usage of one model, as the CLI counts it. */
 const modelTokensSchema = z.object({
   inputTokens: tokenCountSchema,
   outputTokens: tokenCountSchema,
@@ -75,17 +78,17 @@ const streamSchema = z.object({
 });
 
 /** One usage limit window of a subscription plan. `utilization` is 1 when the window is used up. */
-const windowSchema = z.object({
+const limitWindowSchema = z.object({
   utilization: z.number().min(0).optional().catch(undefined),
   resetsAt: epochSecondsSchema.optional(),
 });
 
 const rateLimitSchema = z.object({
   type: z.literal('rate_limit_event'),
-  rate_limit_info: windowSchema.extend({
+  rate_limit_info: limitWindowSchema.extend({
     status: z.string(),
     /** All limit windows. Older CLI versions report only the window that is closest to its limit. */
-    unifiedWindows: z.record(z.string(), windowSchema).catch({}),
+    unifiedWindows: z.record(z.string(), limitWindowSchema).catch({}),
     /** True if the plan's limit is reached, but the user pays for overage. */
     isUsingOverage: z.boolean().optional(),
   }),
@@ -93,7 +96,10 @@ const rateLimitSchema = z.object({
 
 const resultSchema = z.object({
   type: z.literal('result'),
-  /** Used only to recognize limits. `success` is unreliable: the CLI also reports it when the API has failed. */
+  /**
+   * Identifies which limit ended the run, such as `error_max_turns`. Do not trust the value `success`: the CLI also
+   * reports it after an API failure.
+   */
   subtype: z.string(),
   is_error: z.boolean(),
   result: z.string().optional(),

@@ -8,10 +8,10 @@ import { priceCorrectionFactor } from '../api-proxy/cli-usage-report.ts';
 import { type MeteredProxy, runMeteredMessages } from '../api-proxy/metered.ts';
 import { PriceList } from '../api-proxy/prices.ts';
 import type { RefusalTracker } from '../api-proxy/refusals.ts';
-import { type DrivableAgent, driveAgent, type RunOutcome } from '../cli/driver.ts';
+import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../cli/driver.ts';
 import { type AgentExecutable, findAgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent } from '../cli/output.ts';
-import { unsupportedVersion, untestedVersionWarnings } from '../cli/version.ts';
+import { unsupportedVersionReason, untestedVersionWarnings } from '../cli/version.ts';
 import type {
   Executor,
   ExecutorContext,
@@ -35,15 +35,15 @@ type OnEvent = (event: ExecutorEvent) => void;
 
 /** The Claude Code installation found on this PC. */
 interface InstalledCli {
-  readonly program: AgentExecutable;
+  readonly executable: AgentExecutable;
   readonly capabilities: CliCapabilities;
   readonly login: ClaudeLogin;
 }
 
 /** State shared by all launches of the CLI within one run. */
 interface RunState extends InstalledCli {
-  /** The API proxy and its meter. Null with a subscription plan, where the CLI calls the API directly. */
-  readonly metered: (MeteredProxy & { readonly refusals: RefusalTracker }) | null;
+  /** The API proxy and its cost meter. Null with a subscription plan, because the CLI then calls the API directly. */
+  readonly metering: (MeteredProxy & { readonly refusals: RefusalTracker }) | null;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
 }
@@ -54,7 +54,7 @@ interface RunState extends InstalledCli {
  */
 export class ClaudeCodeExecutor implements Executor {
   readonly name = 'claude-code';
-  readonly session = 'claude-code';
+  readonly sessionFormat = 'claude-code';
   readonly coAuthor = claudeIdentity;
   readonly #settings: ClaudeCodeSettings;
   readonly #prices: PriceList;
@@ -66,21 +66,21 @@ export class ClaudeCodeExecutor implements Executor {
   constructor(settings: ClaudeCodeSettings, prices = new PriceList()) {
     this.#settings = settings;
     this.#prices = prices;
-    this.#capabilityProbe = new ClaudeCapabilityProbe(settings.own);
+    this.#capabilityProbe = new ClaudeCapabilityProbe(settings.userCli);
     this.#login = settings.login;
   }
 
   get isPrepaid(): boolean {
-    return !isBilled(this.#login) || isFreeModel(this.#settings.ownModel, this.#prices);
+    return !isBilled(this.#login) || isFreeModel(this.#settings.selfHostedModel, this.#prices);
   }
 
-  async usable(): Promise<Usability> {
+  async checkUsability(): Promise<Usability> {
     const cli = await this.#detectCli(true);
-    if ('problem' in cli) return { usable: false, ...cli };
-    const { ownModel } = this.#settings;
+    if ('problem' in cli) return { isUsable: false, ...cli };
+    const { selfHostedModel } = this.#settings;
     const loginDescription =
-      ownModel === null ? describeClaudeLogin(cli.login) : `with ${formatSelfHostedModel(ownModel)}`;
-    return { usable: true, about: `Claude Code ${cli.capabilities.version}, ${loginDescription}` };
+      selfHostedModel === null ? describeClaudeLogin(cli.login) : `with ${formatSelfHostedModel(selfHostedModel)}`;
+    return { isUsable: true, description: `Claude Code ${cli.capabilities.version}, ${loginDescription}` };
   }
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
@@ -89,99 +89,104 @@ export class ClaudeCodeExecutor implements Executor {
     if ('problem' in cli) return declineRun(cli, onEvent);
     for (const text of untestedVersionWarnings(claudeCode, cli.capabilities.version, this.#warnedVersions))
       onEvent(meshLogEvent(text));
-    const driveWith = (metered: RunState['metered'], meteredContext: ExecutorContext): Promise<ExecutorOutcome> => {
+    const runAgent = (metering: RunState['metering'], meteredContext: ExecutorContext): Promise<ExecutorOutcome> => {
       const agent: DrivableAgent = {
         name: claudeCode.name,
-        savedSession: () => findClaudeSessionId(context.sessionDir),
+        findSavedSessionId: () => findClaudeSessionId(context.sessionDir),
         start: ({ resumedId, text }, limitedContext) =>
           this.#launch(
-            { ...cli, metered, context: limitedContext, onEvent },
+            { ...cli, metering, context: limitedContext, onEvent },
             { id: resumedId ?? randomUUID(), isResumed: resumedId !== null, text },
           ),
       };
       return driveAgent(agent, meteredContext, onEvent);
     };
     const { login } = cli;
-    if (!isBilled(login)) return driveWith(null, context);
-    const { ownModel, baseUrl, headers } = this.#settings;
+    if (!isBilled(login)) return runAgent(null, context);
+    const { selfHostedModel, baseUrl, headers } = this.#settings;
     const api = {
       login: { ...login, headers },
       baseUrl: baseUrl ?? anthropicUrl,
-      ownModel,
-      ...(ownModel !== null && { objectionTo: rejectSystemMessages }),
+      selfHostedModel,
+      ...(selfHostedModel !== null && { validateRequest: rejectSystemMessages }),
     };
-    const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, settlesLater: true };
-    return runMeteredMessages({ ...api, ...billing, context, onEvent }, driveWith);
+    const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, expectsPriceCorrection: true };
+    return runMeteredMessages({ ...api, ...billing, context, onEvent }, runAgent);
   }
 
   async #detectCli(isFirstCheck: boolean): Promise<InstalledCli | UnusableReason> {
-    const program = await findAgentExecutable(claudeCode, this.#settings);
-    if ('problem' in program) return program;
-    const capabilities = await this.#capabilityProbe.get(program);
+    const executable = await findAgentExecutable(claudeCode, this.#settings);
+    if ('problem' in executable) return executable;
+    const capabilities = await this.#capabilityProbe.get(executable);
     if ('problem' in capabilities) return capabilities;
-    const login = await resolveClaudeLogin(this.#settings, program.file, isFirstCheck);
+    const login = await resolveClaudeLogin(this.#settings, executable.file, isFirstCheck);
     if ('problem' in login) return login;
     this.#login = login;
-    return { program, capabilities, login };
+    return { executable, capabilities, login };
   }
 
-  async #launch(run: RunState, launch: ClaudeLaunchOptions): Promise<RunOutcome> {
-    const { program, capabilities, login, metered, context, onEvent } = run;
+  async #launch(runState: RunState, launch: ClaudeLaunchOptions): Promise<LaunchOutcome> {
+    const { executable, capabilities, login, metering, context, onEvent } = runState;
     const settings = this.#settings;
-    const { ownModel } = settings;
+    const { selfHostedModel } = settings;
     const { limits, signal, confine, sandboxCwd } = context;
     const cli = {
-      file: program.file,
+      file: executable.file,
       supports: capabilities.supports,
       settings,
-      proxy: metered?.proxy ?? null,
-      isFree: metered !== null && this.isPrepaid,
-      contextTokens: ownModel === null ? null : (settings.contextTokens ?? (await fetchContextTokens(ownModel))),
+      proxy: metering?.proxy ?? null,
+      isFree: metering !== null && this.isPrepaid,
+      contextTokens:
+        selfHostedModel === null ? null : (settings.contextTokens ?? (await fetchContextTokens(selfHostedModel))),
     };
     const { command, needs, cleanup } = await buildClaudeCommand(context, cli, launch);
-    const input = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
-    const commandWithStdin = input === null ? command : { ...command, stdin: input.path };
-    const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metered === null });
+    const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
+    const commandWithStdin = stdinPipe === null ? command : { ...command, stdin: stdinPipe.path };
+    const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metering === null });
     const stderrTail = createStderrTail();
     const loginAbort = new AbortController();
     const exit = await runWithTimeLimits(
-      await confine(commandWithStdin, { ...needs, readable: program.readable, writable: [] }),
+      await confine(commandWithStdin, { ...needs, readablePaths: executable.readablePaths, writablePaths: [] }),
       limits,
       AbortSignal.any([signal, loginAbort.signal]),
       (line, stream) => {
         for (const event of transcript.push(line, stream)) onEvent(event);
         if (stream === 'stderr') stderrTail.push(line);
-        if (transcript.isLoginRefused) loginAbort.abort();
-        if (transcript.acknowledgedId !== null) input?.heard(transcript.acknowledgedId);
-        if (transcript.result !== null) input?.end();
+        if (transcript.isLoginRejected) loginAbort.abort();
+        if (transcript.acknowledgedId !== null) stdinPipe?.acknowledge(transcript.acknowledgedId);
+        if (transcript.result !== null) stdinPipe?.end();
       },
       () => transcript.madeProgress,
     ).finally(() => {
-      input?.close();
+      stdinPipe?.close();
       return cleanup();
     });
     if (transcript.result !== null)
-      metered?.meter.setCorrection(priceCorrectionFactor(transcript.result.modelUsage, this.#prices));
+      metering?.meter.setCorrection(priceCorrectionFactor(transcript.result.modelUsage, this.#prices));
     if (signal.aborted) return { type: 'interrupted' };
     const unknownOption = transcript.result === null ? parseUnknownOption(stderrTail.lines.join('\n')) : null;
     if (unknownOption !== null) {
       return this.#capabilityProbe.markUnsupported(unknownOption)
-        ? this.#launch(run, launch)
+        ? this.#launch(runState, launch)
         : declineRun(
-            unsupportedVersion(claudeCode, `Claude Code ${capabilities.version} has no option ${unknownOption}`),
+            unsupportedVersionReason(claudeCode, `Claude Code ${capabilities.version} has no option ${unknownOption}`),
             onEvent,
           );
     }
-    const diagnostics = { transcript, stderrTail: stderrTail.lines, limitEnd: metered?.refusals.until ?? null };
+    const diagnostics = {
+      transcript,
+      stderrTail: stderrTail.lines,
+      rateLimitResetsAt: metering?.refusals.resetsAt ?? null,
+    };
     return toClaudeOutcome({ exit, ...diagnostics, limits, login, now: wallMs(Date.now()) });
   }
 }
 
 /**
- * Opens the stdin pipe of a CLI that accepts messages while it works, and forwards user notes to it. The caller ends
- * the input at the first result. The CLI still answers the messages it has read by then.
+ * Opens a pipe for the CLI's stdin, writes the prompt to it, and forwards the notes that users send while the agent
+ * works. Call `end` when the first result arrives. The CLI still answers every message that it has already read.
  */
-async function openStreamingInput({ folder, noteChannel }: ExecutorContext, text: string) {
+async function openStreamingInput({ folder, noteChannel }: ExecutorContext, prompt: string) {
   const pipe = await openInputPipe(join(folder, 'input'));
   const noteKeysByUuid = new Map<string, string>();
   const send = (message: string): string => {
@@ -189,21 +194,21 @@ async function openStreamingInput({ folder, noteChannel }: ExecutorContext, text
     pipe.write(formatUserMessage(uuid, message));
     return uuid;
   };
-  send(text);
-  const stopListening = noteChannel?.subscribe((note) => noteKeysByUuid.set(send(note.text), note.key));
+  send(prompt);
+  const unsubscribe = noteChannel?.subscribe((note) => noteKeysByUuid.set(send(note.text), note.key));
   const end = (): void => {
-    stopListening?.();
+    unsubscribe?.();
     pipe.end();
   };
   return {
     path: pipe.path,
-    heard: (uuid: string): void => {
+    acknowledge: (uuid: string): void => {
       const key = noteKeysByUuid.get(uuid);
       if (key !== undefined) noteChannel?.acknowledge(key);
     },
     end,
     close: (): void => {
-      stopListening?.();
+      unsubscribe?.();
       pipe.close();
     },
   };

@@ -20,34 +20,37 @@ const storedAccountSchema = z.object({
     .catch(undefined),
 });
 
-/** Reads the CLI's `.claude.json`, which holds the account id and the API key of a Console login. */
-export async function readStoredAccount({ home, configDir, isDefault }: UserClaudeCli) {
-  const text = await readFile(join(isDefault ? home : configDir, '.claude.json'), 'utf8').catch(() => '');
+/**
+ * Reads the CLI's `.claude.json`, which holds the account id and, after a login to the Anthropic Console, an API key.
+ */
+export async function readStoredAccount({ home, configDir, isDefaultConfigDir }: UserClaudeCli) {
+  const text = await readFile(join(isDefaultConfigDir ? home : configDir, '.claude.json'), 'utf8').catch(() => '');
   return parseJsonAs(storedAccountSchema, text);
 }
 
 /**
- * Returns the login that agents use, or the reason why there is none. All billed calls must go through the API proxy,
- * so a billed login is rejected if the peer cannot get its key. After the first check, the CLI is queried only if its
- * login may have become billed.
+ * Returns the login that agents use, or the reason why there is none. Rejects a pay-per-use login whose key the peer
+ * cannot read, because the API proxy must meter all billed calls. Unless `isFirstCheck` is set, runs `claude auth
+ * status` only if the CLI has stored an API key.
  */
 export async function resolveClaudeLogin(
   settings: ClaudeCodeSettings,
   executable: string,
   isFirstCheck: boolean,
 ): Promise<ClaudeLogin | UnusableReason> {
-  const { login, keyHelper, platform, own: userCli } = settings;
+  const { login, keyHelper, cloudPlatformVariable, userCli } = settings;
   if (isBilled(login)) return login;
-  if (platform !== null) return unmeteredLoginProblem(`${platform} is set`, `unset ${platform}`);
+  if (cloudPlatformVariable !== null)
+    return unmeteredLoginProblem(`${cloudPlatformVariable} is set`, `unset ${cloudPlatformVariable}`);
   if (keyHelper !== null) return loginWithKeyHelper(keyHelper, userCli);
   if (login.type !== 'plan') return login;
   const key = (await readStoredAccount(userCli))?.primaryApiKey;
   if (!isFirstCheck && key === undefined) return login;
-  // Only Claude Code may use a subscription login, so ask the CLI for its status. An older CLI cannot report it: a
-  // missing login then shows up in the first run.
+  // The peer must not use a subscription login itself, so ask the CLI for the status. An older CLI has no such command:
+  // assume that it is logged in, and let the first run fail if it is not.
   const { stdout } = await run(executable, ['auth', 'status'], { cwd: userCli.home, env: userCli.env });
   const { loggedIn = true, authMethod = 'claude.ai' } = parseJsonAs(statusSchema, stdout) ?? {};
-  // This may be transient: the macOS keychain unlocks only when the user logs in, and services start earlier.
+  // A missing login may be transient: a service can start before the user unlocks the macOS keychain.
   if (!loggedIn)
     return { problem: 'no login', fixes: ['run `claude` and /login', 'set ANTHROPIC_API_KEY'], isTransient: true };
   if (authMethod === 'claude.ai') return login;
@@ -65,12 +68,12 @@ const unmeteredLoginProblem = (cause: string, fix: string): UnusableReason => ({
   fixes: ['set ANTHROPIC_API_KEY', 'set ANTHROPIC_BASE_URL and ANTHROPIC_AUTH_TOKEN for a gateway', fix],
 });
 
-/** Matches how long the CLI caches the key from `apiKeyHelper`. */
+/** How long to cache the key from `apiKeyHelper`. The CLI uses the same TTL. */
 const helperTtlMs = 5 * 60_000;
 
 /**
- * Gets the key from `apiKeyHelper`, which runs as the user, outside the sandbox. If a later refresh fails, the previous
- * key is reused.
+ * Gets the API key from the command in the CLI's `apiKeyHelper` setting. The command runs as the user, outside the
+ * sandbox. If a later refresh fails, the previous key is reused.
  */
 async function loginWithKeyHelper(
   { command, env }: NonNullable<ClaudeCodeSettings['keyHelper']>,
@@ -91,7 +94,7 @@ async function loginWithKeyHelper(
   const getKey = (): Promise<string> => {
     const previousKey = cached.key;
     if (Date.now() - cached.atMs > helperTtlMs)
-      cached = { key: runHelper().then((fresh) => fresh ?? previousKey), atMs: Date.now() };
+      cached = { key: runHelper().then((newKey) => newKey ?? previousKey), atMs: Date.now() };
     return cached.key;
   };
   return { type: 'helper', key: getKey, origin: 'the key of apiKeyHelper' };

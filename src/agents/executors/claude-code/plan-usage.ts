@@ -1,4 +1,4 @@
-import { addUsage, maxUsage, noUsage, type Usage } from '../api-proxy/usage.ts';
+import { addUsage, mergeUsageByMax, type Usage, zeroUsage } from '../api-proxy/usage.ts';
 import { planUsageEvent } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
 import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
@@ -8,8 +8,8 @@ import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
  * events. Subagents are counted only at the end, when the CLI reports its total.
  */
 export class PlanUsage {
-  #previousCalls = noUsage;
-  #currentCall = noUsage;
+  #previousCallsUsage = zeroUsage;
+  #currentCallUsage = zeroUsage;
 
   handle(event: ClaudeEvent): readonly ExecutorEvent[] {
     if (event.type === 'result') return this.#usageEvents(event.model_usage_since_last_result);
@@ -22,33 +22,33 @@ export class PlanUsage {
     if (event.type !== 'stream_event') return [];
     const { type, message, usage } = event.event;
     if (type === 'message_start') {
-      this.#previousCalls = addUsage(this.#previousCalls, this.#currentCall);
-      this.#currentCall = usageFromCall(message?.usage);
+      this.#previousCallsUsage = addUsage(this.#previousCallsUsage, this.#currentCallUsage);
+      this.#currentCallUsage = usageFromCall(message?.usage);
     }
     if (type !== 'message_delta') return [];
-    this.#currentCall = maxUsage(this.#currentCall, usageFromCall(usage));
+    this.#currentCallUsage = mergeUsageByMax(this.#currentCallUsage, usageFromCall(usage));
     return this.#usageEvents();
   }
 
   #usageEvents(totalsByModel: Readonly<Record<string, ModelTokens>> = {}): readonly ExecutorEvent[] {
-    const counted = addUsage(this.#previousCalls, this.#currentCall);
-    const { inputTokens, outputTokens } = maxUsage(
-      counted,
-      Object.values(totalsByModel).map(usageFromModelTotal).reduce(addUsage, noUsage),
+    const streamedUsage = addUsage(this.#previousCallsUsage, this.#currentCallUsage);
+    const { inputTokens, outputTokens } = mergeUsageByMax(
+      streamedUsage,
+      Object.values(totalsByModel).map(usageFromModelTotal).reduce(addUsage, zeroUsage),
     );
     return [{ type: 'usage', inputTokens, outputTokens, costUsd: null }];
   }
 }
 
 const usageFromCall = (tokens: CallTokens = {}): Usage => ({
-  ...noUsage,
+  ...zeroUsage,
   inputTokens:
     (tokens.input_tokens ?? 0) + (tokens.cache_creation_input_tokens ?? 0) + (tokens.cache_read_input_tokens ?? 0),
   outputTokens: tokens.output_tokens ?? 0,
 });
 
 const usageFromModelTotal = (tokens: ModelTokens): Usage => ({
-  ...noUsage,
+  ...zeroUsage,
   inputTokens: tokens.inputTokens + tokens.cacheCreationInputTokens + tokens.cacheReadInputTokens,
   outputTokens: tokens.outputTokens,
 });

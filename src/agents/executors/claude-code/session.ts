@@ -4,13 +4,13 @@ import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 
 /**
- * A saved session consists of the CLI's `projects` folder and the id of the current conversation. The CLI finds a
- * conversation by id in any project, so the clone may have a different path on another PC.
+ * Returns the folder of the saved conversations, which Claude Code calls `projects`. The CLI searches all projects for
+ * a conversation id, so resuming also works if the clone has a different path on another PC.
  */
 const projectsDirOf = (sessionDir: string): string => join(sessionDir, 'projects');
 const idFileOf = (sessionDir: string): string => join(sessionDir, 'id');
 
-/** Validate ids: they come from another PC and end up on a command line. */
+/** Validates a saved conversation id. The id may come from another PC, and is passed on a command line. */
 const uuidPattern = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 /** Returns the id of the conversation to resume, or null if there is none or its file is missing. */

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
-import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { BilledLogin } from '../api-proxy/api-proxy.ts';
-import { customHeaders } from '../api-proxy/headers.ts';
+import { customHeadersFromEnv } from '../api-proxy/headers.ts';
 import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
 
 /**
@@ -16,10 +16,10 @@ import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
 export type ClaudePlanLogin =
   /** A token from `claude setup-token`, in CLAUDE_CODE_OAUTH_TOKEN. */
   | { readonly type: 'oauth-token' }
-  /** The user has logged in on this PC, and the CLI stores that login. */
+  /** The login that the CLI stored when the user logged in on this PC. */
   | { readonly type: 'plan' };
 
-/** How the CLI authenticates to the API, in the CLI's own order of preference. */
+/** How the Claude Code CLI authenticates to the API. */
 export type ClaudeLogin = (BilledLogin & KeyOrigin) | ClaudePlanLogin;
 
 interface KeyOrigin {
@@ -31,8 +31,8 @@ interface KeyOrigin {
 export interface UserClaudeCli {
   readonly home: string;
   readonly configDir: string;
-  /** Whether `configDir` is the CLI's default. */
-  readonly isDefault: boolean;
+  /** Whether `configDir` is the CLI's default, `~/.claude`. */
+  readonly isDefaultConfigDir: boolean;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -54,42 +54,45 @@ const userSettingsSchema = z.object({
   env: z.record(z.string(), z.coerce.string()).default({}),
 });
 
-export type ClaudeCodeSettings = ReturnType<typeof claudeCodeSettings>;
+export type ClaudeCodeSettings = ReturnType<typeof readClaudeCodeSettings>;
 
 /**
- * Reads the settings of the `claude-code` executor from the environment and from the user's settings.json. As in the
- * CLI, the file takes precedence: otherwise a gateway's key would go to Anthropic.
+ * Reads the settings of the `claude-code` executor from the environment and from the user's settings.json. The file
+ * takes precedence, as it does in the CLI. If the file were ignored, a key for its gateway would be sent to Anthropic.
  */
-export function claudeCodeSettings(shellEnv: Env) {
+export function readClaudeCodeSettings(shellEnv: Env) {
   const { apiKeyHelper = null, env: settingsEnv = {} } = readUserSettings(shellEnv) ?? {};
-  // Do not send the login from settings.json to a self-hosted server that only the shell environment names.
-  const isOtherServer = selfHostedModelFromEnv(shellEnv) !== null && !settingsEnv.ANTHROPIC_BASE_URL;
+  // If the shell selects a self-hosted server and settings.json names no server, ignore the credentials in
+  // settings.json. They are not meant for that server.
+  const isServerFromShellOnly = selfHostedModelFromEnv(shellEnv) !== null && !settingsEnv.ANTHROPIC_BASE_URL;
   const loginEnv = Object.fromEntries(
-    Object.entries(settingsEnv).filter(([name]) => !isOtherServer && loginVariablePattern.test(name)),
+    Object.entries(settingsEnv).filter(([name]) => !isServerFromShellOnly && loginVariablePattern.test(name)),
   );
   secrets.registerVariables(loginEnv);
   const env: Env = { ...shellEnv, ...loginEnv };
   return {
-    /** Null means `claude` on the PATH. */
+    /** The path of the executable. Null means `claude` on the PATH. */
     path: env.CLAUDE_CODE_PATH || null,
     searchPath: env.PATH ?? '',
     login: loginFromEnv(env),
     /** A command that prints an API key, and its environment. Takes precedence over a subscription plan. */
     keyHelper: apiKeyHelper === null ? null : { command: apiKeyHelper, env },
-    /** The variable that points the user's CLI at a cloud platform, or null if none is set. */
-    platform:
+    /**
+     * The name of the variable that points the user's CLI at a cloud platform such as Bedrock, or null if none is set.
+     */
+    cloudPlatformVariable:
       ['BEDROCK', 'VERTEX', 'FOUNDRY']
         .map((name) => `CLAUDE_CODE_USE_${name}`)
         .find((name) => /^(?:1|true|yes|on)$/i.test(env[name] ?? '')) ?? null,
-    headers: customHeaders(env),
-    /** Null means Anthropic's own API. */
+    headers: customHeadersFromEnv(env),
+    /** The URL of the API. Null means Anthropic's own API. */
     baseUrl: env.ANTHROPIC_BASE_URL || null,
-    ownModel: selfHostedModelFromEnv(env),
-    /** The context window of the self-hosted model. If null, its server is queried. */
+    selfHostedModel: selfHostedModelFromEnv(env),
+    /** The context window of the self-hosted model. Null means that the peer asks the model's server. */
     contextTokens: Number(env.CLAUDE_CODE_MAX_CONTEXT_TOKENS) || null,
     /** How many times the CLI retries a call after a transient failure. The waits add up to about 90 s. */
     retries: 8,
-    own: userCliFromEnv(env),
+    userCli: userCliFromEnv(env),
   };
 }
 
@@ -118,9 +121,9 @@ function userCliFromEnv(env: Env): UserClaudeCli {
   return {
     home,
     configDir: customConfigDir ?? join(home, '.claude'),
-    isDefault: customConfigDir === null,
+    isDefaultConfigDir: customConfigDir === null,
     env: {
-      ...agentEnvironment(tmpdir(), env),
+      ...buildAgentEnvironment(tmpdir(), env),
       ...Object.fromEntries(passthrough),
       DISABLE_AUTOUPDATER: '1',
     },

@@ -32,8 +32,8 @@ export function describeInput(input: Readonly<Record<string, unknown>>, cwd: str
  * command.
  */
 export function formatInputDetails(input: Readonly<Record<string, unknown>>): readonly string[] {
-  const { command, file_path: file, old_string: before, new_string: after, content } = input;
-  if (typeof before === 'string' && typeof after === 'string') return formatEditLines(before, after);
+  const { command, file_path: file, old_string: oldText, new_string: newText, content } = input;
+  if (typeof oldText === 'string' && typeof newText === 'string') return formatEditLines(oldText, newText);
   if (typeof file === 'string' && typeof content === 'string') return formatEditLines('', content);
   const [, ...remainingLines] = typeof command === 'string' ? command.trim().split('\n') : [];
   return remainingLines.length === 0 ? [] : formatResultLines(remainingLines.map((line) => `| ${line}`).join('\n'));

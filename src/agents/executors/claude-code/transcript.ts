@@ -9,48 +9,50 @@ import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsage } from './plan-usage.ts';
 import { describeInput } from './tool-uses.ts';
 
-/** Larger than the number of tool calls in any one message. */
+/** Maximum number of tool calls to remember. It exceeds the number of calls in any one message. */
 const maxTrackedToolUses = 200;
 
 type EventOf<T extends ClaudeEvent['type']> = Extract<ClaudeEvent, { type: T }>;
 
-/** Parses the output of one CLI run into executor events, and tracks the state that determines the outcome. */
+/**
+ * Parses the output of one Claude Code launch into executor events, and tracks the state that determines the outcome.
+ */
 export class ClaudeTranscript {
   /** The CLI's final `result` event. */
   result: ResultEvent | null = null;
   /** The CLI's name for a permanent API failure: `authentication_failed`, `billing_error`, `rate_limit`, … */
   apiError: string | null = null;
   /**
-   * True once the API has rejected the login. The executor then aborts the CLI, which would retry for minutes. With a
-   * subscription plan, the first rejection is ignored, because the CLI then refreshes its login.
+   * True once the API has rejected the login. The executor then kills the CLI, which would otherwise retry for minutes.
+   * With a subscription plan, the first rejection does not count, because the CLI reacts by refreshing its token.
    */
-  isLoginRefused = false;
-  /** Set when a plan's limit is reached. `resetsAtSeconds` is in seconds since the epoch, or null if unknown. */
+  isLoginRejected = false;
+  /** Set when the subscription plan's usage limit is reached. `resetsAtSeconds` is a Unix time, or null if unknown. */
   planLimit: { readonly resetsAtSeconds: number | null } | null = null;
   /**
    * Whether the last line showed real progress by the model or a tool. Retries and the heartbeats of a hanging tool do
    * not count.
    */
   madeProgress = true;
-  /** The id of the stdin message that the last line acknowledged, or null. */
+  /** The id of the stdin message whose receipt the last output line confirmed, or null. */
   acknowledgedId: string | null = null;
   readonly #cwd: string;
-  readonly #lines = new JsonLineReader();
-  /** Descriptions of recent tool calls by id, because a denial contains only the id. */
-  readonly #toolUses = new Map<string, string>();
+  readonly #lineReader = new JsonLineReader();
+  /** Recent tool calls by id. A permission denial contains only the id of the call. */
+  readonly #toolUseDescriptions = new Map<string, string>();
   readonly #deniedToolUseIds = new Set<string>();
-  /** Null if the API proxy meters the calls. */
-  readonly #usage: PlanUsage | null;
+  /** Counts tokens on a subscription plan. Null if the API proxy counts them instead. */
+  readonly #planUsage: PlanUsage | null;
 
   constructor(cwd: string, { isPlan = false } = {}) {
     this.#cwd = cwd;
-    this.#usage = isPlan ? new PlanUsage() : null;
+    this.#planUsage = isPlan ? new PlanUsage() : null;
   }
 
   push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
     this.madeProgress = false;
     this.acknowledgedId = null;
-    const parsed = this.#lines.push(chunk, stream);
+    const parsed = this.#lineReader.push(chunk, stream);
     if ('events' in parsed) {
       this.madeProgress = parsed.isIncomplete;
       return parsed.events;
@@ -63,7 +65,7 @@ export class ClaudeTranscript {
       return [];
     }
     const lines = formatClaudeEvent(event, this.#cwd).map((line) => outputEvent(line, stream));
-    return [...lines, ...this.#onEvent(event), ...(this.#usage?.handle(event) ?? [])];
+    return [...lines, ...this.#onEvent(event), ...(this.#planUsage?.handle(event) ?? [])];
   }
 
   #onEvent(event: ClaudeEvent): readonly ExecutorEvent[] {
@@ -80,7 +82,7 @@ export class ClaudeTranscript {
       case 'stream_event':
         return [];
       case 'rate_limit_event':
-        this.#onLimit(event);
+        this.#onRateLimit(event);
         return [];
       case 'result':
         return this.#onResult(event);
@@ -91,11 +93,11 @@ export class ClaudeTranscript {
     if (type === 'text') return progressEvents(firstLine(text, maxProgressLength));
     if (type !== 'tool_use' || name === undefined) return [];
     const detail = describeInput(input, this.#cwd);
-    if (id !== undefined) setBounded(this.#toolUses, id, detail, maxTrackedToolUses);
+    if (id !== undefined) setBounded(this.#toolUseDescriptions, id, detail, maxTrackedToolUses);
     return progressEvents(`${name} ${detail}`.trimEnd());
   }
 
-  /** The CLI reports a call to a tool that the agent does not have as an error of the model, not as a denial. */
+  /** Reports a call to an unavailable tool as a denial. The CLI reports such a call only as a failed tool result. */
   #onToolResult({ type, is_error, content, tool_use_id }: Block): readonly ExecutorEvent[] {
     if (type !== 'tool_result' || is_error !== true || typeof content !== 'string') return [];
     const [, tool] = /No such tool available: ([\w-]+)/.exec(content) ?? [];
@@ -108,18 +110,22 @@ export class ClaudeTranscript {
       return this.#reportDenial(event.tool_name ?? 'a tool', event.tool_use_id, event.message ?? '');
     }
     if (event.subtype !== 'api_retry') return [];
-    if (event.error_status === 401 && (this.#usage === null || (event.attempt ?? 0) > 1)) this.isLoginRefused = true;
+    if (event.error_status === 401 && (this.#planUsage === null || (event.attempt ?? 0) > 1))
+      this.isLoginRejected = true;
     const problem =
       event.error_status == null ? 'the connection to the API broke' : `the API answers ${event.error_status}`;
     return statusEvents(`${problem}; try ${event.attempt ?? '?'} of ${event.max_retries ?? '?'}`);
   }
 
-  #onLimit({ rate_limit_info: { status, resetsAt, isUsingOverage } }: EventOf<'rate_limit_event'>): void {
+  #onRateLimit({ rate_limit_info: { status, resetsAt, isUsingOverage } }: EventOf<'rate_limit_event'>): void {
     const isExhausted = status === 'rejected' && isUsingOverage !== true;
     this.planLimit = isExhausted ? { resetsAtSeconds: resetsAt ?? null } : null;
   }
 
-  /** Joins the texts of several results: a message that arrived during the last turn gets its own result. */
+  /**
+   * Records a result event, and appends its text to the earlier results. The CLI emits an extra result for a message
+   * that arrived during the last turn.
+   */
   #onResult(event: ResultEvent): readonly ExecutorEvent[] {
     const texts = [this.result, event].flatMap((resultEvent) => resultEvent?.result?.trim() || []);
     this.result = event.is_error ? event : { ...event, result: texts.join('\n\n') };
@@ -132,13 +138,13 @@ export class ClaudeTranscript {
   #reportDenial(tool: string, toolUseId: string | undefined, fallbackDetail: string): readonly ExecutorEvent[] {
     if (toolUseId !== undefined && this.#deniedToolUseIds.has(toolUseId)) return [];
     if (toolUseId !== undefined) this.#deniedToolUseIds.add(toolUseId);
-    return [deniedEvent(tool, this.#toolUses.get(toolUseId ?? '') ?? fallbackDetail)];
+    return [deniedEvent(tool, this.#toolUseDescriptions.get(toolUseId ?? '') ?? fallbackDetail)];
   }
 }
 
 /** Returns events that write the text to the log and show it as progress. */
 const statusEvents = (text: string): readonly ExecutorEvent[] => [outputEvent(text, 'stdout'), ...progressEvents(text)];
 
-/** Heartbeat and input lifecycle events are dropped, because they would flood the log. */
+/** Whether the event is a tool heartbeat or an input lifecycle event. Both kinds would flood the log. */
 const isHeartbeat = (json: unknown): boolean =>
   ['tool_progress', 'command_lifecycle'].includes((json as { readonly type: string }).type);

@@ -12,30 +12,31 @@ export interface LaunchOptions {
   readonly text: string;
 }
 
-export type RunOutcome =
+/** The outcome of one launch of an agent's CLI: either final, or a reason to launch it again. */
+export type LaunchOutcome =
   | ExecutorOutcome
   /** The conversation cannot be resumed: it does not exist, or it is too long for the model. */
   | { readonly type: 'no-session'; readonly reason?: string }
-  /** The API is overloaded or unreachable. The conversation can be resumed later. */
-  | { readonly type: 'again'; readonly reason: string; readonly afterMs: number; readonly isDown: boolean };
+  /** A transient API failure. Resume the conversation after at least `minDelayMs`. */
+  | { readonly type: 'again'; readonly reason: string; readonly minDelayMs: number; readonly isOutage: boolean };
 
 /** An agent CLI that `driveAgent` can launch, resume and retry. */
 export interface DrivableAgent {
   /** The name shown to users. */
   readonly name: string;
-  /** The delays before each retry after an `again` outcome. */
+  /** The delay before each retry after a transient API failure. */
   readonly backoffMs?: readonly number[];
-  /** Returns the id of the conversation in the session folder. */
-  savedSession(): Promise<string | null>;
-  /** Launches the CLI once. The context's time limit is the remaining time. */
-  start(launch: LaunchOptions, context: ExecutorContext): Promise<RunOutcome>;
+  /** Returns the id of the saved conversation, or null if there is none. */
+  findSavedSessionId(): Promise<string | null>;
+  /** Launches the CLI once. `context.limits.wallMs` is the time that remains for the run. */
+  start(launch: LaunchOptions, context: ExecutorContext): Promise<LaunchOutcome>;
 }
 
 const resumePrompt = 'The connection to the model was lost for a while. Go on with your task.';
 
 /**
- * Runs an agent's CLI until it has an outcome. Resumes the saved conversation if there is one, and starts a new one if
- * that fails. Retries after a delay if the API is overloaded. All launches and delays share one time limit.
+ * Launches an agent's CLI until there is a final outcome. Resumes the saved conversation if possible, and otherwise
+ * starts a new one. Retries after a delay if the API is overloaded. All launches and delays share one time limit.
  */
 export async function driveAgent(
   agent: DrivableAgent,
@@ -45,7 +46,7 @@ export async function driveAgent(
   const { prompt, followUp, limits, signal } = context;
   const freshLaunch: LaunchOptions = { resumedId: null, text: followUp === null ? prompt : `${prompt}\n\n${followUp}` };
   const resumeOrRestart = async (text: string | null): Promise<LaunchOptions> => {
-    const resumedId = text === null ? null : await agent.savedSession();
+    const resumedId = text === null ? null : await agent.findSavedSessionId();
     return resumedId === null || text === null ? freshLaunch : { resumedId, text };
   };
   const delaysMs = [...(agent.backoffMs ?? [])];
@@ -62,9 +63,9 @@ export async function driveAgent(
         continue;
       }
       if (outcome.type !== 'again') return outcome;
-      const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.afterMs);
+      const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.minDelayMs);
       if (delayMs >= limits.wallMs - clock.tick())
-        return (outcome.isDown ? outageOutcome : failedOutcome)(outcome.reason);
+        return (outcome.isOutage ? outageOutcome : failedOutcome)(outcome.reason);
       onEvent(meshLogEvent(`${outcome.reason}; another try follows`));
       await delay(delayMs, undefined, { signal }).catch(() => {});
       if (signal.aborted) return { type: 'interrupted' };

@@ -9,42 +9,46 @@ import type { CliProduct } from './version.ts';
 export interface AgentExecutable {
   /** An absolute path without symbolic links. */
   readonly file: string;
-  /** Absolute paths that the CLI needs to run: its own folder and, for a script, its package and Node. */
-  readonly readable: readonly string[];
+  /**
+   * The absolute paths that the sandbox must let the CLI read: its own folder and, for a script, its package and Node.
+   */
+  readonly readablePaths: readonly string[];
 }
 
 /** Where to look for a CLI. */
 export interface ExecutableLocation {
   /** The executable that the user has configured, or null to search the PATH. */
   readonly path: string | null;
+  /** The value of the PATH variable. */
   readonly searchPath: string;
 }
 
 export async function findAgentExecutable(
-  { name, program, pathVariable, install }: CliProduct,
+  { name, executableName, pathVariable, installCommand }: CliProduct,
   { path, searchPath }: ExecutableLocation,
 ): Promise<AgentExecutable | UnusableReason> {
-  const candidate = path ?? (await findExecutable(searchPath.split(delimiter), program));
-  const file = candidate === null ? null : await resolveShim(candidate, program, searchPath);
+  const candidate = path ?? (await findExecutable(searchPath.split(delimiter), executableName));
+  const file = candidate === null ? null : await resolveShim(candidate, executableName, searchPath);
   if (file === null || !(await isExecutable(file))) {
-    const problem = path === null ? `no \`${program}\` on the PATH` : `no program at ${pathVariable}=${path}`;
-    return { problem, fixes: [`install ${name}`], how: install };
+    const problem = path === null ? `no \`${executableName}\` on the PATH` : `no program at ${pathVariable}=${path}`;
+    return { problem, fixes: [`install ${name}`], fixCommand: installCommand };
   }
-  return { file, readable: [dirname(file), ...(await findScriptPaths(file, searchPath))] };
+  return { file, readablePaths: [dirname(file), ...(await findScriptPaths(file, searchPath))] };
 }
 
 /**
- * Resolves a version manager's shim to the real executable, or returns null if there is none. A shim picks a version by
- * the caller's folder and settings. Inside a clone, it could pick a different version than the user's, or none.
+ * Resolves symlinks and version manager shims (mise, Volta, asdf) to the real executable. Returns null if there is
+ * none. A shim picks a version by the working directory, so inside a clone it could pick a different version than the
+ * user's.
  */
-async function resolveShim(candidate: string, program: string, searchPath: string): Promise<string | null> {
+async function resolveShim(candidate: string, executableName: string, searchPath: string): Promise<string | null> {
   const file = await realpath(candidate).catch(() => null);
   if (file === null || !(await isExecutable(file))) return null;
   const manager = await findVersionManager(file, searchPath);
   if (manager === null) return file;
   // Without MISE_OFFLINE, mise may check the network for newer versions.
   const env = { ...process.env, PATH: searchPath, MISE_OFFLINE: '1' };
-  const { failed, stdout } = await run(manager, ['which', program], { cwd: dirname(candidate), env });
+  const { failed, stdout } = await run(manager, ['which', executableName], { cwd: dirname(candidate), env });
   return failed ? null : realpath(stdout.trim()).catch(() => null);
 }
 

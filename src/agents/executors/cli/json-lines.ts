@@ -5,12 +5,10 @@ import type { ExecutorEvent } from '../executor.ts';
 import { outputEvent } from './output.ts';
 
 /**
- * Generous, because an event can contain a whole file that a tool wrote or read. Longer lines are not treated as
- * events.
+ * Maximum length of a JSON line. It is large because an event can contain a whole file. Longer lines are not parsed.
  */
 const maxEventLength = 16 * 1024 * 1024;
 
-/** Braces outside strings show where an object ends. */
 const braceOrQuote = /["{}]/g;
 const quoteOrBackslash = /["\\]/g;
 
@@ -26,38 +24,45 @@ export interface NonJsonOutput {
   readonly isIncomplete: boolean;
 }
 
-/** Parses the output of a CLI that prints one JSON object per line. Reassembles long lines that arrive in chunks. */
+/**
+ * Parses the output of a CLI that prints one JSON object per line. A line longer than `maxLineLength` arrives in
+ * several chunks, which are reassembled.
+ */
 export class JsonLineReader {
   #chunks: string[] = [];
-  #length = 0;
-  #depth = new DepthTracker();
+  #bufferedLength = 0;
+  #depthTracker = new DepthTracker();
 
   push(chunk: string, stream: OutputStream): JsonLine | NonJsonOutput {
     if (stream === 'stderr') return { events: [outputEvent(chunk, stream)], isIncomplete: false };
     const jsonLine = this.#tryCompleteLine(chunk);
     if (jsonLine !== undefined) return jsonLine;
-    const isIncomplete = this.#length > 0;
+    const isIncomplete = this.#bufferedLength > 0;
     return { events: isIncomplete ? [] : [outputEvent(chunk, stream)], isIncomplete };
   }
 
   /** Buffers the chunk. Returns undefined if the line is still incomplete or is not JSON. */
   #tryCompleteLine(chunk: string): JsonLine | undefined {
     this.#chunks.push(chunk);
-    this.#length += chunk.length;
+    this.#bufferedLength += chunk.length;
     if (this.#expectsMoreChunks(chunk)) return undefined;
     // Parse each line only once, and not after every chunk: parsing a long line blocks the event loop.
     const line = chunk.endsWith('}') ? this.#chunks.join('') : '';
     this.#chunks = [];
-    this.#length = 0;
-    this.#depth = new DepthTracker();
+    this.#bufferedLength = 0;
+    this.#depthTracker = new DepthTracker();
     const json = parseJson(line);
     return json === undefined ? undefined : { json, line };
   }
 
   #expectsMoreChunks(chunk: string): boolean {
-    if (chunk.length <= maxLineLength || this.#length > maxEventLength || this.#chunks[0]?.startsWith('{') !== true)
+    if (
+      chunk.length <= maxLineLength ||
+      this.#bufferedLength > maxEventLength ||
+      this.#chunks[0]?.startsWith('{') !== true
+    )
       return false;
-    return this.#depth.scan(chunk) > 0;
+    return this.#depthTracker.scan(chunk) > 0;
   }
 }
 
@@ -88,7 +93,10 @@ class DepthTracker {
     return match.index + 1;
   }
 
-  /** Returns the next index to scan. The index is past the end if the chunk's last character escapes the next one. */
+  /**
+   * Scans to the next quote or backslash in a string, and returns the index at which to continue. The index exceeds the
+   * chunk's length if the chunk ends with an escaping backslash.
+   */
   #skipString(chunk: string, index: number): number {
     quoteOrBackslash.lastIndex = index;
     const match = quoteOrBackslash.exec(chunk);

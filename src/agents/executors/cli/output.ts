@@ -7,8 +7,8 @@ import type { ExecutorEvent, ExecutorOutcome, UnusableReason } from '../executor
 export const maxProgressLength = 300;
 const maxLogLineLength = 64 * 1024;
 const maxDetailLength = 500;
-/** Limits for a tool's result in the log: enough to see what happened. The session contains more. */
-const resultLimits = { lines: 40, characters: 4_000 } as const;
+/** Maximum size of one tool result in the log. */
+const toolResultLimits = { lines: 40, characters: 4_000 } as const;
 
 export const outputEvent = (line: string, stream: OutputStream): ExecutorEvent => ({
   type: 'output',
@@ -31,9 +31,9 @@ export function formatResultLines(text: string): readonly string[] {
 }
 
 /** Formats an edit for the log as removed and added lines. */
-export function formatEditLines(before: string, after: string): readonly string[] {
-  const oldLines = linesOf(before);
-  const newLines = linesOf(after);
+export function formatEditLines(oldText: string, newText: string): readonly string[] {
+  const oldLines = linesOf(oldText);
+  const newLines = linesOf(newText);
   // Drop the unchanged context lines that edit tools need to locate the change.
   while (oldLines.length > 0 && oldLines[0] === newLines[0]) for (const lines of [oldLines, newLines]) lines.shift();
   while (oldLines.length > 0 && oldLines.at(-1) === newLines.at(-1))
@@ -48,9 +48,9 @@ const linesOf = (text: string): string[] => (text === '' ? [] : text.replace(/\n
 
 /** Truncates the lines, and appends how many were omitted. */
 function truncateLines(lines: readonly string[]): readonly string[] {
-  const shown = clip(lines.slice(0, resultLimits.lines).join('\n'), resultLimits.characters).split('\n');
-  const omitted = lines.length - shown.length;
-  return omitted > 0 ? [...shown, `(${omitted} more lines)`] : shown.slice(0, lines.length);
+  const shownLines = clip(lines.slice(0, toolResultLimits.lines).join('\n'), toolResultLimits.characters).split('\n');
+  const omittedCount = lines.length - shownLines.length;
+  return omittedCount > 0 ? [...shownLines, `(${omittedCount} more lines)`] : shownLines.slice(0, lines.length);
 }
 
 /** Returns the path relative to `cwd` if it is inside `cwd`. */
@@ -59,7 +59,7 @@ export function shortPath(path: string, cwd: string): string {
   return isAbsolute(path) && relativePath !== '' && !relativePath.startsWith('..') ? relativePath : path;
 }
 
-/** Creates a `[mesh]` line from the peer for the agent's log. */
+/** Creates a log line that comes from the peer and not from the agent. The `[mesh]` prefix marks it. */
 export const meshLogEvent = (text: string): ExecutorEvent => ({
   type: 'output',
   line: `[mesh] ${text}`,
@@ -67,7 +67,8 @@ export const meshLogEvent = (text: string): ExecutorEvent => ({
 });
 
 /**
- * The outcome if this PC can no longer run the CLI. This is not a failure of the agent, so another PC takes the task.
+ * Logs why this PC can no longer run the CLI, and returns a `quota` outcome. Unlike `failed`, that outcome does not
+ * blame the task, and lets another PC take it.
  */
 export function declineRun(
   { problem, fixes }: UnusableReason,

@@ -7,7 +7,7 @@ import type { UnusableReason } from '../executor.ts';
  */
 export class ProbeCache<Answer extends object> {
   readonly #probe: (file: string) => Promise<Answer | UnusableReason>;
-  #cached: { readonly file: string; readonly answer: Promise<Answer | UnusableReason> } | null = null;
+  #cached: { readonly fingerprint: string; readonly result: Promise<Answer | UnusableReason> } | null = null;
 
   constructor(probe: (file: string) => Promise<Answer | UnusableReason>) {
     this.#probe = probe;
@@ -16,8 +16,9 @@ export class ProbeCache<Answer extends object> {
   async get(file: string): Promise<Answer | UnusableReason> {
     const { ino, size, mtimeMs } = await stat(file);
     const fingerprint = [file, ino, size, mtimeMs].join(' ');
-    if (this.#cached?.file !== fingerprint) this.#cached = { file: fingerprint, answer: this.#probe(file) };
-    const result = await this.#cached.answer;
+    if (this.#cached?.fingerprint !== fingerprint)
+      this.#cached = { fingerprint: fingerprint, result: this.#probe(file) };
+    const result = await this.#cached.result;
     // Do not cache a failure: the executable may have been in the middle of an update.
     if ('problem' in result) this.#cached = null;
     return result;

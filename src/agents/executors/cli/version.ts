@@ -4,15 +4,12 @@ import type { UnusableReason } from '../executor.ts';
 /** Describes an agent CLI product, such as Claude Code or Codex. */
 export interface CliProduct {
   readonly name: string;
-  /** The name of the executable. */
-  readonly program: string;
+  readonly executableName: string;
   /** The environment variable that overrides the path of the executable. */
   readonly pathVariable: string;
-  /** The shell command that installs the CLI. */
-  readonly install: string;
-  /** The shell command that updates the CLI. */
-  readonly update: string;
-  /** The oldest version that passes the tests against the real CLI, such as `2.1.300`. */
+  readonly installCommand: string;
+  readonly updateCommand: string;
+  /** The oldest supported version, such as `2.1.300`. */
   readonly minVersion: string;
   /** The newest minor version that was tested. Patch releases come out daily and cause no warning. */
   readonly maxTestedVersion: readonly [major: number, minor: number];
@@ -24,31 +21,31 @@ export function parseCliVersion(product: CliProduct, file: string, result: RunRe
   const [version] = /\d+\.\d+\.\d+\S*/.exec(result.stdout) ?? [];
   if (!result.failed && version !== undefined) {
     const isTooOld = version.localeCompare(minVersion, 'en', { numeric: true }) < 0;
-    return isTooOld ? unsupportedVersion(product, `${name} ${version} is older than ${minVersion}`) : version;
+    return isTooOld ? unsupportedVersionReason(product, `${name} ${version} is older than ${minVersion}`) : version;
   }
   const lastLine = (result.stderr || result.stdout).trim().split('\n').at(-1) ?? '';
   return { problem: `\`${file} --version\` fails (${lastLine.slice(0, 200)})`, fixes: [`reinstall ${name}`] };
 }
 
-/** The problem to report if this version cannot run agents, but an update would. */
-export const unsupportedVersion = ({ name, update }: CliProduct, problem: string): UnusableReason => ({
+/** Returns an `UnusableReason` that tells the user to update the CLI. */
+export const unsupportedVersionReason = ({ name, updateCommand }: CliProduct, problem: string): UnusableReason => ({
   problem,
   fixes: [`update ${name}`],
-  how: update,
+  fixCommand: updateCommand,
 });
 
 /**
- * Returns a warning if the version is newer than all tested versions. Warns once per version, and records it in
- * `warned`.
+ * Returns a warning if the version is newer than all tested versions. Adds the version to `warnedVersions`, so that it
+ * is reported only once.
  */
 export function untestedVersionWarnings(
   { name, maxTestedVersion }: CliProduct,
   version: string,
-  warned: Set<string>,
+  warnedVersions: Set<string>,
 ): readonly string[] {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   const isNewer = major > maxTestedVersion[0] || (major === maxTestedVersion[0] && minor > maxTestedVersion[1]);
-  if (!isNewer || warned.has(version)) return [];
-  warned.add(version);
+  if (!isNewer || warnedVersions.has(version)) return [];
+  warnedVersions.add(version);
   return [`${name} ${version} is newer than this version of issue-mesh, which may not know it well`];
 }

@@ -6,18 +6,20 @@ import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';
 import type { TomlValue } from './toml.ts';
 
-/** How one run of the CLI reaches the model. */
+/** How one launch of the Codex CLI reaches the model. */
 export interface CodexModelAccess {
   readonly env: Readonly<Record<string, string>>;
+  /** Entries for the CLI's config.toml. */
   readonly config: Readonly<Record<string, TomlValue>>;
+  /** The hosts and the login that the sandbox must give the CLI access to. */
   readonly needs: Pick<SandboxNeeds, 'hosts' | 'login'>;
 }
 
 const sessionTokenVariable = 'ISSUE_MESH_PASS';
 const providerName = 'issue-mesh';
 
-/** Routes the CLI through the API proxy, with the session token in place of the key. */
-export const codexProxyAccess = ({ url, pass: sessionToken }: Pick<ApiProxy, 'url' | 'pass'>): CodexModelAccess => ({
+/** Routes the CLI through the API proxy. The CLI gets the proxy's session token instead of the real key. */
+export const codexProxyAccess = ({ url, sessionToken }: Pick<ApiProxy, 'url' | 'sessionToken'>): CodexModelAccess => ({
   env: { [sessionTokenVariable]: sessionToken },
   config: {
     model_provider: providerName,
@@ -38,16 +40,23 @@ export const codexProxyAccess = ({ url, pass: sessionToken }: Pick<ApiProxy, 'ur
 const openAiHosts = ['chatgpt.com', 'auth.openai.com'];
 
 /**
- * Lets the CLI call OpenAI directly with the user's login. The login file is symlinked, and the CLI refreshes it
- * through the symlink. A copy would soon be stale, and refreshing it would log the user out.
+ * Lets the CLI call OpenAI directly with the user's login. Symlinks the login file into `codexHome` instead of copying
+ * it: the CLI refreshes the login, and refreshing a copy would log the user out.
  */
 export async function setUpUserLoginAccess(
-  { own: userCli, chatGptUrl }: Pick<CodexSettings, 'own' | 'chatGptUrl'>,
-  folder: string,
+  { userCli, chatGptUrl }: Pick<CodexSettings, 'userCli' | 'chatGptUrl'>,
+  codexHome: string,
 ): Promise<CodexModelAccess> {
-  await symlink(join(userCli.folder, loginFile), join(folder, loginFile));
+  await symlink(join(userCli.configDir, loginFile), join(codexHome, loginFile));
   const names = { program: 'Codex', key: 'CODEX_API_KEY' };
-  const login = { folder: userCli.folder, file: loginFile, variables: [], replaced: {}, usesUserShell: true, names };
+  const login = {
+    folder: userCli.configDir,
+    credentialsFileName: loginFile,
+    variables: [],
+    mountOverrides: {},
+    usesUserShell: true,
+    names,
+  };
   if (chatGptUrl === null) return { env: {}, config: {}, needs: { hosts: openAiHosts, login } };
   return {
     env: {},

@@ -5,7 +5,7 @@ import { parseJsonAs } from '../../../base/parse-json.ts';
 import { killGroup } from '../../../base/run.ts';
 import type { UserCodexCli } from './settings.ts';
 
-/** The CLI may contact OpenAI first. Keep this short, because the peer's startup waits for it. */
+/** Timeout for the account query, which may contact OpenAI. Keep it short, because it delays the peer's startup. */
 const timeoutMs = 5_000;
 
 const responseSchema = z.object({
@@ -14,8 +14,8 @@ const responseSchema = z.object({
 });
 
 /**
- * Returns the email of the ChatGPT account that the CLI is logged in to, or null if unknown. Only the CLI may use that
- * login, so the peer queries it through `codex app-server`.
+ * Returns the email of the ChatGPT account that the Codex CLI is logged in to, or null if unknown. Asks `codex
+ * app-server`, because the peer must not use the login itself.
  */
 export async function readChatGptAccount(executable: string, { home, env }: UserCodexCli): Promise<string | null> {
   const child = spawn(executable, ['app-server'], {

@@ -1,14 +1,14 @@
 import { run } from '../../../base/run.ts';
-import { type CliProduct, parseCliVersion, unsupportedVersion } from '../cli/version.ts';
+import { type CliProduct, parseCliVersion, unsupportedVersionReason } from '../cli/version.ts';
 import type { UnusableReason } from '../executor.ts';
 import type { UserCodexCli } from './settings.ts';
 
 export const codex: CliProduct = {
   name: 'Codex',
-  program: 'codex',
+  executableName: 'codex',
   pathVariable: 'CODEX_PATH',
-  install: 'npm install -g @openai/codex',
-  update: 'npm install -g @openai/codex',
+  installCommand: 'npm install -g @openai/codex',
+  updateCommand: 'npm install -g @openai/codex',
   minVersion: '0.150',
   maxTestedVersion: [0, 177],
 };
@@ -29,6 +29,8 @@ export async function probeCodexVersion(
   const [versionOutput, help] = await Promise.all([runCli('--version'), runCli('exec', '--help')]);
   const version = parseCliVersion(codex, file, versionOutput);
   if (typeof version !== 'string') return version;
-  const missing = requiredOptions.find((option) => !help.stdout.includes(option));
-  return missing === undefined ? { version } : unsupportedVersion(codex, `Codex ${version} has no option ${missing}`);
+  const missingOption = requiredOptions.find((option) => !help.stdout.includes(option));
+  return missingOption === undefined
+    ? { version }
+    : unsupportedVersionReason(codex, `Codex ${version} has no option ${missingOption}`);
 }

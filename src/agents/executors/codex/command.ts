@@ -1,6 +1,6 @@
 import { mkdir, mkdtemp, realpath, symlink, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig, type McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions } from '../cli/driver.ts';
@@ -14,8 +14,8 @@ import { stringifyToml, type TomlValue } from './toml.ts';
 export interface CodexCli {
   readonly file: string;
   /** Whether the CLI's built-in sandbox works on this PC. */
-  readonly hasSandbox: boolean;
-  /** The model for specialists that name none. If undefined, the CLI chooses. */
+  readonly hasBuiltInSandbox: boolean;
+  /** The model to use if the specialist specifies none. If undefined, the CLI chooses. */
   readonly model?: string | undefined;
   /** Sets up the CLI's access to the model. `folder` is the CODEX_HOME of this run. */
   readonly setUpAccess: (folder: string) => Promise<CodexModelAccess>;
@@ -39,7 +39,7 @@ export async function buildCodexCommand(
   await writeFile(stdin, text);
   await symlink(await prepareSession(sessionDir, resumedId !== null), join(home, 'sessions'));
   const access = await cli.setUpAccess(home);
-  const sandboxConfig = isConfined || !cli.hasSandbox ? noSandboxConfig : await builtInSandboxConfig(cwd);
+  const sandboxConfig = isConfined || !cli.hasBuiltInSandbox ? noSandboxConfig : await builtInSandboxConfig(cwd);
   await copySkills(context.personal ?? emptyPersonalConfig, join(home, 'skills'));
   const isTrusted = isConfined && access.needs.login === undefined;
   const config = { ...(await buildConfig(context, cli, isTrusted)), ...sandboxConfig, ...access.config };
@@ -50,19 +50,22 @@ export async function buildCodexCommand(
       args: buildCodexArgs(context.sandboxCwd, resumedId),
       cwd,
       env: {
-        ...agentEnvironment(tmp),
+        ...buildAgentEnvironment(tmp),
         ...cacheEnv(tmp, sandboxConfig !== noSandboxConfig),
         ...access.env,
         CODEX_HOME: home,
       },
-      mark: processTag,
+      processTag: processTag,
       stdin,
     },
     needs: access.needs,
   };
 }
 
-/** Always passes `--cd`: without it, a resumed conversation would use the folder it had on another PC. */
+/**
+ * Builds the CLI's arguments. Always passes `--cd`, because a resumed conversation would otherwise use the working
+ * directory that it had on another PC.
+ */
 export const buildCodexArgs = (cwd: string, resumedId: string | null): readonly string[] => [
   ...['exec', '--json', '--skip-git-repo-check', '--cd', cwd],
   ...(resumedId === null ? [] : ['resume', resumedId]),
@@ -70,9 +73,12 @@ export const buildCodexArgs = (cwd: string, resumedId: string | null): readonly 
 ];
 
 /**
- * Builds the CLI's config.toml for an unattended run, without the user's connected apps, plugins or browser. A
- * repository's own settings can start processes, such as MCP servers, so they are trusted only in a sandbox that holds
- * no login. The CLI ignores an untrusted repository's guidance files, so they are added to the instructions here.
+ * Builds the CLI's config.toml for an unattended run, without the user's connected apps, plugins or browser.
+ *
+ * `isTrusted` makes the CLI load the repository's own settings, which can start processes such as MCP servers. Set it
+ * only in a sandbox that holds no login.
+ *
+ * The CLI ignores AGENTS.md in an untrusted repository, so this function adds that file to the instructions.
  */
 async function buildConfig(
   { specialist, cwd, sandboxCwd, personal = emptyPersonalConfig }: ExecutorContext,
@@ -90,7 +96,7 @@ async function buildConfig(
     ...(instructions !== '' && { developer_instructions: instructions }),
     project_doc_fallback_filenames: ['CLAUDE.md'],
     mcp_servers: Object.fromEntries(
-      Object.entries(personal.servers).map(([name, server]) => [name, serverConfig(server)]),
+      Object.entries(personal.mcpServers).map(([name, server]) => [name, toMcpServerConfig(server)]),
     ),
     approval_policy: 'never',
     check_for_update_on_startup: false,
@@ -102,7 +108,7 @@ async function buildConfig(
   };
 }
 
-const serverConfig = (server: McpServer): TomlValue =>
+const toMcpServerConfig = (server: McpServer): TomlValue =>
   'url' in server
     ? { url: server.url, http_headers: server.headers }
     : { command: server.command, args: server.args, env: server.env };
@@ -119,7 +125,7 @@ const disabledFeatures = [
   'image_generation',
 ];
 
-/** Disables the CLI's sandbox, which would only interfere inside the peer's sandbox. */
+/** Disables the CLI's built-in sandbox, for when the peer's sandbox replaces it or it does not work on this PC. */
 const noSandboxConfig = { sandbox_mode: 'danger-full-access' } as const;
 
 /**
@@ -133,12 +139,13 @@ async function builtInSandboxConfig(cwd: string): Promise<Readonly<Record<string
     sandbox_workspace_write: {
       network_access: true,
       writable_roots: [root, join(root, '.git')],
-      // The agent has a private TMPDIR. In the shared /tmp, the CLI's sandbox would leave empty folders such as `.git`.
+      // Keep the CLI's sandbox out of the shared /tmp, where it would leave empty folders such as `.git`. The agent has
+      // a private TMPDIR instead.
       exclude_slash_tmp: true,
     },
   };
 }
 
 /** Redirects caches to `tmp`, because the CLI's sandbox makes the user's caches read-only. */
-const cacheEnv = (tmp: string, isNeeded: boolean): Readonly<Record<string, string>> =>
-  isNeeded ? { npm_config_cache: join(tmp, 'npm'), XDG_CACHE_HOME: join(tmp, 'cache') } : {};
+const cacheEnv = (tmp: string, usesBuiltInSandbox: boolean): Readonly<Record<string, string>> =>
+  usesBuiltInSandbox ? { npm_config_cache: join(tmp, 'npm'), XDG_CACHE_HOME: join(tmp, 'cache') } : {};

@@ -8,8 +8,8 @@ import { codex } from './capabilities.ts';
 export async function findCodex(settings: ExecutableLocation): Promise<AgentExecutable | UnusableReason> {
   const executable = await findAgentExecutable(codex, settings);
   if ('problem' in executable) return executable;
-  const packages = await Promise.all(executable.readable.map(findSiblingPackages));
-  return { ...executable, readable: [...executable.readable, ...packages.flat()] };
+  const packages = await Promise.all(executable.readablePaths.map(findSiblingPackages));
+  return { ...executable, readablePaths: [...executable.readablePaths, ...packages.flat()] };
 }
 
 /**
@@ -17,8 +17,10 @@ export async function findCodex(settings: ExecutableLocation): Promise<AgentExec
  * script's package.
  */
 async function findSiblingPackages(folder: string): Promise<readonly string[]> {
-  const scope = dirname(folder);
-  if (!scope.endsWith('/@openai')) return [];
-  const names = await readdir(scope).catch((): string[] => []);
-  return Promise.all(names.filter((name) => name.startsWith('codex-')).map((name) => realpath(join(scope, name))));
+  const npmScopeDir = dirname(folder);
+  if (!npmScopeDir.endsWith('/@openai')) return [];
+  const names = await readdir(npmScopeDir).catch((): string[] => []);
+  return Promise.all(
+    names.filter((name) => name.startsWith('codex-')).map((name) => realpath(join(npmScopeDir, name))),
+  );
 }

@@ -5,7 +5,7 @@ import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/tim
 import { runMetered } from '../api-proxy/metered.ts';
 import { PriceList } from '../api-proxy/prices.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
-import { type DrivableAgent, driveAgent, type LaunchOptions, type RunOutcome } from '../cli/driver.ts';
+import { type DrivableAgent, driveAgent, type LaunchOptions, type LaunchOutcome } from '../cli/driver.ts';
 import type { AgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent, planUsageEvent } from '../cli/output.ts';
 import { ProbeCache } from '../cli/probe-cache.ts';
@@ -36,15 +36,15 @@ type OnEvent = (event: ExecutorEvent) => void;
 
 /** The Codex installation found on this PC, and its login. */
 interface InstalledCli extends CodexVersion {
-  readonly program: AgentExecutable;
+  readonly executable: AgentExecutable;
   readonly login: CodexLogin;
 }
 
 /** State shared by all launches of the CLI within one run. */
 interface RunState extends InstalledCli {
-  /** The API proxy. Null with the CLI's own login, where the CLI calls the API directly. */
-  readonly billed: { readonly proxy: ApiProxy; readonly api: ResponsesApi } | null;
-  readonly hasSandbox: boolean;
+  /** The API proxy and its adapter for OpenAI's API. Null if the CLI calls the API directly with its stored login. */
+  readonly metering: { readonly proxy: ApiProxy; readonly api: ResponsesApi } | null;
+  readonly hasBuiltInSandbox: boolean;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
 }
@@ -55,9 +55,9 @@ interface RunState extends InstalledCli {
  */
 export class CodexExecutor implements Executor {
   readonly name = 'codex';
-  readonly session = 'codex';
+  readonly sessionFormat = 'codex';
   readonly coAuthor = codexIdentity;
-  /** Valid once the login has been detected. */
+  /** True if runs cost nothing extra. `#detectCli` sets it from the login. */
   isPrepaid = false;
   readonly #settings: CodexSettings;
   readonly #prices: PriceList;
@@ -67,13 +67,13 @@ export class CodexExecutor implements Executor {
   constructor(settings: CodexSettings, prices = new PriceList()) {
     this.#settings = settings;
     this.#prices = prices;
-    this.#versionCache = new ProbeCache((file) => probeCodexVersion(file, settings.own));
+    this.#versionCache = new ProbeCache((file) => probeCodexVersion(file, settings.userCli));
   }
 
-  async usable(): Promise<Usability> {
+  async checkUsability(): Promise<Usability> {
     const cli = await this.#detectCli();
-    if ('problem' in cli) return { usable: false, ...cli };
-    return { usable: true, about: `Codex ${cli.version}, ${describeCodexLogin(cli.login)}` };
+    if ('problem' in cli) return { isUsable: false, ...cli };
+    return { isUsable: true, description: `Codex ${cli.version}, ${describeCodexLogin(cli.login)}` };
   }
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
@@ -85,75 +85,88 @@ export class CodexExecutor implements Executor {
       ...specialistWarnings(context),
     ])
       onEvent(meshLogEvent(warning));
-    const hasSandbox = !context.isConfined && (await this.#hasSandbox(cli.program));
-    const driveWith = (billed: RunState['billed']): Promise<ExecutorOutcome> => {
+    const hasBuiltInSandbox = !context.isConfined && (await this.#hasBuiltInSandbox(cli.executable));
+    const runAgent = (metering: RunState['metering']): Promise<ExecutorOutcome> => {
       const agent: DrivableAgent = {
         name: codex.name,
         backoffMs: this.#settings.backoffMs,
-        savedSession: async () => findCodexSession(context.sessionDir)?.id ?? null,
+        findSavedSessionId: async () => findCodexSession(context.sessionDir)?.id ?? null,
         start: (launch, limitedContext) =>
-          this.#launch({ ...cli, hasSandbox, billed, context: limitedContext, onEvent }, launch),
+          this.#launch({ ...cli, hasBuiltInSandbox, metering, context: limitedContext, onEvent }, launch),
       };
       return driveAgent(agent, context, onEvent);
     };
-    if (cli.login.type !== 'api-key') return driveWith(null);
+    if (cli.login.type !== 'api-key') return runAgent(null);
     const { key, headers = {}, baseUrl = this.#settings.baseUrl } = cli.login;
     const api = new ResponsesApi();
-    const server = { login: { type: 'auth-token', key, headers }, baseUrl, dialect: api, watch: api.watch } as const;
+    const server = {
+      login: { type: 'auth-token', key, headers },
+      baseUrl,
+      dialect: api,
+      onResponse: api.watch,
+    } as const;
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, maxCalls: context.limits.turns };
-    return runMetered({ ...server, ...billing, context, onEvent }, ({ proxy }) => driveWith({ proxy, api }));
+    return runMetered({ ...server, ...billing, context, onEvent }, ({ proxy }) => runAgent({ proxy, api }));
   }
 
   async #detectCli(): Promise<InstalledCli | UnusableReason> {
-    const program = await findCodex(this.#settings);
-    if ('problem' in program) return program;
-    const version = await this.#versionCache.get(program.file);
+    const executable = await findCodex(this.#settings);
+    if ('problem' in executable) return executable;
+    const version = await this.#versionCache.get(executable.file);
     if ('problem' in version) return version;
-    const login = await resolveCodexLogin(this.#settings, program.file);
+    const login = await resolveCodexLogin(this.#settings, executable.file);
     if ('problem' in login) return login;
     const { model: name, baseUrl: url } = login.type === 'api-key' ? login : {};
-    // A local server that requires a key is probably a gateway to a billed API.
+    // A local server counts as free only if it needs no key. A server that requires a key is probably a gateway to a
+    // billed API.
     this.isPrepaid =
       login.type !== 'api-key' ||
       (login.key === placeholderKey && isFreeModel(name && url ? { name, url } : null, this.#prices));
-    return { program, login, ...version };
+    return { executable, login, ...version };
   }
 
-  /** Checks whether the CLI's built-in sandbox works on this PC. It confines the agent if the peer has no sandbox. */
-  async #hasSandbox({ file }: AgentExecutable): Promise<boolean> {
-    const { home: cwd, env } = this.#settings.own;
+  /** Checks whether the CLI's built-in sandbox works on this PC. That sandbox is the fallback if the peer has none. */
+  async #hasBuiltInSandbox({ file }: AgentExecutable): Promise<boolean> {
+    const { home: cwd, env } = this.#settings.userCli;
     return !(await runProgram(file, ['sandbox', '--', 'true'], { cwd, env })).failed;
   }
 
-  async #launch(run: RunState, launch: LaunchOptions): Promise<RunOutcome> {
-    const { program, login, billed, hasSandbox, context, onEvent } = run;
+  async #launch(runState: RunState, launch: LaunchOptions): Promise<LaunchOutcome> {
+    const { executable, login, metering, hasBuiltInSandbox, context, onEvent } = runState;
     const { limits, signal, confine, sandboxCwd, sessionDir } = context;
     const resumedSession = launch.resumedId === null ? null : findCodexSession(sessionDir);
-    let log = resumedSession === null ? null : SessionLog.resume(resumedSession.file);
+    let sessionLog = resumedSession === null ? null : SessionLog.resume(resumedSession.file);
     const setUpAccess = (folder: string) =>
-      billed === null ? setUpUserLoginAccess(this.#settings, folder) : Promise.resolve(codexProxyAccess(billed.proxy));
+      metering === null
+        ? setUpUserLoginAccess(this.#settings, folder)
+        : Promise.resolve(codexProxyAccess(metering.proxy));
     const { command, needs } = await buildCodexCommand(
       context,
-      { file: program.file, hasSandbox, setUpAccess, model: login.type === 'api-key' ? login.model : undefined },
+      {
+        file: executable.file,
+        hasBuiltInSandbox,
+        setUpAccess,
+        model: login.type === 'api-key' ? login.model : undefined,
+      },
       launch,
     );
     const transcript = new CodexTranscript(sandboxCwd);
     const stderrTail = createStderrTail();
     const abortController = new AbortController();
     const pollSessionLog = (): boolean => {
-      const refusal = billed?.api.lastError ?? null;
-      if (refusal !== null && toQuotaOutcome(refusal, wallMs(Date.now())) !== null) abortController.abort();
-      // The file of a new conversation appears shortly after the launch.
-      const newSession = log === null ? findCodexSession(sessionDir) : null;
-      log ??= newSession === null ? null : new SessionLog(newSession.file);
-      if (log?.update() !== true) return false;
-      if (log.model !== null) onEvent({ type: 'model', name: log.model });
-      if (billed === null) for (const event of usageEvents(log)) onEvent(event);
-      if (billed === null && log.calls > limits.turns) abortController.abort();
+      const apiError = metering?.api.lastError ?? null;
+      if (apiError !== null && toQuotaOutcome(apiError, wallMs(Date.now())) !== null) abortController.abort();
+      // Keep looking for the session log: the CLI creates it shortly after a new conversation starts.
+      const newSession = sessionLog === null ? findCodexSession(sessionDir) : null;
+      sessionLog ??= newSession === null ? null : new SessionLog(newSession.file);
+      if (sessionLog?.poll() !== true) return false;
+      if (sessionLog.model !== null) onEvent({ type: 'model', name: sessionLog.model });
+      if (metering === null) for (const event of usageEvents(sessionLog)) onEvent(event);
+      if (metering === null && sessionLog.callCount > limits.turns) abortController.abort();
       return true;
     };
     const exit = await runWithTimeLimits(
-      await confine(command, { ...needs, readable: program.readable, writable: [] }),
+      await confine(command, { ...needs, readablePaths: executable.readablePaths, writablePaths: [] }),
       limits,
       AbortSignal.any([signal, abortController.signal]),
       (line, stream) => {
@@ -165,10 +178,10 @@ export class CodexExecutor implements Executor {
     );
     while (pollSessionLog());
     if (signal.aborted) return { type: 'interrupted' };
-    if (billed === null && log !== null && log.calls > limits.turns)
+    if (metering === null && sessionLog !== null && sessionLog.callCount > limits.turns)
       return { type: 'failed', reason: `the agent was not done after ${limits.turns} turns` };
-    const refusal = billed?.api.lastError ?? null;
-    const diagnostics = { transcript, log, refusal, stderrTail: stderrTail.lines };
+    const apiError = metering?.api.lastError ?? null;
+    const diagnostics = { transcript, sessionLog, apiError, stderrTail: stderrTail.lines };
     return toCodexOutcome({
       exit,
       ...diagnostics,
@@ -180,9 +193,9 @@ export class CodexExecutor implements Executor {
   }
 }
 
-const usageEvents = ({ tokens: { input, output }, windows }: SessionLog): readonly ExecutorEvent[] => [
+const usageEvents = ({ tokens: { input, output }, limitWindows }: SessionLog): readonly ExecutorEvent[] => [
   { type: 'usage', inputTokens: input, outputTokens: output, costUsd: null },
-  ...windows.map(({ used_percent, resets_at }) => planUsageEvent(used_percent, resets_at)),
+  ...limitWindows.map(({ used_percent, resets_at }) => planUsageEvent(used_percent, resets_at)),
 ];
 
 /** Returns warnings about the specialist's settings that Codex cannot honor. */

@@ -38,45 +38,52 @@ const authFileSchema = z.object({
 
 /**
  * Returns the login that agents use, or the reason why there is none. The result is not cached, because the user may
- * log in or out while the peer runs. As in the CLI, the user's config.toml selects the provider: otherwise the key and
- * code meant for a custom provider would go to OpenAI.
+ * log in or out while the peer runs. Honors the provider in the user's config.toml, so that requests for a custom
+ * provider never go to OpenAI.
  */
 export async function resolveCodexLogin(
   settings: CodexSettings,
   executable: string,
 ): Promise<CodexLogin | UnusableReason> {
-  const { key, spareKey, own: userCli, baseUrl } = settings;
-  const file = join(userCli.folder, 'config.toml');
-  const config = configSchema.safeParse(await readToml(file)).data;
-  if (config === undefined) return { problem: `${file} is not valid`, fixes: ['correct it'] };
-  const { model_provider: name = 'openai', model } = { ...config, ...config.profiles[config.profile ?? ''] };
-  if (name !== 'openai') return resolveProviderLogin(name, config.model_providers[name], model, settings);
-  const server = config.openai_base_url === undefined ? {} : { baseUrl: config.openai_base_url };
-  if (key !== null) return { ...key, ...server };
-  // Only the CLI may use a subscription login, so ask the CLI for its status.
+  const { key, fallbackKey, userCli, baseUrl } = settings;
+  const configFile = join(userCli.configDir, 'config.toml');
+  const config = configSchema.safeParse(await readToml(configFile)).data;
+  if (config === undefined) return { problem: `${configFile} is not valid`, fixes: ['correct it'] };
+  const { model_provider: providerName = 'openai', model } = { ...config, ...config.profiles[config.profile ?? ''] };
+  if (providerName !== 'openai')
+    return resolveProviderLogin(providerName, config.model_providers[providerName], model, settings);
+  const baseUrlOverride = config.openai_base_url === undefined ? {} : { baseUrl: config.openai_base_url };
+  if (key !== null) return { ...key, ...baseUrlOverride };
+  // The peer must not use a subscription login itself, so ask the CLI for the status.
   const status = await run(executable, ['login', 'status'], { cwd: userCli.home, env: userCli.env });
-  const text = await readFile(join(userCli.folder, loginFile), 'utf8').catch(() => null);
-  const authFile = parseJsonAs(authFileSchema, text ?? '');
+  const authFileText = await readFile(join(userCli.configDir, loginFile), 'utf8').catch(() => null);
+  const authFile = parseJsonAs(authFileSchema, authFileText ?? '');
   if (authFile !== null && (authFile.auth_mode === 'apikey' || authFile.tokens == null)) {
-    if (!('baseUrl' in server) && baseUrl !== openAiUrl) {
+    if (!('baseUrl' in baseUrlOverride) && baseUrl !== openAiUrl) {
       const fixes = ['set CODEX_API_KEY for that server', 'unset OPENAI_BASE_URL'];
       return { problem: 'the key that `codex` has stored may not be meant for OPENAI_BASE_URL', fixes };
     }
     secrets.register('the key of Codex', authFile.OPENAI_API_KEY);
-    return { type: 'api-key', key: authFile.OPENAI_API_KEY, variable: 'the key that `codex` has stored', ...server };
+    return {
+      type: 'api-key',
+      key: authFile.OPENAI_API_KEY,
+      origin: 'the key that `codex` has stored',
+      ...baseUrlOverride,
+    };
   }
-  if (!status.failed && text !== null) return { type: 'own' };
-  if (spareKey !== null) return { ...spareKey, ...server };
-  // The macOS keychain unlocks only when the user logs in, and only for the user's own Codex.
+  if (!status.failed && authFileText !== null) return { type: 'own' };
+  if (fallbackKey !== null) return { ...fallbackKey, ...baseUrlOverride };
+  // A successful status without a login file means that the login is in a keychain, which only the user's own Codex can
+  // open. The problem may be transient: the macOS keychain stays locked until the user logs in.
   const fix = status.failed
     ? 'run `codex login`'
-    : `write cli_auth_credentials_store = "file" into ${userCli.folder}/config.toml and run \`codex login\``;
+    : `write cli_auth_credentials_store = "file" into ${userCli.configDir}/config.toml and run \`codex login\``;
   const problem = status.failed ? 'no login' : 'the login is in a keychain, where agents cannot use it';
   return { problem, fixes: [fix, 'set CODEX_API_KEY'], isTransient: true };
 }
 
 function resolveProviderLogin(
-  name: string,
+  providerName: string,
   providerConfig: unknown,
   model: string | undefined,
   { env }: CodexSettings,
@@ -85,7 +92,7 @@ function resolveProviderLogin(
   const unsupportedField = ['auth', 'aws', 'query_params', 'requires_openai_auth'].find((field) => provider?.[field]);
   if (provider === undefined || unsupportedField !== undefined) {
     return {
-      problem: `the provider ${oneLine(name, 40)} in the config.toml of Codex ${unsupportedField === undefined ? 'has no base_url' : `uses ${unsupportedField}`}, so the peer cannot make and count its calls`,
+      problem: `the provider ${oneLine(providerName, 40)} in the config.toml of Codex ${unsupportedField === undefined ? 'has no base_url' : `uses ${unsupportedField}`}, so the peer cannot make and count its calls`,
       fixes: [
         'use a provider with only base_url, env_key and headers',
         'set CODEX_HOME to a folder with another login',
@@ -95,13 +102,16 @@ function resolveProviderLogin(
   const { base_url: baseUrl, env_key: variable, experimental_bearer_token: token = placeholderKey } = provider;
   const key = variable === undefined ? token : env[variable];
   if (!key)
-    return { problem: `no key for the provider ${oneLine(name, 40)}`, fixes: [`set ${oneLine(variable ?? '', 100)}`] };
+    return {
+      problem: `no key for the provider ${oneLine(providerName, 40)}`,
+      fixes: [`set ${oneLine(variable ?? '', 100)}`],
+    };
   if (key !== placeholderKey) secrets.register('the key of Codex', key);
   const envHeaders = Object.entries(provider.env_http_headers).map(
     ([header, envName]) => [header, env[envName] ?? ''] as const,
   );
   const headerEntries = [...Object.entries(provider.http_headers), ...envHeaders].filter(([, value]) => value !== '');
   const headers = Object.fromEntries(headerEntries.map(([header, value]) => [header.toLowerCase(), value]));
-  const origin = `the provider ${name} at ${new URL(baseUrl).host}`;
-  return { type: 'api-key', key, variable: origin, baseUrl, headers, ...(model !== undefined && { model }) };
+  const origin = `the provider ${providerName} at ${new URL(baseUrl).host}`;
+  return { type: 'api-key', key, origin: origin, baseUrl, headers, ...(model !== undefined && { model }) };
 }

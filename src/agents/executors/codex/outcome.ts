@@ -2,20 +2,21 @@ import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { describeTimeout, formatLastOutput, type LimitedExit } from '../../../sandbox/limits/time-limits.ts';
 import { isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
-import type { RunOutcome } from '../cli/driver.ts';
+import type { LaunchOutcome } from '../cli/driver.ts';
 import { type ExecutorOutcome, failedOutcome, type RunLimits } from '../executor.ts';
 import type { CodexTranscript } from './output/transcript.ts';
 import type { OpenAiError } from './responses-api.ts';
 import type { SessionLog } from './session-log.ts';
 import type { CodexLogin } from './settings.ts';
 
+/** Everything that is known about one launch of the Codex CLI after it has ended. */
 export interface CodexExit {
   readonly exit: LimitedExit;
-  readonly transcript: Pick<CodexTranscript, 'end' | 'lastMessage' | 'hasStarted'>;
-  /** Null if the CLI has recorded nothing. */
-  readonly log: Pick<SessionLog, 'reason' | 'resetsAtSeconds'> | null;
-  /** The last API error that the API proxy saw. Null if there is none, or with the CLI's own login. */
-  readonly refusal: OpenAiError | null;
+  readonly transcript: Pick<CodexTranscript, 'turnEnd' | 'lastMessage' | 'hasStarted'>;
+  /** Null if the CLI has written no session log. */
+  readonly sessionLog: Pick<SessionLog, 'failureReason' | 'resetsAtSeconds'> | null;
+  /** The last API error that the API proxy saw. Null if there was none, or if the CLI called the API directly. */
+  readonly apiError: OpenAiError | null;
   readonly stderrTail: readonly string[];
   readonly limits: RunLimits;
   readonly login: CodexLogin;
@@ -23,42 +24,46 @@ export interface CodexExit {
   readonly now: WallMs;
 }
 
-/** The pause to use if the reset time of a limit is unknown. */
+/** How long to pause the executor if the API does not say when to retry. */
 const defaultPauseMs = 10 * 60_000;
-/** The run waits out a rate limit up to this length, and ends for a longer one. */
-const maxWaitSeconds = 120;
+/** The longest `retry-after` that the run waits for. A longer one ends the run. */
+const maxRetryAfterSeconds = 120;
 
-/** Derives the outcome of a CLI run. */
-export function toCodexOutcome(run: CodexExit): RunOutcome {
-  const { exit, transcript, limits, isResumed } = run;
-  const { end } = transcript;
-  const apiOutcome = end?.type === 'completed' ? null : apiErrorOutcome(run);
+/** Derives the outcome of one CLI launch. */
+export function toCodexOutcome(launch: CodexExit): LaunchOutcome {
+  const { exit, transcript, limits, isResumed } = launch;
+  const { turnEnd } = transcript;
+  const apiOutcome = turnEnd?.type === 'completed' ? null : apiErrorOutcome(launch);
   if (apiOutcome !== null) return apiOutcome;
   if (exit.type === 'interrupted') return { type: 'interrupted' };
   if (exit.type === 'not-started') return failedOutcome(`Codex could not run: ${exit.reason}`);
   // A CLI that reported its result but then hung also counts as finished.
-  if (end?.type === 'completed') return { type: 'finished', summary: transcript.lastMessage?.trim() || null };
+  if (turnEnd?.type === 'completed') return { type: 'finished', summary: transcript.lastMessage?.trim() || null };
   if (exit.type !== 'exited') return failedOutcome(`the agent ${describeTimeout(exit.type, limits)}`);
-  if (end?.type === 'failed') return failedOutcome(failureMessage(run));
+  if (turnEnd?.type === 'failed') return failedOutcome(failureMessage(launch));
   if (isResumed && !transcript.hasStarted && exit.signal === null) return { type: 'no-session' };
-  const stderrSuffix = formatLastOutput(run.stderrTail);
+  const stderrSuffix = formatLastOutput(launch.stderrTail);
   return failedOutcome(`Codex ended with ${exit.signal ?? `exit code ${exit.code}`} without a result${stderrSuffix}`);
 }
 
 /** Returns the outcome for an API error that ended the run, or null if there was none. */
-const apiErrorOutcome = (run: CodexExit): RunOutcome | null =>
-  run.login.type === 'api-key' ? apiKeyErrorOutcome(run) : loginErrorOutcome(run);
+const apiErrorOutcome = (launch: CodexExit): LaunchOutcome | null =>
+  launch.login.type === 'api-key' ? apiKeyErrorOutcome(launch) : storedLoginErrorOutcome(launch);
 
-/** Trusts only what the API proxy saw: the agent can write anything to the CLI's output and session. */
-function apiKeyErrorOutcome(run: CodexExit): RunOutcome | null {
-  const { refusal, now } = run;
-  if (refusal === null) return null;
-  const quota = toQuotaOutcome(refusal, now);
-  if (quota !== null) return quota;
-  const { status, retryAfterSeconds } = refusal;
-  if (isOutageStatus(status) && (retryAfterSeconds ?? 0) > maxWaitSeconds) return outageOutcome(failureMessage(run));
+/**
+ * Returns the outcome for an API error when an API key is used. Trusts only what the API proxy saw, because the agent
+ * can forge the CLI's output and session log.
+ */
+function apiKeyErrorOutcome(launch: CodexExit): LaunchOutcome | null {
+  const { apiError, now } = launch;
+  if (apiError === null) return null;
+  const quotaOutcome = toQuotaOutcome(apiError, now);
+  if (quotaOutcome !== null) return quotaOutcome;
+  const { status, retryAfterSeconds } = apiError;
+  if (isOutageStatus(status) && (retryAfterSeconds ?? 0) > maxRetryAfterSeconds)
+    return outageOutcome(failureMessage(launch));
   return status === 429 || status >= 500
-    ? retryOutcome(run, isOutageStatus(status), (retryAfterSeconds ?? 0) * 1_000)
+    ? retryOutcome(launch, isOutageStatus(status), (retryAfterSeconds ?? 0) * 1_000)
     : null;
 }
 
@@ -71,8 +76,8 @@ const noCreditCodes: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Returns a quota outcome if the error makes the key unusable for a while, or null if a retry may succeed soon. The CLI
- * would retry regardless: five times with a rejected key, and for hours with a rate limit.
+ * Returns a `quota` outcome if the error makes the key unusable for a while, or null if a retry may succeed soon. The
+ * caller should then stop the CLI, which would retry a rejected key five times and a rate limit for hours.
  */
 export function toQuotaOutcome(apiError: OpenAiError, now: WallMs): ExecutorOutcome | null {
   const { status, code, message, retryAfterSeconds, resetsAtSeconds } = apiError;
@@ -87,19 +92,23 @@ export function toQuotaOutcome(apiError: OpenAiError, now: WallMs): ExecutorOutc
       until: wallMs(Math.ceil(resetsAtSeconds * 1_000)),
       why: { code: 'usage-limit', said: excerpt },
     };
-  if (status !== 429 || retryAfterSeconds === null || retryAfterSeconds <= maxWaitSeconds) return null;
+  if (status !== 429 || retryAfterSeconds === null || retryAfterSeconds <= maxRetryAfterSeconds) return null;
   return { type: 'quota', until: wallMs(now + retryAfterSeconds * 1_000), why: { code: 'usage-limit', said: excerpt } };
 }
 
-/** With its own login, the CLI calls the API directly, so its session log is the only source of the error. */
-function loginErrorOutcome(run: CodexExit): RunOutcome | null {
-  const { log, now } = run;
-  if (log === null || log.reason === null) return null;
-  const { name, status } = log.reason;
-  const excerpt = oneLine(failureMessage(run), 300);
+/**
+ * Returns the outcome for an API error when the CLI uses its stored login. The CLI then bypasses the API proxy, so the
+ * error comes from its session log.
+ */
+function storedLoginErrorOutcome(launch: CodexExit): LaunchOutcome | null {
+  const { sessionLog, now } = launch;
+  if (sessionLog === null || sessionLog.failureReason === null) return null;
+  const { name, status } = sessionLog.failureReason;
+  const excerpt = oneLine(failureMessage(launch), 300);
   const defaultResetAt = wallMs(now + defaultPauseMs);
   if (name === 'usage_limit_exceeded') {
-    const until = log.resetsAtSeconds === null ? defaultResetAt : wallMs(Math.ceil(log.resetsAtSeconds * 1_000));
+    const until =
+      sessionLog.resetsAtSeconds === null ? defaultResetAt : wallMs(Math.ceil(sessionLog.resetsAtSeconds * 1_000));
     return { type: 'quota', until, why: { code: 'usage-limit', said: excerpt } };
   }
   // Retry later: the login is reread for each run, and the user may have renewed it by then.
@@ -110,7 +119,9 @@ function loginErrorOutcome(run: CodexExit): RunOutcome | null {
       why: { code: 'login-rejected', login: 'codex-login', said: excerpt },
     };
   const isTransient = transientReasons.has(name) || status === 429 || (status !== null && status >= 500);
-  return isTransient ? retryOutcome(run, isOutageStatus(status) || (status === null && outageReasons.has(name))) : null;
+  return isTransient
+    ? retryOutcome(launch, isOutageStatus(status) || (status === null && outageReasons.has(name)))
+    : null;
 }
 
 const transientReasons = new Set([
@@ -121,18 +132,21 @@ const transientReasons = new Set([
   'response_stream_disconnected',
 ]);
 
-/** The transient errors that indicate an outage. The agent's own requests may cause the other transient errors. */
+/**
+ * The transient errors that prove an API outage. The rest are excluded, because the agent's own requests can cause
+ * them.
+ */
 const outageReasons = new Set(['server_overloaded', 'http_connection_failed']);
 
-const retryOutcome = (run: CodexExit, isDown: boolean, afterMs = 0): RunOutcome => ({
+const retryOutcome = (launch: CodexExit, isOutage: boolean, minDelayMs = 0): LaunchOutcome => ({
   type: 'again',
-  reason: failureMessage(run),
-  afterMs,
-  isDown,
+  reason: failureMessage(launch),
+  minDelayMs,
+  isOutage,
 });
 
 /** Returns the failure message. Prefers the API's message, which is more detailed than the CLI's. */
-function failureMessage({ transcript: { end }, refusal }: CodexExit): string {
-  const message = refusal?.message || (end?.type === 'failed' ? end.said : '');
+function failureMessage({ transcript: { turnEnd }, apiError }: CodexExit): string {
+  const message = apiError?.message || (turnEnd?.type === 'failed' ? turnEnd.message : '');
   return oneLine(message, 500) || 'Codex failed and did not say why';
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import type { UpstreamWatcher } from '../api-proxy/api-call.ts';
+import type { UpstreamResponseListener } from '../api-proxy/api-call.ts';
 import type { ApiDialect } from '../api-proxy/api-proxy.ts';
 import { createSseReader, type ResponseObserver, type UsageCallbacks } from '../api-proxy/response-usage.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
@@ -14,12 +14,13 @@ export interface OpenAiError {
   /** The `retry-after` header in seconds, or null if it is absent. */
   readonly retryAfterSeconds: number | null;
   /**
-   * When a subscription plan's limit resets, in seconds since the epoch. A gateway may make its calls on such a plan.
+   * When the usage limit resets, in seconds since the epoch. Set if the server is a gateway that uses a subscription
+   * plan.
    */
   readonly resetsAtSeconds: number | null;
 }
 
-/** Generous, because the last event repeats the model's entire output. */
+/** Maximum length of a server-sent event. It is large because the last event repeats the model's entire output. */
 const maxEventLength = 16 * 1024 * 1024;
 
 const completedSchema = z.object({
@@ -46,8 +47,8 @@ const errorSchema = z.object({
 const failedSchema = z.object({ response: errorSchema });
 
 /**
- * Maps transient mid-stream errors, which have only a code, to HTTP statuses. Codex retries these immediately, for a
- * few seconds.
+ * Maps the codes of transient mid-stream errors to HTTP statuses, because those errors have no status of their own.
+ * Codex itself retries them without delay, and only for a few seconds.
  */
 const transientErrorStatuses: ReadonlyMap<string, number> = new Map([
   ['rate_limit_exceeded', 429],
@@ -56,7 +57,10 @@ const transientErrorStatuses: ReadonlyMap<string, number> = new Map([
   ['server_is_overloaded', 503],
 ]);
 
-/** The API proxy's dialect for OpenAI's Responses API. Each run has its own instance. */
+/**
+ * Adapts the API proxy to OpenAI's Responses API: restricts paths and headers, and extracts usage and errors. Each run
+ * has its own instance.
+ */
 export class ResponsesApi implements ApiDialect {
   readonly allowedPaths = /^\/responses$/;
   readonly allowedHeaders =
@@ -64,17 +68,32 @@ export class ResponsesApi implements ApiDialect {
   /** The last API error since the last successful response, or null. */
   lastError: OpenAiError | null = null;
 
-  readonly watch: UpstreamWatcher = ({ status, headers: { 'retry-after': retryAfter }, text }) => {
+  /** Records an HTTP error response in `lastError`. */
+  readonly watch: UpstreamResponseListener = ({ status, headers: { 'retry-after': retryAfter }, errorBody }) => {
     if (status < 400) return;
     const retryAfterSeconds =
       typeof retryAfter === 'string' && /^\d{1,9}$/.test(retryAfter) ? Number(retryAfter) : null;
-    const { code, type, message = '', resets_at: resetsAtS = null } = parseJsonAs(errorSchema, text)?.error ?? {};
-    this.lastError = { status, code: code ?? type ?? null, message, retryAfterSeconds, resetsAtSeconds: resetsAtS };
+    const {
+      code,
+      type,
+      message = '',
+      resets_at: resetsAtSeconds = null,
+    } = parseJsonAs(errorSchema, errorBody)?.error ?? {};
+    this.lastError = {
+      status,
+      code: code ?? type ?? null,
+      message,
+      retryAfterSeconds,
+      resetsAtSeconds: resetsAtSeconds,
+    };
   };
 
-  /** Reads the usage from the last event of a stream. If that event is missing, the usage is estimated. */
-  readonly listen = (_: string, { report, usageOf, estimate }: UsageCallbacks): ResponseObserver => {
-    let isReported = false;
+  /**
+   * Returns an observer that reads the token usage from the last event of a response stream. If that event is missing,
+   * the observer reports an estimate.
+   */
+  readonly createObserver = (_: string, { report, priceUsage, estimateUsage }: UsageCallbacks): ResponseObserver => {
+    let isUsageSettled = false;
     const onChunk = createSseReader(maxEventLength, ({ event, data }) => {
       if (event === 'response.failed') {
         const { code = null, message = '' } = parseJsonAs(failedSchema, data)?.response.error ?? {};
@@ -86,17 +105,17 @@ export class ResponsesApi implements ApiDialect {
           resetsAtSeconds: null,
         };
         // The API bills a failed response only for the usage that it reports, so do not estimate.
-        isReported = true;
+        isUsageSettled = true;
       } else if (event !== undefined && event !== 'response.completed' && event !== 'response.incomplete') return;
       const { model = '', usage } = parseJsonAs(completedSchema, data)?.response ?? {};
       if (usage === undefined) return;
       if (event !== 'response.failed') this.lastError = null;
-      isReported = true;
+      isUsageSettled = true;
       const { cached_tokens: cache_read_input_tokens, cache_write_tokens: cache_creation_input_tokens } =
         usage.input_tokens_details;
       const input_tokens = Math.max(0, usage.input_tokens - cache_read_input_tokens - cache_creation_input_tokens);
       report(
-        usageOf(model, {
+        priceUsage(model, {
           input_tokens,
           cache_read_input_tokens,
           cache_creation_input_tokens,
@@ -104,6 +123,6 @@ export class ResponsesApi implements ApiDialect {
         }),
       );
     });
-    return { onChunk, end: (maxOutputTokens) => (isReported ? undefined : report(estimate(maxOutputTokens))) };
+    return { onChunk, end: (maxOutputTokens) => (isUsageSettled ? undefined : report(estimateUsage(maxOutputTokens))) };
   };
 }

@@ -3,37 +3,39 @@ import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 
-const windowSchema = z.object({ used_percent: z.number(), resets_at: epochSecondsSchema.nullish() });
+const limitWindowSchema = z.object({ used_percent: z.number(), resets_at: epochSecondsSchema.nullish() });
 
-const tokensSchema = z.object({
+const tokenCountEventSchema = z.object({
   type: z.literal('token_count'),
   info: z
     .object({ total_token_usage: z.object({ input_tokens: tokenCountSchema, output_tokens: tokenCountSchema }) })
     .nullish(),
-  rate_limits: z.object({ primary: windowSchema.nullish(), secondary: windowSchema.nullish() }).nullish(),
+  rate_limits: z.object({ primary: limitWindowSchema.nullish(), secondary: limitWindowSchema.nullish() }).nullish(),
 });
 
-/** Some reasons have details: `{"http_connection_failed": {"http_status_code": 401}}`. */
-const reasonSchema = z.union([
+/**
+ * Why a turn failed: either a plain name, or an object such as `{"http_connection_failed": {"http_status_code": 401}}`.
+ */
+const failureReasonSchema = z.union([
   z.string().transform((name) => ({ name, status: null })),
   z.record(z.string(), z.object({ http_status_code: z.int().nullish() }).nullish()).transform((record) => {
     const [name = 'other', details] = Object.entries(record)[0] ?? [];
     return { name, status: details?.http_status_code ?? null };
   }),
 ]);
-export type CodexFailureReason = z.infer<typeof reasonSchema>;
+export type CodexFailureReason = z.infer<typeof failureReasonSchema>;
 
-const endSchema = z.object({
+const taskCompleteEventSchema = z.object({
   type: z.literal('task_complete'),
-  error: z.object({ codex_error_info: reasonSchema.nullish().catch(null) }).nullish(),
+  error: z.object({ codex_error_info: failureReasonSchema.nullish().catch(null) }).nullish(),
 });
 
 const lineSchema = z.object({
   type: z.literal('event_msg'),
-  payload: z.discriminatedUnion('type', [tokensSchema, endSchema]),
+  payload: z.discriminatedUnion('type', [tokenCountEventSchema, taskCompleteEventSchema]),
 });
 
-const turnSchema = z.object({ type: z.literal('turn_context'), payload: z.object({ model: z.string() }) });
+const turnContextSchema = z.object({ type: z.literal('turn_context'), payload: z.object({ model: z.string() }) });
 
 export interface CodexTokenCounts {
   readonly input: number;
@@ -44,25 +46,25 @@ export interface CodexTokenCounts {
 const maxChunkBytes = 16 * 1024 * 1024;
 
 /**
- * Tails the file in which the CLI records a conversation. It is the only structured source for the token usage of each
- * model call, the reason for a failed turn, and the reset time of a plan's limit. The file also grows while the model
- * polls a silent command.
+ * Tails the file in which the Codex CLI records a conversation. The file is the only structured source of token usage,
+ * failure reasons and usage limits. It also shows that the agent is alive while it waits for a command that prints
+ * nothing.
  */
 export class SessionLog {
   /** The number of model calls in this run. */
-  calls = 0;
+  callCount = 0;
   /** Why the last turn failed. Null if it did not fail, or if the CLI does not know. */
-  reason: CodexFailureReason | null = null;
-  /** When the last of the plan's exhausted limits resets, in seconds since the epoch. */
+  failureReason: CodexFailureReason | null = null;
+  /** When all exhausted limits of the subscription plan will have reset, in seconds since the epoch. */
   resetsAtSeconds: number | null = null;
-  /** The plan's limit windows, as last reported. */
-  windows: readonly z.infer<typeof windowSchema>[] = [];
+  /** The usage limit windows of the subscription plan, as last reported. */
+  limitWindows: readonly z.infer<typeof limitWindowSchema>[] = [];
   model: string | null = null;
   readonly #file: string;
   #offset = 0;
   #partialLine = Buffer.alloc(0);
-  #total: CodexTokenCounts = { input: 0, output: 0 };
-  #baseline: CodexTokenCounts = { input: 0, output: 0 };
+  #totalTokens: CodexTokenCounts = { input: 0, output: 0 };
+  #tokensAtResume: CodexTokenCounts = { input: 0, output: 0 };
 
   constructor(file: string) {
     this.#file = file;
@@ -71,23 +73,26 @@ export class SessionLog {
   /** Opens the log of a resumed conversation, and skips its existing content. */
   static resume(file: string): SessionLog {
     const log = new SessionLog(file);
-    while (log.update());
-    log.#baseline = log.#total;
-    log.calls = 0;
-    log.reason = null;
+    while (log.poll());
+    log.#tokensAtResume = log.#totalTokens;
+    log.callCount = 0;
+    log.failureReason = null;
     log.resetsAtSeconds = null;
-    log.windows = [];
+    log.limitWindows = [];
     log.model = null;
     return log;
   }
 
   /** The tokens used in this run. */
   get tokens(): CodexTokenCounts {
-    return { input: this.#total.input - this.#baseline.input, output: this.#total.output - this.#baseline.output };
+    return {
+      input: this.#totalTokens.input - this.#tokensAtResume.input,
+      output: this.#totalTokens.output - this.#tokensAtResume.output,
+    };
   }
 
   /** Reads newly appended data. Returns whether there was any. */
-  update(): boolean {
+  poll(): boolean {
     const chunk = this.#readChunk();
     if (chunk === null || chunk.length === 0) return false;
     const buffered = Buffer.concat([this.#partialLine, chunk]);
@@ -118,23 +123,23 @@ export class SessionLog {
   #handleLine(line: string): void {
     // Skip most lines without parsing: they hold the conversation itself.
     if (!/"type":"(?:token_count|task_complete|turn_context)"/.test(line.slice(0, 300))) return;
-    this.model = parseJsonAs(turnSchema, line)?.payload.model ?? this.model;
+    this.model = parseJsonAs(turnContextSchema, line)?.payload.model ?? this.model;
     const event = parseJsonAs(lineSchema, line)?.payload;
     if (event === undefined) return;
     if (event.type === 'task_complete') {
-      this.reason = event.error?.codex_error_info ?? null;
+      this.failureReason = event.error?.codex_error_info ?? null;
       return;
     }
     const { input_tokens: input, output_tokens: output } = event.info?.total_token_usage ?? {
-      input_tokens: this.#total.input,
-      output_tokens: this.#total.output,
+      input_tokens: this.#totalTokens.input,
+      output_tokens: this.#totalTokens.output,
     };
     // Count a call only if the totals changed: the CLI repeats them with each update of the plan's limits.
-    if (output !== this.#total.output || input !== this.#total.input) this.calls += 1;
-    this.#total = { input, output };
+    if (output !== this.#totalTokens.output || input !== this.#totalTokens.input) this.callCount += 1;
+    this.#totalTokens = { input, output };
     const limits = [event.rate_limits?.primary, event.rate_limits?.secondary].flatMap((limit) => limit ?? []);
-    this.windows = limits;
-    const resets = limits.flatMap(({ used_percent, resets_at }) => (used_percent >= 100 ? (resets_at ?? []) : []));
-    this.resetsAtSeconds = resets.length === 0 ? null : Math.max(...resets);
+    this.limitWindows = limits;
+    const resetTimes = limits.flatMap(({ used_percent, resets_at }) => (used_percent >= 100 ? (resets_at ?? []) : []));
+    this.resetsAtSeconds = resetTimes.length === 0 ? null : Math.max(...resetTimes);
   }
 }

@@ -3,12 +3,15 @@ import { lstat, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 
 /**
- * A saved session is the CLI's `sessions` folder, with one file per conversation. Each file name contains the start
- * time and the id. The oldest file is the agent's own conversation, and later files belong to its subagents.
+ * Returns the Codex CLI's `sessions` folder, which has one file per conversation. Each file name contains the start
+ * time and the id. The oldest file is the main conversation, and later files belong to subagents.
  */
 const sessionsDirOf = (sessionDir: string): string => join(sessionDir, 'sessions');
 
-/** Validate ids: they come from another PC and end up on a command line. */
+/**
+ * Matches a conversation file and captures its id. The pattern is strict, because the id may come from another PC and
+ * is passed on a command line.
+ */
 const conversationFilePattern = /^rollout-[\dT-]{19}-([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})\.jsonl$/;
 
 export interface CodexSession {

@@ -1,14 +1,14 @@
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { agentEnvironment } from '../../../sandbox/processes/environment.ts';
+import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 
 /** An API key that is billed by usage. Agents use it through the peer's API proxy. */
 export interface OpenAiKey {
   readonly type: 'api-key';
   readonly key: string;
-  /** Where the key comes from, for display: an environment variable or another source. */
-  readonly variable: string;
-  /** The server that the key is meant for. Defaults to `baseUrl` of the settings. */
+  /** Where the key comes from, for display, such as the name of an environment variable. */
+  readonly origin: string;
+  /** The server that the key is meant for. Defaults to `CodexSettings.baseUrl`. */
   readonly baseUrl?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** The model of a custom provider, which may not offer Codex's default models. */
@@ -24,7 +24,7 @@ export type CodexLogin =
 export interface UserCodexCli {
   readonly home: string;
   /** CODEX_HOME, which contains `auth.json`. */
-  readonly folder: string;
+  readonly configDir: string;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -32,41 +32,41 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 export const openAiUrl = 'https://api.openai.com/v1';
 
-export type CodexSettings = ReturnType<typeof codexSettings>;
+export type CodexSettings = ReturnType<typeof readCodexSettings>;
 
 /** Reads the settings of the `codex` executor from the environment. */
-export const codexSettings = (env: Env) => ({
-  /** Null means `codex` on the PATH. */
+export const readCodexSettings = (env: Env) => ({
+  /** The path of the executable. Null means `codex` on the PATH. */
   path: env.CODEX_PATH || null,
   searchPath: env.PATH ?? '',
-  /** Takes precedence over a stored login, as in the CLI. */
+  /** This key takes precedence over a stored login, as it does in the CLI. */
   key: keyFromEnv(env, 'CODEX_API_KEY'),
   /**
-   * Used only if there is no stored login: many users set this variable for other tools, and a stored login may be
-   * prepaid.
+   * This key is used only if there is no stored login. Many users set OPENAI_API_KEY for other tools, and would not
+   * expect to be billed instead of using their subscription.
    */
-  spareKey: keyFromEnv(env, 'OPENAI_API_KEY'),
+  fallbackKey: keyFromEnv(env, 'OPENAI_API_KEY'),
   baseUrl: env.OPENAI_BASE_URL || openAiUrl,
   /** Overrides the ChatGPT URL for the stored login. Only tests set it. */
   chatGptUrl: null as string | null,
   /** Delays before resuming a run after the API was overloaded. */
   backoffMs: [5_000, 20_000, 60_000],
-  own: userCliFromEnv(env),
+  userCli: userCliFromEnv(env),
   /** The full environment, because the user's config.toml may refer to any variable. */
   env,
 });
 
 function keyFromEnv(env: Env, variable: string): OpenAiKey | null {
   const key = env[variable];
-  return key ? { type: 'api-key', key, variable } : null;
+  return key ? { type: 'api-key', key, origin: variable } : null;
 }
 
 function userCliFromEnv(env: Env): UserCodexCli {
   const home = env.HOME || homedir();
-  const folder = env.CODEX_HOME || join(home, '.codex');
-  return { home, folder, env: { ...agentEnvironment(tmpdir(), env), CODEX_HOME: folder } };
+  const configDir = env.CODEX_HOME || join(home, '.codex');
+  return { home, configDir, env: { ...buildAgentEnvironment(tmpdir(), env), CODEX_HOME: configDir } };
 }
 
 /** Describes the login for display to the user. */
 export const describeCodexLogin = (login: CodexLogin): string =>
-  login.type === 'api-key' ? `with ${login.variable}` : 'with the login of `codex`';
+  login.type === 'api-key' ? `with ${login.origin}` : 'with the login of `codex`';

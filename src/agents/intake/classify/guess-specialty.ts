@@ -1,13 +1,16 @@
 import { compareStrings } from '../../../protocol/values/ids.ts';
 import { type KnownSpecialty, keywordSpecialties, keywords, keywordWeights, labelKeywords } from './keywords.ts';
 
-/** Only the start of an issue is scanned, because it states the topic. */
+/** Maximum number of characters scanned in an issue's body. The start of an issue states its topic. */
 const maxScannedLength = 12_000;
-/** A keyword in the title indicates the topic. In the body, it may be only a passing mention. */
+/**
+ * Weight multiplier for keywords in the title. The title states the topic, while the body may mention a keyword in
+ * passing.
+ */
 const titleWeight = 3;
-/** A keyword of weight 1 cannot reach this score alone, even if it also occurs in the title. */
+/** Minimum score for a guess. A single keyword of weight 1 stays below it, even if it occurs in both title and body. */
 const minScore = 5;
-/** The best specialty must score this many times higher than the runner-up. Otherwise the text is about both. */
+/** The best specialty must score at least this multiple of the runner-up's score. Otherwise the guess is ambiguous. */
 const minLeadRatio = 1.5;
 const maxPhraseWords = 4;
 const maxKeywordsInReason = 5;
@@ -33,22 +36,24 @@ export function guessSpecialty(title: string, text: string): SpecialtyGuess | nu
   const ranked = keywordSpecialties
     .map((specialty) => {
       const hits = matches.filter((entry) => entry.specialty === specialty);
-      return { specialty, own: hits, score: hits.reduce((sum, { weight }) => sum + weight, 0) };
+      return { specialty, hits: hits, score: hits.reduce((sum, { weight }) => sum + weight, 0) };
     })
     .filter(({ score }) => score > 0)
     .sort((a, b) => b.score - a.score || compareStrings(a.specialty, b.specialty));
   const [best, runnerUp] = ranked;
   if (best === undefined) return null;
   if (best.score >= minScore && best.score >= minLeadRatio * (runnerUp?.score ?? 0)) {
-    const strongest = best.own.toSorted((a, b) => b.weight - a.weight || compareStrings(a.word, b.word));
-    const topKeywords = [...new Set(strongest.map(({ word }) => word))].slice(0, maxKeywordsInReason);
+    const hitsByWeight = best.hits.toSorted((a, b) => b.weight - a.weight || compareStrings(a.word, b.word));
+    const topKeywords = [...new Set(hitsByWeight.map(({ word }) => word))].slice(0, maxKeywordsInReason);
     return { specialty: best.specialty, reason: `title and text: ${topKeywords.join(', ')}` };
   }
   const hints = ranked.map(({ specialty }) => specialty).join(', ');
   return { specialty: null, reason: `title and text hint at ${hints}, but not clearly` };
 }
 
-/** Strips code blocks, HTML comments, quotes and links. Pasted logs mention tools that are unrelated to the topic. */
+/**
+ * Strips code blocks, HTML comments, quotes and links, because pasted logs often mention tools unrelated to the topic.
+ */
 const extractProse = (text: string): string =>
   text
     .replaceAll(/(```|~~~)[\s\S]*?(?:\1|$)/g, ' ')

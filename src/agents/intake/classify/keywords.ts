@@ -1,4 +1,4 @@
-/** The specialties that have keywords. `general` has none, because it is the fallback. */
+/** The specialties (kinds of work) that can be guessed from keywords. `general` is the fallback and has no keywords. */
 export const keywordSpecialties = ['backend', 'devops', 'frontend', 'testing'] as const;
 export type KnownSpecialty = (typeof keywordSpecialties)[number];
 

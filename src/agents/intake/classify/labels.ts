@@ -9,7 +9,8 @@ const customSpecialtyPattern = /^specialty[:/]\s*(.+)$/;
 const categoryPrefix = /^(?:area|comp|component|domain|kind|module|pkg|package|scope|team|topic|type|a|c|t)[-_. ]/;
 
 /**
- * Returns the specialties that the labels indicate, with those labels as the reason. Returns null if there are none.
+ * Returns the specialties that the labels indicate, and a reason that lists the matching labels. Returns null if no
+ * label matches.
  */
 export function specialtiesOfLabels(
   labels: readonly string[],
@@ -29,8 +30,8 @@ export function specialtiesOfLabels(
 /** Parses a label such as `backend`, `area: Backend` or `area/ci`. Returns null if it names no specialty. */
 function parseLabel(label: string): string | null {
   const text = label.trim().toLowerCase();
-  const custom = specialtySchema.safeParse(customSpecialtyPattern.exec(text)?.[1]);
-  if (custom.success) return custom.data;
+  const customSpecialty = specialtySchema.safeParse(customSpecialtyPattern.exec(text)?.[1]);
+  if (customSpecialty.success) return customSpecialty.data;
   const lastSegment = text.split(/[:/]\s*/).at(-1) ?? '';
   return specialtyOfLabel(text) ?? specialtyOfLabel(lastSegment) ?? specialtyOfLabel(text.replace(categoryPrefix, ''));
 }

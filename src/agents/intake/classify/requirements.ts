@@ -13,8 +13,8 @@ export interface IssueContent {
 }
 
 /**
- * Infers the specialties that a task needs from its labels, or else from keywords. They raise a peer's bid score, but
- * are not mandatory.
+ * Infers a task's specialties from the issue's labels, or else from keywords. Inferred specialties are preferences: a
+ * peer that has them bids higher for the task, but other peers may still run it.
  */
 export function inferRequirements({ title, text, labels }: IssueContent): Requirements {
   const fromLabels = specialtiesOfLabels(labels);

@@ -7,9 +7,12 @@ import { encodeLine, type Line, plainText, toAsciiLine } from './text.ts';
  * Switches to the alternate screen (which preserves the shell's output), hides the cursor, disables line wrap and
  * clears the screen.
  */
-const enterScreen = '\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J';
-/** Reverses `enterScreen`. Clears the screen first, because the Linux console has no alternate screen to discard. */
-const leaveScreen = '\x1b[H\x1b[2J\x1b[?7h\x1b[?25h\x1b[?1049l';
+const enterScreenSequence = '\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J';
+/**
+ * Reverses `enterScreenSequence`. Clears the screen first, because the Linux console has no alternate screen to
+ * discard.
+ */
+const leaveScreenSequence = '\x1b[H\x1b[2J\x1b[?7h\x1b[?25h\x1b[?1049l';
 /**
  * Synchronized output: the terminal draws everything between these sequences at once. Terminals without support ignore
  * them.
@@ -63,7 +66,7 @@ export class Terminal {
     this.#input.setRawMode(false);
     this.#input.setRawMode(true);
     this.#input.resume();
-    this.#output.write(enterScreen);
+    this.#output.write(enterScreenSequence);
     this.#isOpen = true;
     this.#paintedLines = [];
   }
@@ -72,7 +75,7 @@ export class Terminal {
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#output.write(leaveScreen);
+    this.#output.write(leaveScreenSequence);
     this.#input.setRawMode(false);
     this.#input.pause();
   }
@@ -82,10 +85,10 @@ export class Terminal {
     if (!this.#isOpen) return;
     const { columns } = this.size;
     const { hasColour, hasUnicode } = this.#capabilities;
-    const encodedLines = lines.map((original) => {
-      const line = hasUnicode ? original : toAsciiLine(original);
-      const isFull = widthOf(plainText(line)) >= columns;
-      return encodeLine(line, hasColour) + (isFull ? '' : '\x1b[K');
+    const encodedLines = lines.map((unicodeLine) => {
+      const line = hasUnicode ? unicodeLine : toAsciiLine(unicodeLine);
+      const fillsWholeRow = widthOf(plainText(line)) >= columns;
+      return encodeLine(line, hasColour) + (fillsWholeRow ? '' : '\x1b[K');
     });
     const changes = encodedLines.flatMap((text, row) =>
       text === this.#paintedLines[row] ? [] : [`\x1b[${row + 1};1H${text}`],

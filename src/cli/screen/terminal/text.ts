@@ -26,7 +26,7 @@ export const span = (text: string, ...styles: readonly Style[]): Span => ({
 export const plainText = (line: Line): string => line.map(({ text }) => text).join('');
 
 /** Truncates or pads the span to exactly `width` columns. */
-export function cell({ text, styles }: Span, width: number): Span {
+export function fitSpan({ text, styles }: Span, width: number): Span {
   const truncated = shorten(text, width);
   return { text: truncated + ' '.repeat(Math.max(0, width - widthOf(truncated))), styles };
 }
@@ -42,12 +42,12 @@ export function fitLine(line: Line, width: number): Line {
 }
 
 /** Highlights the line as selected, and truncates or pads it to exactly `width` columns. */
-export function selectedLine(line: Line, width: number): Line {
-  const fitted = fitLine(line, width);
-  const padding = width - widthOf(plainText(fitted));
-  return [...fitted, { text: ' '.repeat(padding), styles: [] }].map(({ text, styles }) => ({
+export function highlightLine(line: Line, width: number): Line {
+  const truncatedLine = fitLine(line, width);
+  const padding = width - widthOf(plainText(truncatedLine));
+  return [...truncatedLine, { text: ' '.repeat(padding), styles: [] }].map(({ text, styles }) => ({
     text,
-    // Drop the other styles: dim text is hard to read in inverse video.
+    // Keep only bold: dim or coloured text is hard to read in inverse video.
     styles: [...styles.filter((style) => style === 'bold'), 'inverse'],
   }));
 }
@@ -82,8 +82,9 @@ function toAsciiCharacter(character: string): string {
 }
 
 /**
- * Encodes a line as text with ANSI escape sequences. Terminals disagree on the width of some emoji. To keep columns
- * aligned, this blanks the area of such text first, then moves the cursor to the expected end column.
+ * Encodes a line as text with ANSI escape sequences.
+ * Terminals disagree on the width of some emoji. To keep columns aligned, a span with wide characters is drawn over
+ * blanks, and the cursor is then moved to the column where the span should end.
  */
 export function encodeLine(line: Line, hasColour: boolean): string {
   let column = 1;
@@ -92,8 +93,12 @@ export function encodeLine(line: Line, hasColour: boolean): string {
       const start = column;
       column += widthOf(text);
       const enabledStyles = styles.filter((style) => hasColour || style !== accentColour);
-      const aligned = isSingleWidth(text) ? text : `${' '.repeat(column - start)}\x1b[${start}G${text}\x1b[${column}G`;
-      return enabledStyles.length === 0 ? aligned : styleText([...enabledStyles], aligned, { validateStream: false });
+      const alignedText = isSingleWidth(text)
+        ? text
+        : `${' '.repeat(column - start)}\x1b[${start}G${text}\x1b[${column}G`;
+      return enabledStyles.length === 0
+        ? alignedText
+        : styleText([...enabledStyles], alignedText, { validateStream: false });
     })
     .join('');
 }

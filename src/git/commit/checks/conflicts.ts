@@ -1,6 +1,6 @@
 import type { GitOptions } from '../../git.ts';
 import { gitOutput, gitOutputOrNull, splitNul } from '../../git-queries.ts';
-import { publishGitOptions, type WorkRequest } from '../import.ts';
+import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import { diffTrees, pathsChangedFromAllParents, readAttribute, type TreeDiffEntry } from '../staging/index-files.ts';
 import type { Work } from '../work.ts';
 
@@ -9,29 +9,32 @@ import type { Work } from '../work.ts';
  * As in git, the `conflict-marker-size` attribute exempts a file that is meant to contain markers.
  */
 export async function findConflicts(
-  request: WorkRequest,
+  request: ReadWorkRequest,
   { baseTree, tree, history }: Pick<Work, 'baseTree' | 'tree' | 'history'>,
 ): Promise<readonly string[]> {
   if (tree === baseTree) return [];
   const options = publishGitOptions(request);
   // Do not count a pure rename as a change.
   const changes = await diffTrees(baseTree, tree, options, ['--find-renames=100%', '--diff-filter=AM']);
-  const changed = changes.filter(({ after }) => after?.startsWith('100'));
-  const filesWithMarkers = await filterWithMarkers(changed, ({ after }) => after, options);
-  const preexisting = new Set(await filterWithMarkers(filesWithMarkers, ({ before }) => before, options));
-  const paths = filesWithMarkers.filter((file) => !preexisting.has(file)).map(({ path }) => path);
+  const changedRegularFiles = changes.filter(({ after }) => after?.startsWith('100'));
+  const filesWithMarkers = await filterWithMarkers(changedRegularFiles, ({ after }) => after, options);
+  const filesWithOldMarkers = new Set(await filterWithMarkers(filesWithMarkers, ({ before }) => before, options));
+  const paths = filesWithMarkers.filter((file) => !filesWithOldMarkers.has(file)).map(({ path }) => path);
   if (paths.length === 0) return [];
   const agentPaths = await pathsChangedFromAllParents(history.parents, tree, options);
   const files = paths.filter((path) => agentPaths.includes(path));
-  const sizes = await readAttribute(tree, 'conflict-marker-size', files, { ...options, scratch: request.scratch });
-  return files.filter((_, i) => sizes[i] === 'unspecified');
+  const markerSizes = await readAttribute(tree, 'conflict-marker-size', files, {
+    ...options,
+    scratch: request.scratch,
+  });
+  return files.filter((_, i) => markerSizes[i] === 'unspecified');
 }
 
-const markerPatterns = ['^<<<<<<< ', '^=======.\\{0,1\\}$', '^>>>>>>> '].flatMap((pattern) => ['-e', pattern]);
+const markerGrepArgs = ['^<<<<<<< ', '^=======.\\{0,1\\}$', '^>>>>>>> '].flatMap((pattern) => ['-e', pattern]);
 
 /**
- * Returns the files that contain conflict markers. `git grep` searches a tree, so this builds a temporary tree whose
- * entries are named by index.
+ * Returns the files that contain conflict markers. `git grep` needs a tree to search, so this function builds a
+ * temporary tree. Each entry is named after its position in `files`.
  */
 async function filterWithMarkers(
   files: readonly TreeDiffEntry[],
@@ -45,7 +48,7 @@ async function filterWithMarkers(
   if (entries.length === 0) return [];
   const tree = await gitOutput(['mktree', '-z'], { ...options, input: entries.join('') });
   const matchingNames = await gitOutputOrNull(
-    ['grep', '-I', '--all-match', '--files-with-matches', '-z', ...markerPatterns, tree],
+    ['grep', '-I', '--all-match', '--files-with-matches', '-z', ...markerGrepArgs, tree],
     options,
   );
   const indexes = new Set(splitNul(matchingNames ?? '').map((name) => Number(name.slice(name.indexOf(':') + 1))));

@@ -13,12 +13,12 @@ export async function findContentProblem(
   { commit, parents }: CommittedWork,
   { baseFiles, files }: Pick<StagedWork, 'baseFiles' | 'files'>,
 ): Promise<WorkProblem | null> {
-  const { publishDir: gitDir, scratch, lent, isOnGitHub, signal } = request;
-  const check = { gitDir, commit, parents, scratch, signal };
+  const { publishDir: gitDir, scratch, lentFiles, isOnGitHub, signal } = request;
+  const commitToCheck = { gitDir, commit, parents, scratch, signal };
   const [leaks, lfsFiles, oversizedFiles] = await awaitAll([
-    findLeaks({ gitDir, commit, remoteCommits: parents, lent, signal }),
-    baseFiles.some(isAttributesFile) || files.some(isAttributesFile) ? findLfsChanges(check) : [],
-    isOnGitHub ? findLargeFiles(check) : [],
+    findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal }),
+    baseFiles.some(isAttributesFile) || files.some(isAttributesFile) ? findLfsChanges(commitToCheck) : [],
+    isOnGitHub ? findLargeFiles(commitToCheck) : [],
   ]);
   if (leaks.length > 0) return { code: 'secrets', leaks };
   if (lfsFiles.length > 0) return { code: 'lfs-changes', files: lfsFiles };

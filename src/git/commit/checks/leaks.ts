@@ -8,23 +8,23 @@ import { ObjectReader } from '../object-reader.ts';
 
 /** A secret that a commit would expose. */
 export interface Leak {
-  /** The secret's origin, such as the name of a variable. Never its value. */
-  readonly secret: string;
-  /** The secret's location in the commit. */
-  readonly place: string;
+  /** The secret's name, such as that of its environment variable. Never its value. */
+  readonly secretName: string;
+  /** Where the commit contains the secret: a file, a file name or a commit message. */
+  readonly location: string;
 }
 
-/** A user's file that was copied into the clone. It is never published, whatever it contains. */
+/** A private file of the user, such as `.env`, that was copied ("lent") into the clone. It must never be published. */
 export interface LentFile {
   readonly path: string;
   /** The file's git blob id. Null if the file is empty. */
-  readonly blob: string | null;
+  readonly blobId: string | null;
 }
 
-export interface LeakSearch {
-  readonly lent?: readonly LentFile[] | undefined;
-  /** Also detects unregistered tokens by their format. */
-  readonly byFormat?: boolean;
+export interface FindLeaksOptions {
+  readonly lentFiles?: readonly LentFile[] | undefined;
+  /** Whether to also report any text that looks like a token, and not only the known secrets. */
+  readonly detectsTokenFormats?: boolean;
   readonly gitDir: string;
   readonly commit: CommitId;
   /** Commits that the remote repository already has. Secrets in them are not reported. */
@@ -33,19 +33,19 @@ export interface LeakSearch {
 }
 
 /**
- * Finds registered secrets in everything that a commit and its unpublished ancestors add: file contents, file names and
- * commit messages. Ignores secrets that the repository already contains, such as test fixtures, because the agent did
- * not add them.
+ * Finds this PC's known secrets in everything that a commit and its unpublished ancestors add: file contents, file
+ * names and commit messages. Ignores secrets that the repository already contains, such as test fixtures, because the
+ * agent did not add them.
  */
 export async function findLeaks({
   gitDir,
   commit,
   remoteCommits,
-  lent = [],
-  byFormat = false,
+  lentFiles = [],
+  detectsTokenFormats = false,
   signal,
-}: LeakSearch): Promise<readonly Leak[]> {
-  if (secrets.isEmpty && lent.length === 0 && !byFormat) return [];
+}: FindLeaksOptions): Promise<readonly Leak[]> {
+  if (secrets.isEmpty && lentFiles.length === 0 && !detectsTokenFormats) return [];
   const options: GitOptions = { gitDir, signal };
   const { stdout } = await git(
     ['rev-list', '--objects', commit, ...remoteCommits.map((remoteCommit) => `^${remoteCommit}`)],
@@ -53,28 +53,30 @@ export async function findLeaks({
   );
   if (stdout === '') return [];
   // Each line is `<id> <path>`, or only `<id>` for a commit.
-  const paths = new Map([...stdout.matchAll(/^(\w+) ?(.*)$/gm)].map(([, id = '', path = '']) => [id, path]));
-  const lentFileLeaks = [...paths].flatMap(([id, path]) =>
-    lent.some((file) => file.blob === id || file.path === path)
-      ? [{ secret: 'a file that was lent to it', place: describeLocation('blob', path) }]
+  const pathByObjectId = new Map([...stdout.matchAll(/^(\w+) ?(.*)$/gm)].map(([, id = '', path = '']) => [id, path]));
+  const lentFileLeaks = [...pathByObjectId].flatMap(([id, path]) =>
+    lentFiles.some((file) => file.blobId === id || file.path === path)
+      ? [{ secretName: 'a file that was lent to it', location: describeLocation('blob', path) }]
       : [],
   );
   const matches = new Map<string, SecretVariant & Leak>();
   const reader = new ObjectReader(({ id, type }, text) => {
-    const tokens = byFormat ? findTokens(text).map((token) => ({ name: 'a token or a key', text: token })) : [];
-    for (const form of [...secrets.findIn(text), ...tokens]) {
-      const place = describeLocation(type, paths.get(id) ?? '');
-      matches.set(`${form.name} ${place}`, { ...form, secret: form.name, place });
+    const tokens = detectsTokenFormats
+      ? findTokens(text).map((token) => ({ name: 'a token or a key', text: token }))
+      : [];
+    for (const variant of [...secrets.findIn(text), ...tokens]) {
+      const place = describeLocation(type, pathByObjectId.get(id) ?? '');
+      matches.set(`${variant.name} ${place}`, { ...variant, secretName: variant.name, location: place });
     }
   });
-  const input = [...paths.keys()].map((id) => `${id}\n`).join('');
+  const input = [...pathByObjectId.keys()].map((id) => `${id}\n`).join('');
   await git(['cat-file', '--batch', '--buffer'], { ...options, input, onOutput: (bytes) => reader.write(bytes) });
   const isPreexisting = new Map<string, boolean>();
   for (const { text } of matches.values()) {
     if (!isPreexisting.has(text)) isPreexisting.set(text, await commitsContain(remoteCommits, text, options));
   }
   const newMatches = [...matches.values()].filter(({ text }) => isPreexisting.get(text) !== true);
-  return [...lentFileLeaks, ...newMatches.map(({ secret, place }) => ({ secret, place }))];
+  return [...lentFileLeaks, ...newMatches.map(({ secretName, location }) => ({ secretName, location }))];
 }
 
 /** Describes a leak's location. Redacts the path, which may contain the secret. */
@@ -86,8 +88,8 @@ function describeLocation(type: string, path: string): string {
 }
 
 /**
- * Whether any of the commits contains the text. Passes the text on stdin, because every user of this PC can read
- * command lines.
+ * Whether any of the commits contains the text. Passes the text on stdin, because other users of this PC could read a
+ * command-line argument.
  */
 async function commitsContain(commits: readonly CommitId[], text: string, options: GitOptions): Promise<boolean> {
   if (commits.length === 0) return false;
@@ -95,4 +97,4 @@ async function commitsContain(commits: readonly CommitId[], text: string, option
   return gitSucceeds(['grep', '--quiet', '--text', '--fixed-strings', '-f', '-', ...commits], { ...options, input });
 }
 
-export const describeLeak = ({ secret, place }: Leak): string => `${secret} in ${place}`;
+export const describeLeak = ({ secretName, location }: Leak): string => `${secretName} in ${location}`;

@@ -5,9 +5,9 @@ import { gitSucceeds } from '../../git-queries.ts';
 import { diffTrees, listTreeFiles, readAttribute } from '../staging/index-files.ts';
 
 /**
- * A Git LFS file is only a pointer in a commit. It is also only a pointer in an agent's clone, because the peer does
- * not fetch LFS content. If an agent changed such a file, it would be pushed as a regular file and break for everyone
- * else. The peer therefore sends such a change back to the agent.
+ * An agent's clone holds only pointers to Git LFS files, because the peer does not fetch LFS content. A changed LFS
+ * file would be pushed as a regular file and break other users' checkouts. The peer therefore rejects such a change and
+ * asks the agent to fix it.
  */
 
 /** git settings that leave LFS pointers untouched, even if the agent's git is configured for LFS. */
@@ -24,19 +24,19 @@ export const isAttributesFile = ({ path }: { readonly path: string }): boolean =
 export const usesLfs = (gitDir: string, commit: CommitId, signal: AbortSignal): Promise<boolean> =>
   gitSucceeds(['grep', '--quiet', 'filter=lfs', commit, '--', ':(glob)**/.gitattributes'], { gitDir, signal });
 
-export interface LfsCheck {
+export interface CommitScanOptions {
   readonly gitDir: string;
   readonly commit: CommitId;
-  /** The remote repository's commits that `commit` builds on. */
+  /** The commits that `commit` builds on and that the remote repository already has. */
   readonly parents: readonly CommitId[];
-  /** A folder private to the peer, for a temporary index. */
+  /** A temporary folder that only the peer can access. Holds a git index. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
 
 /** Returns the LFS files whose content the commit changes or adds. Renames are allowed. */
-export async function findLfsChanges(check: LfsCheck): Promise<readonly string[]> {
-  const { gitDir, parents, commit, scratch, signal } = check;
+export async function findLfsChanges(scanOptions: CommitScanOptions): Promise<readonly string[]> {
+  const { gitDir, parents, commit, scratch, signal } = scanOptions;
   const options = { gitDir, signal };
   if (!(await usesLfs(gitDir, commit, signal))) return [];
   const changed = await diffTrees(`${parents[0]}`, commit, options, ['--no-renames', '--diff-filter=AM']);
@@ -45,21 +45,21 @@ export async function findLfsChanges(check: LfsCheck): Promise<readonly string[]
   const changedLfsFiles = changed.filter((_, i) => filters[i] === 'lfs');
   if (changedLfsFiles.length === 0) return [];
   const parentFiles = (await Promise.all(parents.map((parent) => listTreeFiles(parent, options)))).flat();
-  const parentBlobs = new Set(parentFiles.map(({ content }) => blobIdOf(content)));
+  const parentBlobs = new Set(parentFiles.map(({ modeAndId }) => blobIdOf(modeAndId)));
   return changedLfsFiles.filter(({ after }) => !parentBlobs.has(blobIdOf(after ?? ''))).map(({ path }) => path);
 }
 
 const blobIdOf = (content: string): string => content.split(' ')[1] ?? '';
 
-/** GitHub rejects a push that contains a larger file outside Git LFS. */
+/** GitHub's size limit for a file outside Git LFS. GitHub rejects a push that exceeds it. */
 const maxFileBytes = 100 * 1024 ** 2;
 
 /** Returns the files that are too large for GitHub, including any that a later commit deletes. */
-export async function findLargeFiles({ gitDir, parents, commit, signal }: Omit<LfsCheck, 'scratch'>) {
+export async function findLargeFiles({ gitDir, parents, commit, signal }: Omit<CommitScanOptions, 'scratch'>) {
   const range = [commit, ...parents.map((parent) => `^${parent}`)];
-  const filter = [`--filter=blob:limit=${maxFileBytes + 1}`, '--filter-print-omitted'];
+  const filterArgs = [`--filter=blob:limit=${maxFileBytes + 1}`, '--filter-print-omitted'];
   // git prints an omitted object as `~<id>`, without its name.
-  const { stdout: filteredObjects } = await git(['rev-list', '--objects', ...filter, ...range], { gitDir, signal });
+  const { stdout: filteredObjects } = await git(['rev-list', '--objects', ...filterArgs, ...range], { gitDir, signal });
   if (!/^~/m.test(filteredObjects)) return [];
   const { stdout: input } = await git(['rev-list', '--objects', ...range], { gitDir, signal });
   const { stdout } = await git(['cat-file', '--batch-check=%(objectsize) %(rest)'], { gitDir, signal, input });

@@ -2,7 +2,7 @@ import type { GitOptions } from '../../git.ts';
 import { gitSucceeds } from '../../git-queries.ts';
 import type { Work } from '../work.ts';
 
-/** More paths might exceed the command-line length limit. */
+/** Maximum number of paths to pass to git. More could exceed the command-line length limit. */
 const maxPaths = 500;
 
 /**

@@ -4,43 +4,47 @@ import { type GitOptions, git } from '../../git.ts';
 import { gitOutputOrNull, splitNul } from '../../git-queries.ts';
 import { defaultExcludes } from '../staging/default-excludes.ts';
 
-export interface UnpublishedRequest {
+export interface FindUnpublishedOptions {
   readonly clone: string;
   /** The peer's repository that contains the commit. */
   readonly gitDir: string;
   readonly scratch: string;
   readonly base: CommitId;
   readonly commit: CommitId;
-  /** Files that existed before the agent started. Empty by default. */
-  readonly prepared?: ReadonlySet<string>;
+  /** Untracked files that existed before the agent started. They are never reported. */
+  readonly preexistingFiles?: ReadonlySet<string>;
   readonly signal: AbortSignal;
 }
 
-/** Above this count, the files are assumed to be build output. An agent writes only a few files by hand. */
+/**
+ * Maximum number of untracked files to search the commit for. An agent writes only a few files by hand, so a larger set
+ * is assumed to be build output.
+ */
 const maxHandwrittenFiles = 50;
 
 /**
- * Finds files that the commit refers to but does not contain, usually because git ignores them. For example, an import
- * of `build.parser` refers to `build/parser.py`. Tests may pass here because of such files, and fail in a fresh clone.
+ * Finds files in the clone that the commit refers to but does not contain, usually because git ignores them. For
+ * example, an import of `build.parser` refers to `build/parser.py`. With such a file, tests can pass in this clone and
+ * fail in a fresh one.
  *
- * Unchanged files often refer to build output. Such output is not reported if a source file has the same name:
- * `dist/app.js` comes from `src/app.ts`.
+ * Unchanged code often refers to build output. An untracked file counts as build output if a source file has the same
+ * stem: `dist/app.js` comes from `src/app.ts`.
  */
-export async function findUnpublishedFiles(request: UnpublishedRequest): Promise<readonly string[]> {
-  const { gitDir, base, commit, prepared = new Set(), signal } = request;
-  const index = indexOptionsOf(request);
-  const untracked = [...(await listUntrackedFiles(request))].filter((path) => !prepared.has(path));
+export async function findUnpublishedFiles(options: FindUnpublishedOptions): Promise<readonly string[]> {
+  const { gitDir, base, commit, preexistingFiles = new Set(), signal } = options;
+  const indexOptions = indexOptionsOf(options);
+  const untracked = [...(await listUntrackedFiles(options))].filter((path) => !preexistingFiles.has(path));
   if (untracked.length === 0) return [];
-  const words = await addedWords(base, commit, { gitDir, signal });
+  const words = await readAddedWords(base, commit, { gitDir, signal });
   const isMentionedInDiff = (path: string): boolean => importNamesOf(path).some((name) => words.has(name));
-  const sourceStems = new Set(splitNul((await git(['ls-files', '-z'], index)).stdout).map(stemOf));
-  const handwritten = untracked.filter(
+  const sourceStems = new Set(splitNul((await git(['ls-files', '-z'], indexOptions)).stdout).map(stemOf));
+  const likelyHandwrittenFiles = untracked.filter(
     (path) => !isMentionedInDiff(path) && dirname(path) !== '.' && !sourceStems.has(stemOf(path)),
   );
   const isMentionedInCommit =
-    handwritten.length > maxHandwrittenFiles
+    likelyHandwrittenFiles.length > maxHandwrittenFiles
       ? () => false
-      : await createMentionCheck(commit, handwritten, { gitDir, signal });
+      : await createMentionCheck(commit, likelyHandwrittenFiles, { gitDir, signal });
   return untracked.filter((path) => isMentionedInDiff(path) || isMentionedInCommit(path));
 }
 
@@ -49,24 +53,24 @@ const indexOptionsOf = ({
   gitDir,
   scratch,
   signal,
-}: Omit<UnpublishedRequest, 'base' | 'prepared'>): GitOptions => {
+}: Omit<FindUnpublishedOptions, 'base' | 'preexistingFiles'>): GitOptions => {
   const env = { GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'unpublished-index') };
   return { gitDir, cwd: clone, signal, env };
 };
 
 /** Lists the clone's files that the commit does not contain, except those that match `defaultExcludes`. */
 export async function listUntrackedFiles(
-  request: Omit<UnpublishedRequest, 'base' | 'prepared'>,
+  options: Omit<FindUnpublishedOptions, 'base' | 'preexistingFiles'>,
 ): Promise<ReadonlySet<string>> {
-  const index = indexOptionsOf(request);
-  await git(['read-tree', request.commit], index);
+  const indexOptions = indexOptionsOf(options);
+  await git(['read-tree', options.commit], indexOptions);
   const args = ['ls-files', '--others', '-z', ...defaultExcludes.map((pattern) => `--exclude=${pattern}`)];
-  return new Set(splitNul((await git(args, index)).stdout).filter((path) => !path.endsWith('/')));
+  return new Set(splitNul((await git(args, indexOptions)).stdout).filter((path) => !path.endsWith('/')));
 }
 
 /**
- * Returns a predicate for the paths that the commit's files mention together with their folder, such as `build.parser`
- * or `build/parser`.
+ * Returns a predicate that tells whether any file in the commit mentions a path by its folder and stem. For
+ * `build/parser.py`, both `build.parser` and `build/parser` count.
  */
 async function createMentionCheck(
   commit: CommitId,
@@ -91,10 +95,10 @@ const escapeRegExp = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}
 const stemOf = (path: string): string => basename(path).split('.')[0] ?? '';
 
 /**
- * Returns the names in the lines added between two commits or trees. Includes both whole names, such as `data.json`,
- * and their parts.
+ * Returns the identifiers and file names in the lines added between two commits or trees. A dotted name also yields its
+ * parts: `data.json` gives `data.json`, `data` and `json`.
  */
-export async function addedWords(from: string, to: string, options: GitOptions): Promise<ReadonlySet<string>> {
+export async function readAddedWords(from: string, to: string, options: GitOptions): Promise<ReadonlySet<string>> {
   // Make git treat files over 1 MiB as binary, which omits their text.
   const sizeLimitArgs = ['-c', 'core.bigFileThreshold=1m'];
   const diffArgs = ['-r', '-p', '--unified=0', '--no-color', '--no-ext-diff', '--no-textconv', '--no-renames'];

@@ -13,20 +13,23 @@ export const isTestFile = (path: string): boolean => testFilePattern.test(path);
 const skipMarkerPattern =
   /\b(?:it|test|describe|context)\.(?:skip|only|todo)\b|\bx(?:it|describe|test)\(|@(?:Ignore|Disabled|unittest\.skip|pytest\.mark\.skip)|\bt\.Skip(?:Now)?\(|#\[ignore/;
 
-/** Inspecting a file costs one git process. */
+/** Maximum number of test files to inspect, because each one costs a git process. */
 const maxInspectedFiles = 50;
 
 export interface WeakenedTests {
-  readonly deleted: readonly string[];
-  readonly skipped: readonly string[];
+  readonly deletedFiles: readonly string[];
+  readonly filesWithNewSkips: readonly string[];
 }
 
-/** Finds the test files that a commit deletes or adds skip markers to, so reviewers can be told. */
+/**
+ * Finds the test files that were deleted or gained skip markers between two commits. The pull request lists them for
+ * reviewers.
+ */
 export async function findWeakenedTests(from: CommitId, to: CommitId, options: GitOptions): Promise<WeakenedTests> {
   const changes = await diffTrees(from, to, options, ['--find-renames', '--diff-filter=DM']);
   const tests = changes.filter(({ path }) => isTestFile(path));
   const deleted = tests.flatMap(({ path, after }) => (after === null ? [path] : []));
-  const changed = tests.flatMap(({ path, after }) => (after === null ? [] : [path]));
+  const modifiedPaths = tests.flatMap(({ path, after }) => (after === null ? [] : [path]));
   const addsSkips = async (path: string): Promise<boolean> => {
     const { stdout } = await git(['diff-tree', '-p', '--unified=0', from, to, '--', `:(literal)${path}`], options);
     const countMarkers = (sign: string): number =>
@@ -34,7 +37,7 @@ export async function findWeakenedTests(from: CommitId, to: CommitId, options: G
     return countMarkers('+') > countMarkers('-');
   };
   const skippedPaths = await Promise.all(
-    changed.slice(0, maxInspectedFiles).map(async (path) => ((await addsSkips(path)) ? [path] : [])),
+    modifiedPaths.slice(0, maxInspectedFiles).map(async (path) => ((await addsSkips(path)) ? [path] : [])),
   );
-  return { deleted, skipped: skippedPaths.flat() };
+  return { deletedFiles: deleted, filesWithNewSkips: skippedPaths.flat() };
 }

@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
 import { joinNul, splitNul } from '../../git-queries.ts';
-import type { WorkRequest } from '../import.ts';
+import type { ReadWorkRequest } from '../import.ts';
 import { addToIndex, type IndexFile, listIndexFiles, type StagedFile } from './index-files.ts';
 import { untouchedMtime } from './unmodified.ts';
 
-/** The commit that the agent's index belongs to. */
+/** Describes the clone's HEAD, which the agent's index is based on. */
 export interface IndexBase {
   /** The tree of HEAD. */
   readonly tree: string;
   /**
-   * True if HEAD is the base commit, an amended base, or a descendant. If so, a file missing from the index was removed
-   * by the agent.
+   * Whether HEAD is the base commit, an amended base, or a descendant. If true, a base file that is missing from the
+   * index was removed on purpose.
    */
   readonly isAfterBase: boolean;
 }
@@ -22,37 +22,40 @@ export interface IndexBase {
 const maxIndexBytes = 1024 ** 3;
 
 /**
- * Initializes the peer's private index from the agent's index, or from the agent's last commit as a fallback. Returns
- * the index entries.
+ * Initializes the peer's private index from a copy of the agent's index. Falls back to the tree of HEAD if the copy is
+ * unusable. Returns the index entries.
  */
 export async function importAgentIndex(
-  request: WorkRequest,
+  request: ReadWorkRequest,
   indexBase: IndexBase,
   baseFiles: readonly IndexFile[],
-  index: GitOptions,
+  indexOptions: GitOptions,
 ) {
-  const agentFiles = await copyIndex(request, index);
-  if (agentFiles === null) await git(['read-tree', indexBase.tree], index);
-  const files = agentFiles ?? (await listIndexFiles(index));
+  const agentFiles = await copyIndex(request, indexOptions);
+  if (agentFiles === null) await git(['read-tree', indexBase.tree], indexOptions);
+  const files = agentFiles ?? (await listIndexFiles(indexOptions));
   const indexedPaths = new Set(files.map(({ path }) => path));
   if (indexBase.isAfterBase && baseFiles.some(({ path }) => indexedPaths.has(path))) return files;
   // The index belongs to another commit or was emptied. The agent did not remove the missing files, so restore them.
   await addToIndex(
     baseFiles.filter(({ path }) => !indexedPaths.has(path)),
-    index,
+    indexOptions,
   );
-  return listIndexFiles(index);
+  return listIndexFiles(indexOptions);
 }
 
 /**
  * Copies the agent's index and returns its entries. Returns null if git cannot read the index, or if a path escapes the
  * work tree.
  */
-async function copyIndex({ clone, scratch }: WorkRequest, index: GitOptions): Promise<readonly StagedFile[] | null> {
+async function copyIndex(
+  { clone, scratch }: ReadWorkRequest,
+  indexOptions: GitOptions,
+): Promise<readonly StagedFile[] | null> {
   const copy = join(scratch, 'index');
   if (!(await copyRegularFile(join(clone, '.git', 'index'), copy, maxIndexBytes))) return null;
   try {
-    const files = await listIndexFiles(index);
+    const files = await listIndexFiles(indexOptions);
     return files.some(({ path }) => unsafePathPattern.test(path)) ? null : files;
   } catch (error) {
     if (error instanceof GitError && error.code === 'failed') return null;
@@ -63,35 +66,35 @@ async function copyIndex({ clone, scratch }: WorkRequest, index: GitOptions): Pr
 const unsafePathPattern = /(?:^|\/)(?:\.\.?|\.git)?(?:\/|$)/i;
 
 /**
- * Clears the `assume-unchanged` and `skip-worktree` flags, which hide changes from git. Returns the files that a sparse
- * checkout omitted. Those files are published as they are in the index, all others as they are on disk.
+ * Clears the `assume-unchanged` and `skip-worktree` flags, which hide changes from git. Files that a sparse checkout
+ * omitted keep `skip-worktree`, so they are not staged as deleted. Returns the paths of those files.
  */
 export async function clearSkipFlags(
   clone: string,
   indexEntries: readonly StagedFile[],
-  index: GitOptions,
+  indexOptions: GitOptions,
 ): Promise<readonly string[]> {
-  const flagged = indexEntries.filter(({ tag }) => /[a-zS]/.test(tag));
-  if (flagged.length === 0) return [];
+  const flaggedEntries = indexEntries.filter(({ statusTag }) => /[a-zS]/.test(statusTag));
+  if (flaggedEntries.length === 0) return [];
   const entries = await Promise.all(
-    flagged.map(async ({ path, tag }) => {
+    flaggedEntries.map(async ({ path, statusTag }) => {
       const stats = await lstat(join(clone, path)).catch(() => null);
       const isUntouched = stats?.mtimeMs === untouchedMtime.getTime();
-      return { path, isUntouched, isLeftOut: /s/i.test(tag) && stats === null };
+      return { path, isUntouched, isSparse: /s/i.test(statusTag) && stats === null };
     }),
   );
-  const hidden = entries.filter(({ isUntouched }) => !isUntouched);
+  const entriesToUnflag = entries.filter(({ isUntouched }) => !isUntouched);
   const clearFlag = async (flag: string, paths: readonly string[]): Promise<void> => {
-    await git(['update-index', flag, '-z', '--stdin'], { ...index, input: joinNul(paths) });
+    await git(['update-index', flag, '-z', '--stdin'], { ...indexOptions, input: joinNul(paths) });
   };
-  const sparsePaths = entries.flatMap(({ path, isLeftOut: isSparse }) => (isSparse ? [path] : []));
+  const sparsePaths = entries.flatMap(({ path, isSparse }) => (isSparse ? [path] : []));
   await clearFlag(
     '--no-assume-unchanged',
-    hidden.map(({ path }) => path),
+    entriesToUnflag.map(({ path }) => path),
   );
   await clearFlag(
     '--no-skip-worktree',
-    hidden.flatMap(({ path, isLeftOut: isSparse }) => (isSparse ? [] : [path])),
+    entriesToUnflag.flatMap(({ path, isSparse }) => (isSparse ? [] : [path])),
   );
   return sparsePaths;
 }
@@ -103,21 +106,28 @@ export async function clearSkipFlags(
 export async function findStagedModeChanges(
   indexEntries: readonly StagedFile[],
   baseFiles: readonly IndexFile[],
-  index: GitOptions,
+  indexOptions: GitOptions,
 ) {
-  const baseModes = new Map(baseFiles.map(({ path, content }) => [path, modeOf(content)]));
-  const changed = indexEntries.filter(
-    ({ path, content, stage }) =>
-      stage === 0 && modeOf(content).startsWith('100') && modeOf(content) !== (baseModes.get(path) ?? '100644'),
+  const baseModes = new Map(baseFiles.map(({ path, modeAndId }) => [path, modeOf(modeAndId)]));
+  const entriesWithNewMode = indexEntries.filter(
+    ({ path, modeAndId, stage }) =>
+      stage === 0 && modeOf(modeAndId).startsWith('100') && modeOf(modeAndId) !== (baseModes.get(path) ?? '100644'),
   );
-  if (changed.length === 0) return [];
-  const listModified = async (fileMode: boolean): Promise<ReadonlySet<string>> => {
-    const args = ['-c', `core.fileMode=${fileMode}`, 'diff-files', '--name-only', '--ignore-submodules=all', '-z'];
-    return new Set(splitNul((await git(args, index)).stdout));
+  if (entriesWithNewMode.length === 0) return [];
+  const listModified = async (comparesFileMode: boolean): Promise<ReadonlySet<string>> => {
+    const args = [
+      '-c',
+      `core.fileMode=${comparesFileMode}`,
+      'diff-files',
+      '--name-only',
+      '--ignore-submodules=all',
+      '-z',
+    ];
+    return new Set(splitNul((await git(args, indexOptions)).stdout));
   };
   const modifiedWithMode = await listModified(true);
   const modifiedIgnoringMode = await listModified(false);
-  return changed.filter(({ path }) => modifiedWithMode.has(path) && !modifiedIgnoringMode.has(path));
+  return entriesWithNewMode.filter(({ path }) => modifiedWithMode.has(path) && !modifiedIgnoringMode.has(path));
 }
 
 const modeOf = (content: string): string => content.slice(0, 6);

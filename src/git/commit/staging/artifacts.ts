@@ -6,16 +6,16 @@ import { addToIndex, diffTrees, type IndexFile, isGitlink, removeFromIndex } fro
  */
 export interface Artifact {
   readonly path: string;
-  /** Mode and object id after the tests ran (see `IndexFile.content`). Null if the tests removed the file. */
+  /** `<mode> <object id>` of the file after the tests ran. Null if the tests removed the file. */
   readonly left: string | null;
-  /** Mode and object id before the tests ran. Null if the file did not exist. */
+  /** `<mode> <object id>` of the file before the tests ran. Null if the file did not exist. */
   readonly before: string | null;
 }
 
-/** Artifacts are not published, unless the agent changes them later. */
+/** A set of artifacts. An artifact is not published unless the agent changes the file later. */
 export interface Artifacts {
   readonly files: readonly Artifact[];
-  /** Path of a packfile with the original versions, which may exist nowhere else. Null if there are none. */
+  /** Path of a packfile with the files' `before` versions, which may exist nowhere else. Null if there are none. */
   readonly pack: string | null;
 }
 
@@ -23,9 +23,14 @@ export const noArtifacts: Artifacts = { files: [], pack: null };
 
 /**
  * Returns the changes between two trees as artifacts. Saves the original versions in a packfile whose path starts with
- * `prefix`.
+ * `packPathPrefix`.
  */
-export async function findArtifacts(from: string, to: string, prefix: string, options: GitOptions): Promise<Artifacts> {
+export async function findArtifacts(
+  from: string,
+  to: string,
+  packPathPrefix: string,
+  options: GitOptions,
+): Promise<Artifacts> {
   const files = (await diffTrees(from, to, options))
     // Skip paths that are not valid UTF-8: they cannot be written back to the index.
     .filter(({ path }) => !path.includes('\uFFFD'))
@@ -34,47 +39,53 @@ export async function findArtifacts(from: string, to: string, prefix: string, op
     before === null || isGitlink(before) ? [] : [`${before.split(' ')[1]}\n`],
   );
   if (ids.length === 0) return { files, pack: null };
-  const packed = await git(['pack-objects', '--quiet', '--end-of-options', prefix], {
+  const packed = await git(['pack-objects', '--quiet', '--end-of-options', packPathPrefix], {
     ...options,
     input: ids.join(''),
   });
-  return { files, pack: `${prefix}-${packed.stdout.trim()}.pack` };
+  return { files, pack: `${packPathPrefix}-${packed.stdout.trim()}.pack` };
 }
 
 /**
- * Reverts the artifacts in an index that contains `files`. Skips artifacts that the agent has changed since. Returns
- * the files that belong to the agent's work.
+ * Restores each artifact's original version in the index, unless the agent has changed the file since. `files` are the
+ * current index entries. Returns the entries that were not reverted.
  */
 export async function revertArtifacts(
   { files: artifacts, pack }: Artifacts,
   files: readonly IndexFile[],
-  index: GitOptions,
+  indexOptions: GitOptions,
 ) {
-  const currentContents = new Map(files.map(({ path, content }) => [path, content]));
-  const reverted = new Map(
+  const currentContents = new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));
+  const originalContentByPath = new Map(
     artifacts.flatMap((artifact) =>
       (currentContents.get(artifact.path) ?? null) === artifact.left ? [[artifact.path, artifact.before]] : [],
     ),
   );
-  if (reverted.size === 0) return files;
-  if (pack !== null) await git(['index-pack', '--stdin'], { ...index, inputFile: pack });
-  const agentFiles = files.filter(({ path }) => !reverted.has(path));
+  if (originalContentByPath.size === 0) return files;
+  if (pack !== null) await git(['index-pack', '--stdin'], { ...indexOptions, inputFile: pack });
+  const agentFiles = files.filter(({ path }) => !originalContentByPath.has(path));
   await removeFromIndex(
-    [...reverted.keys()].filter((path) => currentContents.has(path)),
-    index,
+    [...originalContentByPath.keys()].filter((path) => currentContents.has(path)),
+    indexOptions,
   );
-  const restored = [...reverted].flatMap(([path, content]) => (content === null ? [] : [{ path, content }]));
-  // Write the agent's files last, so that they win a conflict.
-  if (restored.length > 0) await addToIndex([...restored, ...findPathConflicts(agentFiles, restored)], index);
+  const restoredFiles = [...originalContentByPath].flatMap(([path, content]) =>
+    content === null ? [] : [{ path, modeAndId: content }],
+  );
+  // Add the agent's files last, so that they replace any restored file whose path conflicts with theirs.
+  if (restoredFiles.length > 0)
+    await addToIndex([...restoredFiles, ...findPathConflicts(agentFiles, restoredFiles)], indexOptions);
   return agentFiles;
 }
 
 /**
  * Returns the agent's files that conflict with a restored file: one path needs a file where the other needs a folder.
  */
-function findPathConflicts(agentFiles: readonly IndexFile[], restored: readonly IndexFile[]): readonly IndexFile[] {
-  const paths = new Set(restored.map(({ path }) => path));
-  const folders = new Set(restored.flatMap(({ path }) => parentFoldersOf(path)));
+function findPathConflicts(
+  agentFiles: readonly IndexFile[],
+  restoredFiles: readonly IndexFile[],
+): readonly IndexFile[] {
+  const paths = new Set(restoredFiles.map(({ path }) => path));
+  const folders = new Set(restoredFiles.flatMap(({ path }) => parentFoldersOf(path)));
   return agentFiles.filter(
     ({ path }) => folders.has(path) || parentFoldersOf(path).some((folder) => paths.has(folder)),
   );

@@ -2,7 +2,7 @@ import type { Dirent } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { GitOptions } from '../../git.ts';
-import type { WorkRequest } from '../import.ts';
+import type { ReadWorkRequest } from '../import.ts';
 import { addToIndex, removeFromIndex, type StagedFile } from './index-files.ts';
 
 /**
@@ -10,28 +10,28 @@ import { addToIndex, removeFromIndex, type StagedFile } from './index-files.ts';
  * (macOS), git still finds `button.js` after `mv button.js Button.js` and sees no change.
  */
 export async function stageCaseRenames(
-  { clone, mirrorDir }: WorkRequest,
+  { clone, mirrorDir }: ReadWorkRequest,
   files: readonly StagedFile[],
-  index: GitOptions,
+  indexOptions: GitOptions,
 ): Promise<readonly StagedFile[]> {
-  // Probe for a case-insensitive file system. git used the same probe to set the mirror's `core.ignoreCase`, which
-  // applies here.
+  // Probe for a case-insensitive file system by looking up the mirror's `config` file in mixed case. git uses the same
+  // probe to set `core.ignoreCase`.
   const ignoresCase = (await lstat(join(mirrorDir, 'CoNfIg')).catch(() => null)) !== null;
   if (!ignoresCase) return files;
-  const conflictFree = files.filter(({ stage }) => stage === 0);
+  const conflictFreeFiles = files.filter(({ stage }) => stage === 0);
   const renames = await findCaseRenames(
     clone,
-    conflictFree.map(({ path }) => path),
+    conflictFreeFiles.map(({ path }) => path),
   );
   const applyRename = (file: StagedFile): StagedFile => ({ ...file, path: renames.get(file.path) ?? file.path });
-  await removeFromIndex([...renames.keys()], index);
-  await addToIndex(conflictFree.filter(({ path }) => renames.has(path)).map(applyRename), index);
+  await removeFromIndex([...renames.keys()], indexOptions);
+  await addToIndex(conflictFreeFiles.filter(({ path }) => renames.has(path)).map(applyRename), indexOptions);
   return files.map(applyRename);
 }
 
-/** Maps each path whose case differs on disk to its spelling on disk. */
+/** Finds the paths that are spelled with different letter case on disk. Maps each one to its spelling on disk. */
 export async function findCaseRenames(clone: string, paths: readonly string[]): Promise<ReadonlyMap<string, string>> {
-  const tracked = new Set(paths.flatMap(withParents));
+  const tracked = new Set(paths.flatMap(pathAndAncestors));
   const renames = new Map<string, string>();
   const visit = async (folder: string, folderOnDisk: string, descendants: readonly string[]): Promise<void> => {
     const entries = await readdir(join(clone, folderOnDisk), { withFileTypes: true }).catch((): Dirent[] => []);
@@ -42,8 +42,8 @@ export async function findCaseRenames(clone: string, paths: readonly string[]): 
       if (entry === undefined) continue;
       const path = folder + name;
       const nameOnDisk = entry.name.normalize();
-      // A repository from Linux may track both `Docs` and `docs`. They share one name on this disk, which is not a
-      // rename.
+      // A repository from Linux may track both `Docs` and `docs`. A case-insensitive disk stores both under one name,
+      // so do not report that as a rename.
       const pathOnDisk = folderOnDisk + (tracked.has(folder + nameOnDisk) ? name : nameOnDisk);
       const children = group.filter((childPath) => childPath !== path);
       if (children.length < group.length && pathOnDisk !== path) renames.set(path, pathOnDisk);
@@ -54,5 +54,5 @@ export async function findCaseRenames(clone: string, paths: readonly string[]): 
   return renames;
 }
 
-const withParents = (path: string): readonly string[] =>
+const pathAndAncestors = (path: string): readonly string[] =>
   path.split('/').map((_, index, parts) => parts.slice(0, index + 1).join('/'));

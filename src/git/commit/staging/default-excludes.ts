@@ -2,8 +2,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /**
- * Patterns of tool-specific files that the tool can regenerate. These files are never part of an agent's work, in any
- * project. Other files are excluded only with evidence: see `generated.ts` and `leftovers.ts`.
+ * Ignore patterns for files that tools generate. They apply to every project. `generated.ts` and `leftovers.ts` exclude
+ * further files by inspecting the clone.
  */
 export const defaultExcludes: readonly string[] = [
   // Installed packages, and caches of compilers and test runners.
@@ -16,7 +16,8 @@ export const defaultExcludes: readonly string[] = [
   '.nyc_output',
   '.coverage',
   '.hypothesis',
-  // Created by our setup step (see `src/project/ecosystems`). Not every project ignores these paths.
+  // Created when the peer installs a project's dependencies (see `src/project/ecosystems`). Not every project ignores
+  // these paths.
   '.bundle',
   'vendor/bundle',
   '*.egg-info',
@@ -47,14 +48,19 @@ export const defaultExcludes: readonly string[] = [
 ];
 
 /**
- * Writes the default excludes to the repository's `info/exclude`. Skips patterns that match a `tracked` file, because
+ * Writes the default excludes to the repository's `info/exclude`. Skips patterns that match a tracked file, because
  * some projects commit their `node_modules`. An agent can still add an excluded file with `git add --force`.
  */
-export async function writeDefaultExcludes(gitDir: string, tracked: readonly string[], extraRules = ''): Promise<void> {
-  const trackedLines = tracked.join('\n');
+export async function writeDefaultExcludes(
+  gitDir: string,
+  trackedPaths: readonly string[],
+  extraRules = '',
+): Promise<void> {
+  const trackedLines = trackedPaths.join('\n');
   const patterns = defaultExcludes.filter((pattern) => !patternToRegExp(pattern).test(trackedLines));
   await mkdir(join(gitDir, 'info'), { recursive: true });
-  // git anchors a pattern with a slash to the root. The prefix makes it match at any depth.
+  // git matches a pattern that contains a slash only at the root. Add a wildcard prefix so that it matches at any
+  // depth.
   const lines = patterns.map((pattern) => (pattern.includes('/') ? `**/${pattern}` : pattern));
   await writeFile(join(gitDir, 'info', 'exclude'), `${lines.join('\n')}\n${extraRules}`);
 }

@@ -1,19 +1,21 @@
 import { basename, dirname } from 'node:path';
 
 /**
- * Files that mark their folder as generated: `CACHEDIR.TAG` (https://bford.info/cachedir) for caches and build output
- * such as Cargo's `target`, and `pyvenv.cfg` for Python virtual environments. Other tools write a `.gitignore` with
- * `*`, which git already honors.
+ * Files that mark their folder as generated:
+ *
+ * - `CACHEDIR.TAG` (https://bford.info/cachedir), for caches and build output such as Cargo's `target`,
+ * - `pyvenv.cfg`, for Python virtual environments.
  */
 const markerFiles = ['CACHEDIR.TAG', 'pyvenv.cfg'];
 
 /** Returns the folders that contain a marker file and no tracked file. */
-export function findGeneratedFolders(paths: readonly string[], tracked: readonly string[]): readonly string[] {
-  // Ignore a marker that the project itself commits. A backup tool, for example, may use it as test data.
-  const activeMarkers = markerFiles.filter((marker) => !tracked.some((path) => basename(path) === marker));
+export function findGeneratedFolders(paths: readonly string[], trackedPaths: readonly string[]): readonly string[] {
+  // Do not trust a marker name that the project itself commits. A backup tool, for example, may have a `CACHEDIR.TAG`
+  // as test data.
+  const activeMarkers = markerFiles.filter((marker) => !trackedPaths.some((path) => basename(path) === marker));
   const folders = paths.flatMap((path) => (activeMarkers.includes(basename(path)) ? [dirname(path)] : []));
   return [...new Set(folders)].filter(
-    (folder) => folder !== '.' && !tracked.some((path) => path.startsWith(`${folder}/`)),
+    (folder) => folder !== '.' && !trackedPaths.some((path) => path.startsWith(`${folder}/`)),
   );
 }
 

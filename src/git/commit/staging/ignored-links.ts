@@ -2,20 +2,20 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { gitOutputOrNull, joinNul, splitNul } from '../../git-queries.ts';
-import { publishGitOptions, type WorkRequest } from '../import.ts';
+import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import { parentFoldersOf } from './artifacts.ts';
 
-const maxIgnoreBytes = 1024 ** 2;
+const maxGitignoreBytes = 1024 ** 2;
 
 /**
- * Returns the symlinks that `.gitignore` would ignore if they were folders. The rule `vendor/` matches only a folder,
- * so git would commit a `vendor` symlink to another project's dependencies.
+ * Returns the symlinks that `.gitignore` would ignore if they were folders. For example, the rule `vendor/` matches
+ * only a folder, so git would commit a symlink named `vendor`.
  *
- * To find them, the function creates a folder for each symlink in a scratch tree, copies the `.gitignore` files there,
- * and runs `git check-ignore`.
+ * The function recreates each symlink as a folder in a temporary tree, copies the `.gitignore` files there, and runs
+ * `git check-ignore`.
  */
 export async function findIgnoredSymlinks(
-  request: WorkRequest,
+  request: ReadWorkRequest,
   symlinks: readonly string[],
 ): Promise<readonly string[]> {
   if (symlinks.length === 0) return [];
@@ -23,7 +23,7 @@ export async function findIgnoredSymlinks(
   const root = join(scratch, 'links');
   for (const folder of new Set(['.', ...symlinks.flatMap(parentFoldersOf)])) {
     await mkdir(join(root, folder), { recursive: true });
-    await copyRegularFile(join(clone, folder, '.gitignore'), join(root, folder, '.gitignore'), maxIgnoreBytes);
+    await copyRegularFile(join(clone, folder, '.gitignore'), join(root, folder, '.gitignore'), maxGitignoreBytes);
   }
   for (const symlink of symlinks) await mkdir(join(root, symlink), { recursive: true });
   const options = { ...publishGitOptions(request), cwd: root, env: { GIT_WORK_TREE: root }, input: joinNul(symlinks) };

@@ -6,29 +6,31 @@ import { joinNul, splitNul } from '../../git-queries.ts';
 export interface IndexFile {
   readonly path: string;
   /** Mode and object id, separated by a space: `100644 <id>`. */
-  readonly content: string;
+  readonly modeAndId: string;
 }
 
 /** Whether the entry is a commit of another repository, such as a submodule. */
-export const isGitlink = (content: string): boolean => content.startsWith('160000 ');
+export const isGitlink = (modeAndId: string): boolean => modeAndId.startsWith('160000 ');
 
 /**
- * An entry of an index. Normally its stage is 0. A path with an unresolved conflict has up to three entries: stage 1 is
- * the common ancestor, and 2 and 3 are the two sides.
+ * An entry of a git index. `stage` is normally 0. A path with an unresolved conflict has up to three entries: stage 1
+ * is the common ancestor, and stages 2 and 3 are the two sides.
  */
 export interface StagedFile extends IndexFile {
   readonly stage: number;
   /**
    * The status tag from `git ls-files -v`: usually `H`, `S` for `--skip-worktree`, lowercase for `--assume-unchanged`.
    */
-  readonly tag: string;
+  readonly statusTag: string;
 }
 
-export async function listIndexFiles(index: GitOptions): Promise<readonly StagedFile[]> {
-  const { stdout } = await git(['ls-files', '--stage', '-v', '-z'], index);
+export async function listIndexFiles(indexOptions: GitOptions): Promise<readonly StagedFile[]> {
+  const { stdout } = await git(['ls-files', '--stage', '-v', '-z'], indexOptions);
   return stdout.split('\0').flatMap((entry) => {
     const [, tag = '', content, stage, path] = /^(\w) (\d+ [0-9a-f]+) (\d)\t(.*)$/s.exec(entry) ?? [];
-    return content === undefined || path === undefined ? [] : [{ path, content, stage: Number(stage), tag }];
+    return content === undefined || path === undefined
+      ? []
+      : [{ path, modeAndId: content, stage: Number(stage), statusTag: tag }];
   });
 }
 
@@ -36,24 +38,24 @@ export async function listTreeFiles(tree: string, options: GitOptions): Promise<
   const { stdout } = await git(['ls-tree', '-r', '-z', '--full-tree', tree], options);
   return stdout.split('\0').flatMap((entry) => {
     const [, mode, id, path] = /^(\d+) \w+ ([0-9a-f]+)\t(.*)$/s.exec(entry) ?? [];
-    return mode === undefined || path === undefined ? [] : [{ path, content: `${mode} ${id}` }];
+    return mode === undefined || path === undefined ? [] : [{ path, modeAndId: `${mode} ${id}` }];
   });
 }
 
-export async function addToIndex(files: readonly IndexFile[], index: GitOptions): Promise<void> {
+export async function addToIndex(files: readonly IndexFile[], indexOptions: GitOptions): Promise<void> {
   if (files.length === 0) return;
-  const input = files.map(({ path, content }) => `${content}\t${path}\0`).join('');
-  await git(['update-index', '-z', '--index-info'], { ...index, input });
+  const input = files.map(({ path, modeAndId }) => `${modeAndId}\t${path}\0`).join('');
+  await git(['update-index', '-z', '--index-info'], { ...indexOptions, input });
 }
 
-export async function removeFromIndex(paths: readonly string[], index: GitOptions): Promise<void> {
+export async function removeFromIndex(paths: readonly string[], indexOptions: GitOptions): Promise<void> {
   if (paths.length === 0) return;
-  await git(['update-index', '--force-remove', '-z', '--stdin'], { ...index, input: joinNul(paths) });
+  await git(['update-index', '--force-remove', '-z', '--stdin'], { ...indexOptions, input: joinNul(paths) });
 }
 
 /**
- * A file that differs between two trees. `before` and `after` have the format of `IndexFile.content`, and are null if
- * the file is missing.
+ * A file that differs between two trees. `before` and `after` are `<mode> <object id>`, or null if that tree lacks the
+ * file.
  */
 export interface TreeDiffEntry {
   readonly path: string;
@@ -74,11 +76,11 @@ export async function diffTrees(
     const [, modeBefore, modeAfter, before, after] = (i % 2 === 1 ? fields[i - 1] : undefined)?.split(/[: ]/) ?? [];
     return after === undefined
       ? []
-      : [{ path, before: contentOf(modeBefore, before), after: contentOf(modeAfter, after) }];
+      : [{ path, before: toModeAndId(modeBefore, before), after: toModeAndId(modeAfter, after) }];
   });
 }
 
-const contentOf = (mode = '', id = ''): string | null => (mode === '000000' ? null : `${mode} ${id}`);
+const toModeAndId = (mode = '', id = ''): string | null => (mode === '000000' ? null : `${mode} ${id}`);
 
 /** Returns the value of a git attribute for each path, according to the tree's `.gitattributes` files. */
 export async function readAttribute(
@@ -87,11 +89,11 @@ export async function readAttribute(
   paths: readonly string[],
   { scratch, ...options }: GitOptions & { readonly scratch: string },
 ): Promise<readonly string[]> {
-  const index = { ...options, env: { GIT_INDEX_FILE: join(scratch, 'attributes-index') } };
-  await git(['read-tree', tree], index);
+  const indexOptions = { ...options, env: { GIT_INDEX_FILE: join(scratch, 'attributes-index') } };
+  await git(['read-tree', tree], indexOptions);
   const args = ['check-attr', '--cached', '-z', '--stdin', name];
   // The output is a sequence of triples: path, attribute name, value.
-  return (await git(args, { ...index, input: joinNul(paths) })).stdout.split('\0').filter((_, i) => i % 3 === 2);
+  return (await git(args, { ...indexOptions, input: joinNul(paths) })).stdout.split('\0').filter((_, i) => i % 3 === 2);
 }
 
 /** Returns the paths that differ between two commits or trees. */
@@ -105,7 +107,10 @@ export const changedPaths = async (
     (await git(['diff-tree', '-r', '--name-only', '--no-renames', '-z', from, to, '--', ...pathspecs], options)).stdout,
   );
 
-/** Returns the paths that differ from every parent. This excludes changes that come from a merged branch. */
+/**
+ * Returns the paths at which `commit` differs from every parent. Changes that only come from a merged branch are
+ * therefore excluded.
+ */
 export async function pathsChangedFromAllParents(
   parents: readonly string[],
   commit: string,

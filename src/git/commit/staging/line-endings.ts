@@ -6,10 +6,13 @@ import { importObjects, publishGitOptions } from '../import.ts';
 import type { SnapshotRequest, Work } from '../work.ts';
 import { addToIndex, listTreeFiles, pathsChangedFromAllParents } from './index-files.ts';
 
-/** Skip larger changes: they are rarely handwritten, and all paths must fit on a command line. */
+/**
+ * Line endings are not restored if more files have changed. Such a change is rarely handwritten, and all paths must fit
+ * on one command line.
+ */
 const maxChangedFiles = 500;
 
-/** Matches a task that may be about line endings. Its changes are left as they are. */
+/** Matches the text of a task that may be about line endings. For such a task, the agent's line endings are kept. */
 const lineEndingTaskPattern = /\bline[ -]?(?:end|break|feed)|\bcrlf\b|\beol\b|\^M|\\r|\bcarriage\b|\bdos2unix\b/i;
 
 /**
@@ -18,46 +21,49 @@ const lineEndingTaskPattern = /\bline[ -]?(?:end|break|feed)|\bcrlf\b|\beol\b|\^
  */
 export async function restoreLineEndings(request: SnapshotRequest, work: Work): Promise<Work> {
   const { baseTree, tree, history, staged } = work;
-  if (tree === baseTree || lineEndingTaskPattern.test(request.about)) return work;
+  if (tree === baseTree || lineEndingTaskPattern.test(request.taskText)) return work;
   const options = publishGitOptions(request);
   const basePaths = new Set(staged.baseFiles.map(({ path }) => path));
   const changed = (await pathsChangedFromAllParents(history.parents, tree, options)).filter((path) =>
     basePaths.has(path),
   );
   if (changed.length === 0 || changed.length > maxChangedFiles) return work;
-  const before = await readLineEndings(baseTree, changed, request);
-  const after = await readLineEndings(tree, changed, request);
+  const endingsBefore = await readLineEndings(baseTree, changed, request);
+  const endingsAfter = await readLineEndings(tree, changed, request);
   const hasChangedEndings = (path: string): boolean =>
-    ['lf', 'crlf'].includes(before.get(path) ?? '') &&
-    ['lf', 'crlf', 'mixed'].includes(after.get(path) ?? '') &&
-    before.get(path) !== after.get(path);
+    ['lf', 'crlf'].includes(endingsBefore.get(path) ?? '') &&
+    ['lf', 'crlf', 'mixed'].includes(endingsAfter.get(path) ?? '') &&
+    endingsBefore.get(path) !== endingsAfter.get(path);
   const convertedFiles = (await listTreeFiles(tree, options)).filter(({ path }) => hasChangedEndings(path));
   if (convertedFiles.length === 0) return work;
-  const restored = [];
-  for (const { path, content } of convertedFiles) {
-    const [mode, id = ''] = content.split(' ');
-    restored.push({ path, content: `${mode} ${await convertLineEndings(id, before.get(path) === 'crlf', request)}` });
+  const restoredFiles = [];
+  for (const { path, modeAndId } of convertedFiles) {
+    const [mode, id = ''] = modeAndId.split(' ');
+    restoredFiles.push({
+      path,
+      modeAndId: `${mode} ${await convertLineEndings(id, endingsBefore.get(path) === 'crlf', request)}`,
+    });
   }
-  await addToIndex(restored, staged.index);
-  const restoredTree = await gitOutput(['write-tree'], staged.index);
+  await addToIndex(restoredFiles, staged.indexOptions);
+  const restoredTree = await gitOutput(['write-tree'], staged.indexOptions);
   if (restoredTree === baseTree) {
     // Line endings are the agent's only change, so the change is intentional. Keep it.
-    await addToIndex(convertedFiles, staged.index);
+    await addToIndex(convertedFiles, staged.indexOptions);
     return work;
   }
-  const parents = history.parents.map((parent) => `^${parent}^{tree}`);
-  await importObjects(request, [restoredTree, ...parents], work.cloneObjectsEnv);
-  const notInClone = [...staged.differFromWorkTree, ...convertedFiles.map(({ path }) => path)];
-  return { ...work, tree: restoredTree, staged: { ...staged, differFromWorkTree: notInClone } };
+  const excludedTrees = history.parents.map((parent) => `^${parent}^{tree}`);
+  await importObjects(request, [restoredTree, ...excludedTrees], work.cloneObjectsEnv);
+  const pathsDifferingOnDisk = [...staged.divergentPaths, ...convertedFiles.map(({ path }) => path)];
+  return { ...work, tree: restoredTree, staged: { ...staged, divergentPaths: pathsDifferingOnDisk } };
 }
 
 /** Maps each path to its line ending style: `lf`, `crlf`, `mixed`, `none`, or `-text` for a binary file. */
 async function readLineEndings(tree: string, paths: readonly string[], request: SnapshotRequest) {
   const env = { GIT_INDEX_FILE: join(request.scratch, 'line-ends-index') };
-  const index: GitOptions = { ...publishGitOptions(request), env };
-  await git(['read-tree', tree], index);
+  const indexOptions: GitOptions = { ...publishGitOptions(request), env };
+  await git(['read-tree', tree], indexOptions);
   const args = ['ls-files', '--eol', '-z', '--', ...paths.map((path) => `:(top,literal)${path}`)];
-  const entries = splitNul((await git(args, index)).stdout);
+  const entries = splitNul((await git(args, indexOptions)).stdout);
   return new Map(entries.map((entry) => [entry.slice(entry.indexOf('\t') + 1), /^i\/(\S*)/.exec(entry)?.[1] ?? '']));
 }
 

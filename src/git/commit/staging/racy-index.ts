@@ -1,38 +1,43 @@
 import { lstat, readFile, stat, utimes, writeFile } from 'node:fs/promises';
 import { untouchedMtime } from './unmodified.ts';
 
-/** Safety margin for file timestamps. They come from the last tick of the system clock, which is up to 10 ms old. */
+/**
+ * Safety margin for comparing file timestamps. The kernel takes them from a coarse clock that can lag by up to 10 ms.
+ */
 const clockTickMarginNs = 20_000_000n;
 
 /** Byte offsets of the fields in an index entry. */
-const fieldOffsets = { changedS: 0, changedNs: 4, modifiedS: 8, size: 36, id: 40 } as const;
+const fieldOffsets = { ctimeS: 0, ctimeNs: 4, mtimeS: 8, size: 36, id: 40 } as const;
 const extendedFlag = 0x4000;
-/** The sentinel mtime that `markUnmodified` sets, in seconds. git must not compare files with this mtime. */
+/**
+ * The mtime, in seconds, that `markUnmodified` gives to files that git wrongly reports as modified. These files must
+ * not be compared again.
+ */
 const sentinelMtimeS = untouchedMtime.getTime() / 1_000;
 
 /**
- * Avoids git's "racy git" rescan. git compares timestamps in seconds, so it rereads every file that is as old as the
- * index. In a new clone, that is every file.
+ * Avoids the slow "racy git" rescan. git compares timestamps in whole seconds, so it rereads every file that was
+ * written in the same second as the index. In a new clone, that is every file.
  *
- * This function uses the nanosecond ctime in the index to find the few files that may have changed. Every change
- * updates the ctime, and no process can choose its value. The function marks those files as dirty in the peer's copy of
- * the index, as git does. Then it advances the copy's mtime, so that git trusts the other entries.
+ * This function compares nanosecond ctimes instead, to find the few files that may have changed. The ctime is reliable:
+ * every change updates it, and no process can set it. Those files are marked dirty in the index at `indexPath`. The
+ * index's mtime is then advanced, so that git trusts the other entries.
  *
  * An index in an unsupported format is left unchanged. `idBytes` is the length of an object id.
  */
 export async function resolveRacyEntries(indexPath: string, clone: string, idBytes: number): Promise<void> {
   const index = await readFile(indexPath);
   const { mtimeNs } = await stat(indexPath, { bigint: true });
-  const seconds = Number(mtimeNs / 1_000_000_000n);
-  const entries = findRacyEntries(index, idBytes, seconds);
+  const indexMtimeS = Number(mtimeNs / 1_000_000_000n);
+  const entries = findRacyEntries(index, idBytes, indexMtimeS);
   if (entries === null || entries.length === 0) return;
-  const markIfChanged = async ({ at, path }: RacyEntry): Promise<void> => {
-    const wholeSecondsNs = BigInt(index.readUInt32BE(at + fieldOffsets.changedS)) * 1_000_000_000n;
-    const indexedCtimeNs = wholeSecondsNs + BigInt(index.readUInt32BE(at + fieldOffsets.changedNs));
+  const markIfChanged = async ({ entryOffset, path }: RacyEntry): Promise<void> => {
+    const wholeSecondsNs = BigInt(index.readUInt32BE(entryOffset + fieldOffsets.ctimeS)) * 1_000_000_000n;
+    const indexedCtimeNs = wholeSecondsNs + BigInt(index.readUInt32BE(entryOffset + fieldOffsets.ctimeNs));
     const stats = await lstat(Buffer.concat([Buffer.from(`${clone}/`), path]), { bigint: true }).catch(() => null);
     const isUnchanged = stats?.ctimeNs === indexedCtimeNs && indexedCtimeNs + clockTickMarginNs < mtimeNs;
     // A size of 0 forces git to compare the content.
-    if (!isUnchanged) index.writeUInt32BE(0, at + fieldOffsets.size);
+    if (!isUnchanged) index.writeUInt32BE(0, entryOffset + fieldOffsets.size);
   };
   await Promise.all(entries.map(markIfChanged));
   // The trailing checksum is now stale, but only `git fsck` verifies it.
@@ -41,8 +46,8 @@ export async function resolveRacyEntries(indexPath: string, clone: string, idByt
 }
 
 /**
- * Makes an index newer than all its files, so that git does not reread them on each index write. Call this only if no
- * file has changed since git compared it.
+ * Sets the index's mtime to one second from now, so that git does not reread the files on each index write. Call this
+ * only if no file has changed since git last checked it.
  */
 export async function advanceIndexMtime(indexPath: string): Promise<void> {
   const inOneSecond = Date.now() / 1_000 + 1;
@@ -51,15 +56,16 @@ export async function advanceIndexMtime(indexPath: string): Promise<void> {
 
 interface RacyEntry {
   /** Byte offset of the entry in the index file. */
-  readonly at: number;
+  readonly entryOffset: number;
   readonly path: Buffer;
 }
 
 /**
- * Returns the entries whose mtime is `seconds` or later, or was set explicitly. git misses a change if a process sets
- * the same mtime again afterwards. Returns null if the index format is unsupported.
+ * Returns the entries for which git could miss a change, or null if the index format is unsupported. An entry qualifies
+ * if its mtime is `indexMtimeS` or later. It also qualifies if a process set its mtime explicitly, because the process
+ * could set the same mtime again after a change.
  */
-function findRacyEntries(index: Buffer, idBytes: number, seconds: number): readonly RacyEntry[] | null {
+function findRacyEntries(index: Buffer, idBytes: number, indexMtimeS: number): readonly RacyEntry[] | null {
   // See `git help format-index`. Version 4 is unsupported because it compresses the paths.
   if (index.length < 12 || index.toString('latin1', 0, 4) !== 'DIRC' || index.readUInt32BE(4) > 3) return null;
   const entries: RacyEntry[] = [];
@@ -70,10 +76,11 @@ function findRacyEntries(index: Buffer, idBytes: number, seconds: number): reado
     const start = flagsOffset + ((index.readUInt16BE(flagsOffset) & extendedFlag) === 0 ? 2 : 4);
     const end = index.indexOf(0, start);
     if (end === -1) return null;
-    const mtimeS = index.readUInt32BE(offset + fieldOffsets.modifiedS);
-    const ctimeS = index.readUInt32BE(offset + fieldOffsets.changedS);
+    const mtimeS = index.readUInt32BE(offset + fieldOffsets.mtimeS);
+    const ctimeS = index.readUInt32BE(offset + fieldOffsets.ctimeS);
     const hasExplicitMtime = mtimeS !== ctimeS && mtimeS !== sentinelMtimeS;
-    if (mtimeS >= seconds || hasExplicitMtime) entries.push({ at: offset, path: index.subarray(start, end) });
+    if (mtimeS >= indexMtimeS || hasExplicitMtime)
+      entries.push({ entryOffset: offset, path: index.subarray(start, end) });
     // Entries are padded with 1 to 8 NUL bytes to a multiple of 8.
     offset += (end - offset + 8) & ~7;
   }

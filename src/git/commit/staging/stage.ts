@@ -3,7 +3,7 @@ import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutput, gitSucceeds, splitNul } from '../../git-queries.ts';
 import { readHead } from '../clone-refs.ts';
-import { publishGitOptions, type WorkRequest } from '../import.ts';
+import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import type { BranchHistory, StagedWork } from '../work.ts';
 import { clearSkipFlags, findStagedModeChanges, type IndexBase, importAgentIndex } from './agent-index.ts';
 import { stageCaseRenames } from './case-renames.ts';
@@ -26,54 +26,54 @@ import { advanceIndexMtime, resolveRacyEntries } from './racy-index.ts';
 const maxExcludeBytes = 1024 ** 2;
 
 /**
- * Stages what `git add --all` would stage in the clone, but in the peer's own index. This index starts as a copy of the
- * agent's, so it includes the removals, modes and additions that the agent has staged.
+ * Stages what `git add --all` would stage in the clone, but in the peer's private index. That index starts as a copy of
+ * the agent's index, so it includes the removals, mode changes and additions that the agent has staged.
  */
-export async function stage(
-  request: WorkRequest,
+export async function stageClone(
+  request: ReadWorkRequest,
   indexBase: IndexBase & { readonly history: BranchHistory },
   env: Record<string, string>,
 ): Promise<StagedWork> {
   const { clone, scratch, base } = request;
-  const index: GitOptions = {
+  const indexOptions: GitOptions = {
     ...publishGitOptions(request),
     cwd: clone,
     env: { ...env, GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'index') },
   };
-  const baseFiles = request.files ?? (await listTreeFiles(base, publishGitOptions(request)));
+  const baseFiles = request.baseFiles ?? (await listTreeFiles(base, publishGitOptions(request)));
   const agentExcludes = await readRegularFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes);
-  const tracked = baseFiles.map(({ path }) => path);
-  await writeDefaultExcludes(request.publishDir, tracked, agentExcludes ?? '');
+  const trackedPaths = baseFiles.map(({ path }) => path);
+  await writeDefaultExcludes(request.publishDir, trackedPaths, agentExcludes ?? '');
   const initialEntries = await stageCaseRenames(
     request,
-    await importAgentIndex(request, indexBase, baseFiles, index),
-    index,
+    await importAgentIndex(request, indexBase, baseFiles, indexOptions),
+    indexOptions,
   );
-  const sparsePaths = await clearSkipFlags(clone, initialEntries, index);
-  const modeChanges = await findStagedModeChanges(initialEntries, baseFiles, index);
+  const sparsePaths = await clearSkipFlags(clone, initialEntries, indexOptions);
+  const modeChanges = await findStagedModeChanges(initialEntries, baseFiles, indexOptions);
   const submodules = await resolveSubmoduleCommits(baseFiles, indexBase.history, publishGitOptions(request));
   await applyCheckedOutCommits(submodules, baseFiles, request);
-  const utf8Files = await storeUtf8Files(request, baseFiles, index);
+  const utf8Files = await storeUtf8Files(request, baseFiles, indexOptions);
   const utf8Paths = utf8Files.map(({ path }) => path);
   const indexFile = join(scratch, 'index');
   await resolveRacyEntries(indexFile, clone, base.length / 2);
-  const nestedRepos = await addAll(initialEntries, submodules, tracked, utf8Paths, index);
+  const nestedRepos = await addAll(initialEntries, submodules, trackedPaths, utf8Paths, indexOptions);
   await advanceIndexMtime(indexFile);
-  await addToIndex([...modeChanges, ...utf8Files], index);
-  const added = await listIndexFiles(index);
-  const { files, nested } = await setGitlinks(added, submodules, nestedRepos, request, index);
+  await addToIndex([...modeChanges, ...utf8Files], indexOptions);
+  const stagedEntries = await listIndexFiles(indexOptions);
+  const { files, nested } = await setGitlinks(stagedEntries, submodules, nestedRepos, request, indexOptions);
   const droppedPaths = new Set([
-    ...findUntrackedByAgent(initialEntries, files, baseFiles),
+    ...findRemovedFromIndex(initialEntries, files, baseFiles),
     ...(await findIgnoredSymlinks(request, findNewSymlinks(files, baseFiles))),
   ]);
-  await removeFromIndex([...droppedPaths], index);
+  await removeFromIndex([...droppedPaths], indexOptions);
   return {
-    index,
+    indexOptions,
     baseFiles,
     files: files.filter(({ path }) => !droppedPaths.has(path)),
-    nested,
-    unresolved: findUnresolvedConflicts(initialEntries, files),
-    differFromWorkTree: [...sparsePaths, ...modeChanges.map(({ path }) => path), ...utf8Paths],
+    nestedRepos: nested,
+    unresolvedPaths: findUnresolvedConflicts(initialEntries, files),
+    divergentPaths: [...sparsePaths, ...modeChanges.map(({ path }) => path), ...utf8Paths],
   };
 }
 
@@ -87,41 +87,43 @@ const packLargeFilesArgs = ['-c', 'core.bigFileThreshold=1m', '-c', 'pack.compre
 async function addAll(
   initialEntries: readonly IndexFile[],
   submodules: ReadonlyMap<string, string>,
-  tracked: readonly string[],
+  trackedPaths: readonly string[],
   skippedPaths: readonly string[],
-  index: GitOptions,
+  indexOptions: GitOptions,
 ) {
-  const gitlinks = initialEntries.filter(({ content }) => isGitlink(content)).map(({ path }) => path);
-  // Unstage nested repositories that the agent added: they may be plain folders by now.
+  const gitlinks = initialEntries.filter(({ modeAndId }) => isGitlink(modeAndId)).map(({ path }) => path);
+  // Unstage the gitlinks that are not submodules. The agent may have staged a nested repository and then deleted its
+  // `.git`.
   await removeFromIndex(
     gitlinks.filter((path) => !submodules.has(path)),
-    index,
+    indexOptions,
   );
-  const untracked = splitNul((await git(['ls-files', '--others', '--exclude-standard', '-z'], index)).stdout);
-  const staged = initialEntries.map(({ path }) => path);
-  const generated = findGeneratedFolders([...untracked, ...staged], tracked);
+  const untracked = splitNul((await git(['ls-files', '--others', '--exclude-standard', '-z'], indexOptions)).stdout);
+  const stagedPaths = initialEntries.map(({ path }) => path);
+  const generatedFolders = findGeneratedFolders([...untracked, ...stagedPaths], trackedPaths);
   await removeFromIndex(
-    staged.filter((path) => isInAnyFolder(generated, path)),
-    index,
+    stagedPaths.filter((path) => isInAnyFolder(generatedFolders, path)),
+    indexOptions,
   );
   // git lists a nested repository as its folder with a trailing slash, without its files.
   const nestedRepos = untracked.flatMap((path) =>
-    path.endsWith('/') && !isInAnyFolder(generated, path) ? [path.slice(0, -1)] : [],
+    path.endsWith('/') && !isInAnyFolder(generatedFolders, path) ? [path.slice(0, -1)] : [],
   );
-  // Exclude submodules: git would run inside them, with a config that the agent can write.
+  // Exclude submodules too: `git add` would run git inside them, with a config that the agent could have modified.
   const excludedPaths = new Set([
     ...gitlinks.filter((path) => submodules.has(path)),
     ...nestedRepos,
-    ...generated,
+    ...generatedFolders,
     ...skippedPaths,
   ]);
   const excludePathspecs = [...excludedPaths].map((path) => `:(exclude,top,literal)${path}`);
-  await git([...packLargeFilesArgs, 'add', '--all', '--', '.', ...excludePathspecs], index);
+  await git([...packLargeFilesArgs, 'add', '--all', '--', '.', ...excludePathspecs], indexOptions);
   return nestedRepos;
 }
 
 /**
- * Maps each submodule path to its gitlink. After a merge, the merged side's gitlink wins if only that side changed it.
+ * Maps each submodule path to its gitlink (mode and commit id). Starts from the base's gitlinks, and takes a merged
+ * branch's gitlink if only that branch changed it.
  */
 async function resolveSubmoduleCommits(
   baseFiles: readonly IndexFile[],
@@ -130,13 +132,13 @@ async function resolveSubmoduleCommits(
 ) {
   const [base, ...mergedParents] = parents;
   const submodules = gitlinksIn(baseFiles);
-  for (const merged of mergedParents) {
-    const theirs = gitlinksIn(await listTreeFiles(merged, options));
-    const ancestor = await gitOutput(['merge-base', base, merged], options).catch(() => merged);
+  for (const mergedParent of mergedParents) {
+    const mergedGitlinks = gitlinksIn(await listTreeFiles(mergedParent, options));
+    const ancestor = await gitOutput(['merge-base', base, mergedParent], options).catch(() => mergedParent);
     const ancestorGitlinks = gitlinksIn(await listTreeFiles(ancestor, options));
-    for (const path of new Set([...submodules.keys(), ...theirs.keys()])) {
+    for (const path of new Set([...submodules.keys(), ...mergedGitlinks.keys()])) {
       if (submodules.get(path) !== ancestorGitlinks.get(path)) continue;
-      const content = theirs.get(path);
+      const content = mergedGitlinks.get(path);
       if (content === undefined) submodules.delete(path);
       else submodules.set(path, content);
     }
@@ -145,13 +147,16 @@ async function resolveSubmoduleCommits(
 }
 
 const gitlinksIn = (files: readonly IndexFile[]): Map<string, string> =>
-  new Map(files.flatMap(({ path, content }) => (isGitlink(content) ? [[path, content]] : [])));
+  new Map(files.flatMap(({ path, modeAndId }) => (isGitlink(modeAndId) ? [[path, modeAndId]] : [])));
 
-/** Updates `submodules` to the commits that the agent checked out, if the submodule's mirror has that commit. */
+/**
+ * Updates `submodules` with the commits that the agent checked out. Ignores a commit that the submodule's mirror does
+ * not have.
+ */
 async function applyCheckedOutCommits(
   submodules: Map<string, string>,
   baseFiles: readonly IndexFile[],
-  request: WorkRequest,
+  request: ReadWorkRequest,
 ) {
   const baseGitlinks = gitlinksIn(baseFiles);
   for (const [path, gitDir] of request.submodules) {
@@ -164,54 +169,59 @@ async function applyCheckedOutCommits(
 }
 
 /**
- * Pins each submodule to its commit in `submodules`, because nobody could fetch a commit that the agent made. Any other
- * nested repository was created by the agent or by tests. It gets a gitlink with a placeholder commit, so that a
- * repository created by tests can be recognized as an artifact.
+ * Writes the gitlinks to the index. A submodule gets its commit from `submodules`, never one that the agent made,
+ * because nobody could fetch that commit.
+ *
+ * Any other nested repository gets a placeholder commit. The placeholder makes the repository appear in tree diffs,
+ * which show whether the agent or the tests created it.
  */
 async function setGitlinks(
-  added: readonly IndexFile[],
+  stagedEntries: readonly IndexFile[],
   submodules: ReadonlyMap<string, string>,
   nestedRepos: readonly string[],
-  { base }: WorkRequest,
-  index: GitOptions,
+  { base }: ReadWorkRequest,
+  indexOptions: GitOptions,
 ) {
-  const addedGitlinks = added.filter(({ content }) => isGitlink(content));
+  const addedGitlinks = stagedEntries.filter(({ modeAndId }) => isGitlink(modeAndId));
   const paths = [...new Set([...addedGitlinks.map(({ path }) => path), ...nestedRepos])];
-  if (paths.length === 0) return { files: added, nested: [] };
-  const gitlinks = paths.map((path) => ({ path, content: submodules.get(path) ?? `160000 ${base}` }));
-  await addToIndex(gitlinks, index);
-  const files = [...added.filter(({ content }) => !isGitlink(content)), ...gitlinks];
+  if (paths.length === 0) return { files: stagedEntries, nested: [] };
+  const gitlinks = paths.map((path) => ({ path, modeAndId: submodules.get(path) ?? `160000 ${base}` }));
+  await addToIndex(gitlinks, indexOptions);
+  const files = [...stagedEntries.filter(({ modeAndId }) => !isGitlink(modeAndId)), ...gitlinks];
   return { files, nested: gitlinks.filter(({ path }) => !submodules.has(path)) };
 }
 
 /** Returns the files that the agent removed with `git rm --cached`: unchanged on disk, but missing from its index. */
-function findUntrackedByAgent(
+function findRemovedFromIndex(
   initialEntries: readonly IndexFile[],
   files: readonly IndexFile[],
   baseFiles: readonly IndexFile[],
 ): readonly string[] {
   const indexedPaths = new Set(initialEntries.map(({ path }) => path));
   const currentContents = contentsByPath(files);
-  return baseFiles.flatMap(({ path, content }) =>
-    !indexedPaths.has(path) && !isGitlink(content) && currentContents.get(path) === content ? [path] : [],
+  return baseFiles.flatMap(({ path, modeAndId }) =>
+    !indexedPaths.has(path) && !isGitlink(modeAndId) && currentContents.get(path) === modeAndId ? [path] : [],
   );
 }
 
 function findNewSymlinks(files: readonly IndexFile[], baseFiles: readonly IndexFile[]): readonly string[] {
   const basePaths = new Set(baseFiles.map(({ path }) => path));
-  return files.flatMap(({ path, content }) => (content.startsWith('120000 ') && !basePaths.has(path) ? [path] : []));
+  return files.flatMap(({ path, modeAndId }) =>
+    modeAndId.startsWith('120000 ') && !basePaths.has(path) ? [path] : [],
+  );
 }
 
+/** Returns the paths that have a conflict in the agent's index and whose file still equals one side. */
 function findUnresolvedConflicts(
   initialEntries: readonly StagedFile[],
   files: readonly IndexFile[],
 ): readonly string[] {
   const currentContents = contentsByPath(files);
-  const untouchedSides = initialEntries.filter(
-    ({ stage, path, content }) => stage > 1 && currentContents.get(path) === content,
+  const sidesMatchingWorkTree = initialEntries.filter(
+    ({ stage: conflictStage, path, modeAndId }) => conflictStage > 1 && currentContents.get(path) === modeAndId,
   );
-  return [...new Set(untouchedSides.map(({ path }) => path))];
+  return [...new Set(sidesMatchingWorkTree.map(({ path }) => path))];
 }
 
 const contentsByPath = (files: readonly IndexFile[]): ReadonlyMap<string, string> =>
-  new Map(files.map(({ path, content }) => [path, content]));
+  new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));

@@ -6,25 +6,25 @@ import { gitOutputOrNull, joinNul, splitNul } from '../../git-queries.ts';
 import { isAttributesFile } from '../checks/lfs.ts';
 import type { IndexFile } from './index-files.ts';
 
-/** Sentinel mtime for untouched files that git reports as modified. No agent sets this time. */
+/** A sentinel mtime for untouched files that git wrongly reports as modified. No agent would set this date. */
 export const untouchedMtime = new Date('2001-01-01T00:00:00Z');
 
 /**
- * Marks files as unmodified that look modified in a fresh clone because their line endings violate the repository's own
- * rules. Otherwise the agent's work would include unrelated changes.
+ * Makes `git status` clean in a fresh clone. A file can look modified right after checkout if its committed line
+ * endings violate `.gitattributes`. Such a file would end up in the agent's work as an unrelated change.
  *
- * git compares these files again with all conversion disabled. The few files that git partly converted get
+ * This function refreshes the index with git's content conversion disabled. Any file that still looks modified gets
  * `--assume-unchanged`.
  *
  * `files` lists the commit's files, if the caller already has them.
  */
 export async function markUnmodified(clone: string, options: GitOptions, files?: readonly IndexFile[]): Promise<void> {
-  // Skip the comparison if possible: git would reread every file of a new clone.
-  const modified =
+  // Skip the search for modified files if none can exist: the search rereads every file of a new clone.
+  const modifiedPaths =
     files !== undefined && (await isCheckoutVerbatim(files, options)) ? [] : await listModifiedFiles(options);
-  if (modified.length > 0) await markClean(modified, clone, options);
-  // All files now match the index. Touch the index, because git rereads each file whose mtime is in the same second or
-  // later.
+  if (modifiedPaths.length > 0) await markClean(modifiedPaths, clone, options);
+  // All files now match the index. Update the index's mtime, because git rereads every file that is not at least a
+  // second older than the index.
   const now = new Date();
   await utimes(join(clone, '.git', 'index'), now, now);
 }
@@ -37,13 +37,12 @@ const conversionAttributePattern =
   /\s(?:text(?!=auto\s)|eol|crlf|ident|working-tree-encoding|filter(?!=lfs\s))(?:=|\s)/;
 
 /**
- * Whether every file in a new clone is identical to its blob. A new clone has no conversion settings, so only
- * `.gitattributes` can convert files. Returns false if two paths differ only in case: on a case-insensitive disk, one
- * of them looks modified.
+ * Whether every file in a new clone must be identical to its blob. Only two things can cause a difference:
+ * `.gitattributes` rules, and two paths that differ only in case, which collide on a case-insensitive disk.
  */
 async function isCheckoutVerbatim(files: readonly IndexFile[], options: GitOptions): Promise<boolean> {
-  const names = new Set(files.map(({ path }) => path.normalize().toLowerCase()));
-  if (names.size !== files.length) return false;
+  const lowercasePaths = new Set(files.map(({ path }) => path.normalize().toLowerCase()));
+  if (lowercasePaths.size !== files.length) return false;
   if (!files.some(isAttributesFile)) return true;
   const rules = await gitOutputOrNull(
     ['grep', '-h', '--text', '-e', '', 'HEAD', '--', ':(glob)**/.gitattributes'],
@@ -52,11 +51,11 @@ async function isCheckoutVerbatim(files: readonly IndexFile[], options: GitOptio
   return !conversionAttributePattern.test(`${rules}\n`);
 }
 
-async function markClean(modified: readonly string[], clone: string, options: GitOptions): Promise<void> {
+async function markClean(modifiedPaths: readonly string[], clone: string, options: GitOptions): Promise<void> {
   // Make the files older than the index. Otherwise git would distrust their entries and compare them every time.
-  for (const path of modified) await lutimes(join(clone, path), untouchedMtime, untouchedMtime);
+  for (const path of modifiedPaths) await lutimes(join(clone, path), untouchedMtime, untouchedMtime);
   await withoutConversion(join(clone, '.git'), () => refreshIndex(options));
-  // Other files looked modified while conversion was disabled. Compare them again.
+  // Refresh again with conversion enabled: files that need conversion looked modified in the first pass.
   await refreshIndex(options);
   const input = joinNul(await listModifiedFiles(options));
   if (input !== '') await git(['update-index', '--assume-unchanged', '-z', '--stdin'], { ...options, input });

@@ -9,22 +9,24 @@ import type { PlanInput } from './state.ts';
 /** Derives what the planner knows about earlier follow-ups and about who may request work. */
 export function buildFollowUpContext({
   pull,
-  own,
+  trackedPull,
   tasks,
   writers,
-  continuedAt,
-  memory,
+  resumedAt,
+  cache,
   now,
 }: PlanInput): FollowUpContext {
-  const resumedAt = continuedAt ?? wallMs(0);
+  const resumeTime = resumedAt ?? wallMs(0);
   const wasStopped = (key: TaskKey): boolean =>
-    tasks.some((task) => task.key === key && task.cancelledAt !== null && task.cancelledAt < resumedAt);
+    tasks.some((task) => task.key === key && task.cancelledAt !== null && task.cancelledAt < resumeTime);
   return {
     now,
-    effectiveKey: (key) => (wasStopped(key) ? renewKey(key, resumedAt) : key),
-    // Also check the performed actions: some needs never get a task, for example because the budget is spent.
-    isHandled: (key) => tasks.some((task) => task.key === key) || memory.done.some(({ id }) => id === key),
-    hasReply: (review) => own.heard?.includes(review) || tasks.some(({ answered }) => answered.includes(review)),
+    effectiveKey: (key) => (wasStopped(key) ? renewKey(key, resumeTime) : key),
+    // Also check the performed actions: some follow-ups never get a task, for example because the budget is spent.
+    isHandled: (key) => tasks.some((task) => task.key === key) || cache.performedActions.some(({ id }) => id === key),
+    hasReply: (review) =>
+      trackedPull.acknowledgedCommentIds?.includes(review) ||
+      tasks.some(({ answeredCommentIds }) => answeredCommentIds.includes(review)),
     canRequestWork: (login) => writers.has(login),
     checkFixCount: countCheckFixCommits(tasks, pull.head),
   };
@@ -34,7 +36,7 @@ export function buildFollowUpContext({
  * Counts the consecutive commits, ending at `head`, that the mesh made to fix checks. A user's commit resets the count.
  */
 function countCheckFixCommits(tasks: readonly FollowUpTask[], head: CommitId): number {
-  const fixTask = tasks.find(({ key, commit }) => commit === head && parsePullKey(key)?.event.need === 'checks');
+  const fixTask = tasks.find(({ key, commit }) => commit === head && parsePullKey(key)?.event.kind === 'checks');
   if (fixTask === undefined) return 0;
   const previousHead = parsePullKey(fixTask.key)?.event.id as CommitId;
   const otherTasks = tasks.filter((task) => task !== fixTask);
@@ -43,29 +45,29 @@ function countCheckFixCommits(tasks: readonly FollowUpTask[], head: CommitId): n
 
 /** Returns the pull request without the threads and reviews that users have already handled. */
 export function withoutHandledComments(input: PlanInput): OpenPull {
-  const { pull, own, memory } = input;
-  const resolved = memory.answers.conversations?.value?.resolved;
-  // On an adopted pull request, the author also replies to reviewers.
-  const author = own.task === null ? pull.author : null;
+  const { pull, trackedPull, cache } = input;
+  const resolvedThreadIds = cache.queryResults.conversations?.value?.resolvedThreadIds;
+  // If the mesh did not open the pull request, its author may have answered reviewers already.
+  const externalAuthor = trackedPull.task === null ? pull.author : null;
   const threads = [...Map.groupBy(pull.comments, ({ thread }) => thread)]
-    .map(([id, comments]) => ({ id, comments: inReadingOrder(input, id, comments) }))
-    .filter(({ id, comments }) => !resolved?.has(id) && comments.at(-1)?.by !== author);
+    .map(([id, comments]) => ({ id, comments: sortThreadAsAgentReadIt(input, id, comments) }))
+    .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && comments.at(-1)?.by !== externalAuthor);
   return {
     ...pull,
     comments: threads.flatMap(({ comments }) => comments),
-    reviews: pull.reviews.filter(({ by, isComment }) => isComment === true || by !== author),
+    reviews: pull.reviews.filter(({ by, isComment }) => isComment === true || by !== externalAuthor),
   };
 }
 
 /**
  * Sorts a thread so that the agent's reply precedes any comment that the agent had not read. A comment that a reviewer
- * added while the agent worked then still counts as unanswered. A task's key identifies the newest comment that its
- * agent read.
+ * added while the agent worked then still counts as unanswered. Each task key contains the id of the newest comment
+ * that the agent read.
  */
-function inReadingOrder({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
+function sortThreadAsAgentReadIt({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
   const sorted = comments.toSorted((a, b) => a.id - b.id);
   const lastReadTimes = tasks
-    .filter(({ threads, cancelledAt }) => cancelledAt === null && threads?.includes(thread))
+    .filter(({ threadIds, cancelledAt }) => cancelledAt === null && threadIds?.includes(thread))
     .map(({ key }) => Number(parsePullKey(key)?.event.id))
     .map(
       (id) => [...pull.comments, ...pull.reviews].find((comment) => comment.id === id)?.at ?? Number.POSITIVE_INFINITY,

@@ -1,5 +1,5 @@
 import type { WallMs } from '../../../protocol/values/ids.ts';
-import { plan } from './plan.ts';
+import { planPullStep } from './plan.ts';
 import {
   type ActionResult,
   type PullAction,
@@ -14,30 +14,30 @@ import {
 
 /** Performs a plan's I/O on GitHub and the mesh. A step that throws is planned again at the next poll. */
 export interface PlanRunner {
-  answer(question: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]>;
+  runQuery(query: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]>;
   perform(action: PullAction): Promise<ActionResult>;
 }
 
 /**
- * Runs the steps of one poll, and stores each result in `state.memory` immediately. Returns true if the pull request is
- * idle.
+ * Plans and runs steps until this poll is finished. Stores each result in `state.cache` immediately. Returns true if
+ * the pull request is idle: it needs nothing until it changes.
  */
 export async function runPlan(
   snapshot: PullSnapshot,
-  state: { memory: PullCache },
+  state: { cache: PullCache },
   now: WallMs,
   runner: PlanRunner,
 ): Promise<boolean> {
-  state.memory = recordPoll(state.memory, snapshot.pull, now);
+  state.cache = recordPoll(state.cache, snapshot.pull, now);
   for (;;) {
-    const step = plan(snapshot, state.memory, now);
+    const step = planPullStep(snapshot, state.cache, now);
     if (step.type === 'rest' || step.type === 'wait') return step.type === 'rest';
     if (step.type === 'ask') {
-      state.memory = recordQueryResult(state.memory, step, await runner.answer(step), now);
+      state.cache = recordQueryResult(state.cache, step, await runner.runQuery(step), now);
       continue;
     }
     const outcome = await runner.perform(step);
-    state.memory = recordAction(state.memory, step, outcome, now);
+    state.cache = recordAction(state.cache, step, outcome, now);
     if (outcome !== 'done') return false;
   }
 }

@@ -10,8 +10,8 @@ import {
   findMergeBlockers,
   findMissingChecks,
   isHeadNew,
-  queryConversations,
-  queryMergeBlockers,
+  planMergeBlockerQuery,
+  planThreadQuery,
 } from './merge-blockers.ts';
 import {
   commentOnce,
@@ -31,11 +31,11 @@ import {
 const maxFollowUps = 20;
 
 /** Returns the next step for an open pull request. This function is pure. */
-export function plan(snapshot: PullSnapshot, memory: PullCache, now: WallMs): PullStep {
-  const input = { ...snapshot, memory, now };
+export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: WallMs): PullStep {
+  const input = { ...snapshot, cache, now };
   const context = buildFollowUpContext(input);
   const step =
-    queryMergeBlockers(input) ??
+    planMergeBlockerQuery(input) ??
     (input.isStopped
       ? planCancel(input)
       : (planBlockerComment(input) ?? planMerge(input, context) ?? planFollowUp(input, context)));
@@ -44,41 +44,47 @@ export function plan(snapshot: PullSnapshot, memory: PullCache, now: WallMs): Pu
 
 function planCancel(input: PlanInput): PullAction | null {
   const openTasks = input.tasks.filter(({ hasEnded }) => !hasEnded);
-  const reason = `the work on #${controlIssueOf(input.own).number} was stopped on GitHub`;
+  const reason = `the work on #${controlIssueOf(input.trackedPull).number} was stopped on GitHub`;
   return openTasks.length === 0 ? null : { type: 'cancel', id: 'cancel', reason };
 }
 
 const planBlockerComment = (input: PlanInput): PullAction | null =>
   findMergeBlockers(input)
-    .map(({ on, text }) => (text === null ? null : commentOnce(input, `waits for ${encodeURIComponent(on)}`, text)))
+    .map(({ waitsFor, commentText }) =>
+      commentText === null ? null : commentOnce(input, `waits for ${encodeURIComponent(waitsFor)}`, commentText),
+    )
     .find((action) => action !== null) ?? null;
 
 /** Whether GitHub will merge the pull request as soon as its checks and reviews pass. */
-export const isNextToMerge = ({ isAutoMerging, isDraft, isBehind, checks }: OpenPull): boolean =>
-  isAutoMerging && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
+export const isNextToMerge = ({ isAutoMergeEnabled, isDraft, isBehind, checks }: OpenPull): boolean =>
+  isAutoMergeEnabled && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
 
 /**
- * Whether the base must be merged in first. If the base requires up-to-date branches, auto-merge waits until someone
- * does that.
+ * Whether the mesh must merge the base into the branch. If the base requires up-to-date branches, GitHub's auto-merge
+ * waits but does not update the branch itself.
  */
-const needsBranchUpdate = ({ mayMerge, pull: { isAutoMerging, isBehind, checks } }: PlanInput): boolean =>
-  mayMerge && isAutoMerging && isBehind && checks.length > 0 && checks.every(({ state }) => state === 'passed');
+const needsBranchUpdate = ({ canAutoMerge, pull: { isAutoMergeEnabled, isBehind, checks } }: PlanInput): boolean =>
+  canAutoMerge &&
+  isAutoMergeEnabled &&
+  isBehind &&
+  checks.length > 0 &&
+  checks.every(({ state }) => state === 'passed');
 
 function planMerge(input: PlanInput, { checkFixCount }: FollowUpContext): PullAction | null {
-  const { head, checks, isDraft, isEmpty, isAutoMerging } = input.pull;
-  if (!input.mayMerge || isDraft || isEmpty) return null;
-  if (isAutoMerging)
+  const { head, checks, isDraft, isEmpty, isAutoMergeEnabled } = input.pull;
+  if (!input.canAutoMerge || isDraft || isEmpty) return null;
+  if (isAutoMergeEnabled)
     return needsBranchUpdate(input) && !input.isAnotherPullNext
       ? unlessPerformed(input, { type: 'update-branch', id: `update ${head}` })
       : null;
   // The id includes the head and the checks, so a rejected attempt is retried only after they change.
-  const id = `auto-merge ${head} ${checks.map(({ name, job, state }) => `${name} ${job} ${state}`).join()}`;
-  return unlessPerformed(input, { type: 'auto-merge', id, isRepaired: checkFixCount > 0 });
+  const id = `auto-merge ${head} ${checks.map(({ name, jobId, state }) => `${name} ${jobId} ${state}`).join()}`;
+  return unlessPerformed(input, { type: 'auto-merge', id, hasFixedChecks: checkFixCount > 0 });
 }
 
 function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | null {
   const { pull, tasks } = input;
-  if (input.isFull) return waitStep;
+  if (input.isMeshFull) return waitStep;
   if (!isHeadTrusted(input)) {
     const text = 'There are new commits by somebody without write access. Read them, then comment `/peer` again.';
     return commentOnce(input, `unread ${pull.head}`, text);
@@ -87,14 +93,17 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
   if (tasks.some(({ hasEnded }) => !hasEnded)) return null;
   const giveUpStep = hasGivenUp(pull, context) ? planGiveUp(input, context) : null;
   if (giveUpStep !== null) return giveUpStep;
-  const unhandled = withoutHandledComments(input);
-  const needOrStep = findNeed(unhandled, context) ?? planAfterQueueRemoval(input, context);
-  const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planResponse(input, needOrStep);
-  // Look ahead in time: a reviewer may still be writing comments.
-  const upcomingNeed = findNeed(unhandled, { ...context, now: wallMs(Number.MAX_SAFE_INTEGER) });
+  const pullWithUnhandledComments = withoutHandledComments(input);
+  const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
+  const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep);
+  // Reviews are debounced. Evaluate them at a far-future time to detect a pending review, and keep polling if there is
+  // one.
+  const upcomingNeed = findNeed(pullWithUnhandledComments, { ...context, now: wallMs(Number.MAX_SAFE_INTEGER) });
   return (
     step ??
-    (upcomingNeed?.why === 'reviews' && upcomingNeed.key !== findNeed(unhandled, context)?.key ? waitStep : null)
+    (upcomingNeed?.kind === 'reviews' && upcomingNeed.key !== findNeed(pullWithUnhandledComments, context)?.key
+      ? waitStep
+      : null)
   );
 }
 
@@ -102,9 +111,9 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
  * Whether a user with write access has vouched for the head commit. In a fork, a stranger can push after the request,
  * and an agent would then run unreviewed code.
  */
-const isHeadTrusted = ({ pull: { fork, head, author }, own, tasks, writers }: PlanInput): boolean =>
+const isHeadTrusted = ({ pull: { fork, head, author }, trackedPull, tasks, writers }: PlanInput): boolean =>
   fork === null ||
-  fork.pushedAt <= (own.askedAt ?? 0) ||
+  fork.pushedAt <= (trackedPull.askedAt ?? 0) ||
   tasks.some(({ commit }) => commit === head) ||
   writers.has(author);
 
@@ -118,21 +127,22 @@ function planGiveUp(input: PlanInput, { checkFixCount }: FollowUpContext): PullA
   );
 }
 
-function planResponse(input: PlanInput, need: FollowUpNeed): PullStep | null {
-  const { obstacle = null } = input.pull;
-  if (obstacle !== null) return commentOnce(input, 'no access', `**issue-mesh** cannot continue here: ${obstacle}.`);
+function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null {
+  const { pushObstacle = null } = input.pull;
+  if (pushObstacle !== null)
+    return commentOnce(input, 'no access', `**issue-mesh** cannot continue here: ${pushObstacle}.`);
   // Refresh the threads first, to avoid paying for a thread that was just resolved.
-  if (need.why === 'reviews')
-    return (need.threads.length > 0 && queryConversations(input, 0)) || planSubmit(input, need);
-  // A new commit would remove the pull request from the merge queue. Only an explicit review request justifies that.
-  if (input.queue.type === 'queued') return null;
-  if (need.why === 'conflict') return planSubmit(input, need);
+  if (need.kind === 'reviews') return (need.threads.length > 0 && planThreadQuery(input, 0)) || planSubmit(input, need);
+  // A new commit would remove the pull request from the merge queue. Only a reviewer's request for changes justifies
+  // that.
+  if (input.queueState.type === 'queued') return null;
+  if (need.kind === 'conflict') return planSubmit(input, need);
   const triageResult = triageFailedChecks(input, need);
   return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;
 }
 
 function planSubmit(
-  { pull, own, tasks }: PlanInput,
+  { pull, trackedPull, tasks }: PlanInput,
   need: FollowUpNeed,
   failures: readonly FailedCheck[] = [],
 ): PullAction {
@@ -143,7 +153,7 @@ function planSubmit(
       id: key,
       problem: `it has had ${maxFollowUps} follow-ups, the limit: a person must continue`,
     };
-  const source = { ...toPullSource(pull, need), ...(own.task === null && { adopted: true as const }) };
+  const source = { ...toPullSource(pull, need), ...(trackedPull.task === null && { adopted: true as const }) };
   const draft = {
     key,
     title: followUpTitle(pull, need),
@@ -154,17 +164,21 @@ function planSubmit(
   return { type: 'submit', id: key, draft };
 }
 
-/** Whether the plan can change even though the overview stays the same. */
+/**
+ * Whether the next step can change while the pull request's fingerprint stays the same. Such a pull request must be
+ * read at every poll.
+ */
 function canChangeUndetected(input: PlanInput): boolean {
   const { checks, isMergeable } = input.pull;
-  const isUntracked = !input.areChecksTracked && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed'));
+  const canChecksChangeUnseen =
+    !input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed'));
   return (
-    isUntracked ||
+    canChecksChangeUnseen ||
     isMergeable === null ||
     checks.some(({ state }) => state === 'running') ||
     (isHeadNew(input) && findMissingChecks(checks, input).length > 0) ||
     countBlockingThreads(input) > 0 ||
-    input.queue.type === 'queued' ||
+    input.queueState.type === 'queued' ||
     needsBranchUpdate(input)
   );
 }

@@ -8,27 +8,29 @@ import type { ReviewThreadStatus } from '../resolved-threads.ts';
 /** The state of an open pull request on GitHub and in the mesh, at one poll. */
 export interface PullSnapshot {
   readonly pull: OpenPull;
-  readonly own: TrackedPull;
+  /** The mesh's record of the pull request. */
+  readonly trackedPull: TrackedPull;
   /**
-   * Must be read before `pull`. Otherwise a task could end between the two reads, and comments that it answered would
-   * look unanswered.
+   * The follow-up tasks of the pull request. Read them before `pull`: if a task ended between the two reads, the
+   * comments that it answered would look unanswered.
    */
   readonly tasks: readonly FollowUpTask[];
   /** The merge rules of the base branch. */
-  readonly rules: MergeRules;
-  readonly queue: QueueState;
-  /** The participants who have write access. */
+  readonly mergeRules: MergeRules;
+  readonly queueState: QueueState;
+  /** The logins of the participants who have write access. */
   readonly writers: ReadonlySet<string>;
-  /** Whether this login can read all checks. */
+  /** Whether the token has permission to read all checks. */
   readonly canReadAllChecks: boolean;
-  /** Whether the overview reflects changes to the checks. */
-  readonly areChecksTracked: boolean;
+  /** Whether the pull request's fingerprint, which is used to detect changes, covers its checks. */
+  readonly areChecksInFingerprint: boolean;
+  /** Whether a user has stopped the work on this pull request. */
   readonly isStopped: boolean;
   /** When a user last resumed the work after a stop. */
-  readonly continuedAt: WallMs | null;
+  readonly resumedAt: WallMs | null;
   /** Whether the mesh has reached its limit of open tasks. */
-  readonly isFull: boolean;
-  readonly mayMerge: boolean;
+  readonly isMeshFull: boolean;
+  readonly canAutoMerge: boolean;
   /** Whether another pull request is about to be merged, which would make this branch outdated again. */
   readonly isAnotherPullNext: boolean;
 }
@@ -37,32 +39,34 @@ export interface PullSnapshot {
 export interface PullQueryResults {
   /** The code owners whose review is missing. */
   readonly owners: readonly string[];
-  /** The state of the review threads. Null if this login cannot read them. */
+  /** The state of the review threads. Null if the token cannot read them. */
   readonly conversations: ReviewThreadStatus | null;
   /** The last removal from the merge queue, with the checks of the commit that the queue tested. */
   readonly removal: (MergeQueueRemoval & { readonly checks: readonly PullCheck[] }) | null;
   readonly baseChecks: readonly PullCheck[];
-  /** Failure details for the query's `checks`. */
+  /** Failure details for the checks in `PullQuery.checks`. */
   readonly failures: readonly FailedCheck[];
 }
 
+/** A request by the planner for one of the `PullQueryResults`. */
 export interface PullQuery {
   readonly type: 'ask';
   readonly topic: keyof PullQueryResults;
-  /** A cache key. The cached result is stale once this value changes. */
-  readonly version: string;
+  /** The cached result is stale once this value changes. */
+  readonly cacheKey: string;
+  /** The checks to fetch details for. Used only by the topic `failures`. */
   readonly checks: readonly PullCheck[];
 }
 
 /** A side effect on GitHub or the mesh. Each `id` is performed only once. */
-export type PullAction = { readonly id: string } & (
+export type PullAction = { readonly id: string } /** Posts a comment on the pull request. */ & (
   | { readonly type: 'say'; readonly text: string }
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
   | { readonly type: 'cancel'; readonly reason: string }
   | { readonly type: 'rerun'; readonly checks: readonly PullCheck[] }
   | { readonly type: 'retitle'; readonly title: string }
-  | { readonly type: 'auto-merge'; readonly isRepaired: boolean }
+  | { readonly type: 'auto-merge'; readonly hasFixedChecks: boolean }
   | { readonly type: 'update-branch' }
 );
 
@@ -72,88 +76,93 @@ export type PullAction = { readonly id: string } & (
 export type ActionResult = 'done' | 'changed' | 'later';
 
 /**
- * `rest`: the plan changes only if something changes on GitHub or in the mesh. `wait`: the plan may also change over
- * time.
+ * The planner's next step. `wait` and `rest` both end the poll. `wait`: plan again at the next poll. `rest`: the pull
+ * request is idle until something changes on GitHub or in the mesh.
  */
 export type PullStep = PullAction | PullQuery | { readonly type: 'wait' } | { readonly type: 'rest' };
 
 export const waitStep: PullStep = { type: 'wait' };
 
 interface CachedResult<T> {
-  readonly version: string;
-  readonly poll: number;
-  readonly at: WallMs;
+  readonly cacheKey: string;
+  readonly pollNumber: number;
+  readonly fetchedAt: WallMs;
   readonly value: T;
 }
 
 /**
- * The poller's cache for one pull request. The cache only saves requests. Comments have markers and tasks have keys, so
- * losing the cache causes no visible duplicates.
+ * The poller's cache for one pull request. It only avoids repeated requests and is safe to lose: comments are
+ * deduplicated by their hidden markers, and tasks by their keys.
  */
 export interface PullCache {
-  /** The number of polls so far. */
-  readonly poll: number;
+  readonly pollCount: number;
   /** The head commit, and when it was first seen. */
   readonly head: { readonly commit: string; readonly since: WallMs } | null;
-  readonly answers: { readonly [Topic in keyof PullQueryResults]?: CachedResult<PullQueryResults[Topic]> };
-  readonly done: readonly { readonly id: string; readonly at: WallMs; readonly outcome: ActionResult }[];
+  readonly queryResults: { readonly [Topic in keyof PullQueryResults]?: CachedResult<PullQueryResults[Topic]> };
+  readonly performedActions: readonly { readonly id: string; readonly at: WallMs; readonly outcome: ActionResult }[];
 }
 
-export const emptyPullCache: PullCache = { poll: 0, head: null, answers: {}, done: [] };
+export const emptyPullCache: PullCache = { pollCount: 0, head: null, queryResults: {}, performedActions: [] };
 
-/** Far more actions than one poll performs or twenty follow-ups need. */
+/**
+ * Limit on `performedActions`. It is far above the number of actions that one poll or all follow-ups of a pull request
+ * need.
+ */
 const maxRecordedActions = 1_000;
 
-export const recordPoll = (memory: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({
-  ...memory,
-  poll: memory.poll + 1,
-  head: memory.head?.commit === commit ? memory.head : { commit, since: now },
+export const recordPoll = (cache: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({
+  ...cache,
+  pollCount: cache.pollCount + 1,
+  head: cache.head?.commit === commit ? cache.head : { commit, since: now },
 });
 
 export const recordQueryResult = (
-  memory: PullCache,
-  { topic, version }: PullQuery,
+  cache: PullCache,
+  { topic, cacheKey }: PullQuery,
   value: unknown,
   at: WallMs,
 ): PullCache => ({
-  ...memory,
-  answers: { ...memory.answers, [topic]: { version, poll: memory.poll, at, value } },
+  ...cache,
+  queryResults: { ...cache.queryResults, [topic]: { version: cacheKey, poll: cache.pollCount, at, value } },
 });
 
-export const recordAction = (memory: PullCache, { id }: PullAction, outcome: ActionResult, at: WallMs): PullCache =>
-  outcome === 'later' ? memory : { ...memory, done: [...memory.done, { id, at, outcome }].slice(-maxRecordedActions) };
+export const recordAction = (cache: PullCache, { id }: PullAction, outcome: ActionResult, at: WallMs): PullCache =>
+  outcome === 'later'
+    ? cache
+    : { ...cache, performedActions: [...cache.performedActions, { id, at, outcome }].slice(-maxRecordedActions) };
 
 /** The input of all planning functions. */
 export interface PlanInput extends PullSnapshot {
-  readonly memory: PullCache;
+  readonly cache: PullCache;
   readonly now: WallMs;
 }
 
 /** Returns the action, or null if it was already performed. */
-export const unlessPerformed = ({ memory }: PlanInput, action: PullAction): PullAction | null =>
-  memory.done.some(({ id }) => id === action.id) ? null : action;
+export const unlessPerformed = ({ cache }: PlanInput, action: PullAction): PullAction | null =>
+  cache.performedActions.some(({ id }) => id === action.id) ? null : action;
 
 /**
- * Returns an action that posts a comment, or null if the comment was already posted. `event` is part of the comment's
- * marker, so it must stay stable across versions.
+ * Returns an action that posts a comment, or null if the comment was already posted. `dedupeKey` goes into a hidden
+ * marker in the comment, so it must not change between releases.
  */
-export const commentOnce = (input: PlanInput, event: string, text: string): PullAction | null =>
-  unlessPerformed(input, { type: 'say', id: event, text });
+export const commentOnce = (input: PlanInput, dedupeKey: string, text: string): PullAction | null =>
+  unlessPerformed(input, { type: 'say', id: dedupeKey, text });
 
 /**
- * Returns a query, or null if the cache has a result for this `version` that is from this poll or younger than
- * `maxAgeMs`.
+ * Returns a query, or null if the cached result is fresh. A fresh result has the same `cacheKey`, and is from this poll
+ * or younger than `maxAgeMs`.
  */
 export function queryIfStale(
-  { memory, now }: PlanInput,
+  { cache, now }: PlanInput,
   topic: keyof PullQueryResults,
-  version: string,
+  cacheKey: string,
   maxAgeMs: number,
   checks: readonly PullCheck[] = [],
 ): PullQuery | null {
-  const cached = memory.answers[topic];
-  const isValid = cached?.version === version && (cached.poll === memory.poll || now - cached.at < maxAgeMs);
-  return isValid ? null : { type: 'ask', topic, version, checks };
+  const cached = cache.queryResults[topic];
+  const isFresh =
+    cached?.cacheKey === cacheKey && (cached.pollNumber === cache.pollCount || now - cached.fetchedAt < maxAgeMs);
+  return isFresh ? null : { type: 'ask', topic, cacheKey, checks };
 }
 
 /** Formats names as a comma-separated list of Markdown code spans. */

@@ -7,8 +7,8 @@ import { isSameToken } from './token.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /**
- * Middleware that rejects requests from other sites' web pages. In a DNS rebinding attack, `Host` contains the
- * attacker's domain. Any other foreign page reveals itself in `Origin`. No response carries CORS headers.
+ * Middleware that rejects requests from the web pages of other sites. The `Host` check stops DNS rebinding, and the
+ * `Origin` check stops all other cross-origin requests. No response carries CORS headers.
  */
 export const rejectCrossOrigin =
   (listenHost: string): MiddlewareHandler =>
@@ -25,7 +25,7 @@ export const rejectCrossOrigin =
     return next();
   };
 
-/** DNS rebinding needs a domain name, so every IP address is accepted. */
+/** Whether the `Host` header names this PC. Every IP address is accepted, because DNS rebinding needs a domain name. */
 function isLocalHostName(host: string, listenHost: string): boolean {
   const name = host
     .replace(/:\d*$/, '')
@@ -49,8 +49,8 @@ export interface HttpRateLimiters {
 }
 
 /**
- * Authenticated clients share one rate limit and all other clients share a second, so clients without the token cannot
- * exhaust the first.
+ * Creates separate rate limiters for clients with and without the token, so that unauthenticated clients cannot use up
+ * the limit of authenticated clients.
  */
 export const createDefaultRateLimiters = (): HttpRateLimiters => ({
   withToken: new TokenBucket(50, 200),

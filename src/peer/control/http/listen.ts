@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createAdaptorServer } from '@hono/node-server';
-import { type HttpAddress, httpUrl } from '../../home/address.ts';
+import { formatHttpUrl, type HttpAddress } from '../../home/address.ts';
 import { ControlError } from '../errors.ts';
 import { closeServer, type RequestHandler } from '../server.ts';
 
@@ -12,9 +12,11 @@ export interface HttpListener {
   readonly close: () => Promise<void>;
 }
 
-/** Text for error messages: `what` names the listener, and `flag` is the CLI flag that sets its address. */
-export interface ListenerName {
-  readonly what: string;
+/** Describes a listener in error messages. */
+export interface ListenerDescription {
+  /** For example `the HTTP API`. */
+  readonly label: string;
+  /** The CLI flag that sets the listener's address. */
   readonly flag: string;
 }
 
@@ -23,22 +25,23 @@ export async function listenOn(
   address: HttpAddress,
   fetch: RequestHandler,
   maxConnections: number,
-  name: ListenerName,
+  description: ListenerDescription,
 ): Promise<HttpListener> {
   const server = createAdaptorServer({ fetch }) as Server;
-  // The keep-alive timeout exceeds that of clients, so a client never reuses a connection that the server is closing.
+  // The keep-alive timeout is longer than the clients' own, so a client never reuses a connection that the server is
+  // closing.
   Object.assign(server, { maxConnections, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 60_000 });
   server.listen(address.port, address.host);
   try {
     await once(server, 'listening');
   } catch (error) {
-    throw toListenError(address, name, error);
+    throw toListenError(address, description, error);
   }
   const { port } = server.address() as AddressInfo;
-  return { url: httpUrl({ ...address, port }), close: () => closeServer(server) };
+  return { url: formatHttpUrl({ ...address, port }), close: () => closeServer(server) };
 }
 
-function toListenError(address: HttpAddress, { what, flag }: ListenerName, cause: unknown): ControlError {
+function toListenError(address: HttpAddress, { label, flag }: ListenerDescription, cause: unknown): ControlError {
   const reasons: Readonly<Record<string, string>> = {
     EADDRINUSE: `another program uses that port: choose another one with ${flag}`,
     EACCES: `this user may not use that port: choose one above 1023 with ${flag}`,
@@ -46,8 +49,8 @@ function toListenError(address: HttpAddress, { what, flag }: ListenerName, cause
     ENOTFOUND: `there is no such host: give ${flag} an address of this PC, or a port alone`,
   };
   const { code = '', message } = cause as NodeJS.ErrnoException;
-  const hostAndPort = httpUrl(address).replace('http://', '');
-  return new ControlError('no-socket', `${what} cannot listen on ${hostAndPort}: ${reasons[code] ?? message}`, {
+  const hostAndPort = formatHttpUrl(address).replace('http://', '');
+  return new ControlError('no-socket', `${label} cannot listen on ${hostAndPort}: ${reasons[code] ?? message}`, {
     cause,
   });
 }

@@ -35,12 +35,15 @@ const buildOperation = (route: Route): Json => ({
   summary: route.summary,
   ...(route.isPublic && { security: [] }),
   parameters: buildParameters(route),
-  ...(route.body && {
-    requestBody: { required: !route.body.includes('Retry'), content: jsonContent(anyOf(route.body)) },
+  ...(route.bodySchemas && {
+    requestBody: { required: !route.bodySchemas.includes('Retry'), content: jsonContent(anyOf(route.bodySchemas)) },
   }),
   responses: {
     ...Object.fromEntries(
-      (route.statuses ?? [200]).map((status) => [status, { description: route.summary, content: answer(route) }]),
+      (route.successStatuses ?? [200]).map((status) => [
+        status,
+        { description: route.summary, content: responseContent(route) },
+      ]),
     ),
     default: { description: 'What went wrong, in one sentence.', content: jsonContent(schemaRef('Error')) },
   },
@@ -55,27 +58,27 @@ const toOperationId = ({ method, path }: Route): string =>
     .replaceAll(/\/(.)/g, (_, first: string) => first.toUpperCase());
 
 function buildParameters({ path, query, headers = {} }: Route): readonly Json[] {
-  const inPath = path.includes('{id}')
+  const pathParameters = path.includes('{id}')
     ? [{ name: 'id', in: 'path', required: true, description: idParameterDescription, schema: { type: 'string' } }]
     : [];
   const { properties = {} } = query === undefined ? {} : z.toJSONSchema(query, { io: 'output' });
-  const inQuery = Object.entries(properties).map(([name, schema]) => ({ name, in: 'query', schema }));
-  const inHeaders = Object.entries(headers).map(([name, description]) => ({
+  const queryParameters = Object.entries(properties).map(([name, schema]) => ({ name, in: 'query', schema }));
+  const headerParameters = Object.entries(headers).map(([name, description]) => ({
     name,
     in: 'header',
     description,
     schema: { type: 'string' },
   }));
-  return [...inPath, ...inQuery, ...inHeaders];
+  return [...pathParameters, ...queryParameters, ...headerParameters];
 }
 
 const idParameterDescription =
   'An issue or pull request (`7`, `acme/widgets#7` or a URL, percent-encoded), or a task id or its beginning.';
 
-const answer = ({ answer }: Route): Json =>
-  answer in schemas
-    ? jsonContent(schemaRef(answer as SchemaName))
-    : { [answer]: { schema: { type: schemaTypeFor(answer) } } };
+const responseContent = ({ response: responseContent }: Route): Json =>
+  responseContent in schemas
+    ? jsonContent(schemaRef(responseContent as SchemaName))
+    : { [responseContent]: { schema: { type: schemaTypeFor(responseContent) } } };
 const schemaTypeFor = (type: string): string => (type === 'application/json' ? 'object' : 'string');
 
 const jsonContent = (schema: Json): Json => ({ 'application/json': { schema } });
@@ -89,7 +92,8 @@ const schemaUri = (name: string): string => `#/components/schemas/${name}`;
 function buildComponentSchemas(): Json {
   const registry = z.registry<{ id: string }>();
   for (const [id, schema] of Object.entries(schemas)) registry.add(schema, { id });
-  // With `io: 'input'`, fields with a default are optional, and responses may gain additional fields.
+  // With `io: 'input'`, the generated schemas mark fields with a default as optional, and allow additional fields in
+  // responses.
   const generated = z.toJSONSchema(registry, { io: 'input', uri: schemaUri });
   return Object.fromEntries(
     Object.entries(generated.schemas).map(([name, { $schema, $id, ...schema }]) => [name, schema]),

@@ -12,10 +12,10 @@ import {
   nodeJsonSchema,
   pauseReplySchema,
   peersJsonSchema,
-  retrySchema,
+  retryRequestSchema,
   statusJsonSchema,
-  stoppingSchema,
-  submittedSchema,
+  stopReplySchema,
+  submitReplySchema,
   taskRequestSchema,
 } from '../shapes.ts';
 import { submissionSchema } from '../submission.ts';
@@ -37,15 +37,16 @@ export const schemas = {
   Tasks: z.array(taskJsonSchema),
   TaskRequest: taskRequestSchema,
   Submission: submissionSchema,
-  Submitted: submittedSchema,
-  Retry: retrySchema,
+  Submitted: submitReplySchema,
+  Retry: retryRequestSchema,
   Cancelled: cancelReplySchema,
   Adopted: adoptReplySchema,
   Dismissed: dismissReplySchema,
   Log: logReplySchema,
   Costs: costsJsonSchema,
+  /** The reply to a pause or resume request. */
   Work: pauseReplySchema,
-  Stopping: stoppingSchema,
+  Stopping: stopReplySchema,
   Watches: watchesJsonSchema,
   WatchRequest: watchRequestSchema,
   Watched: watchReplySchema,
@@ -60,13 +61,14 @@ export interface Route {
   /** In OpenAPI syntax: `/api/tasks/{id}`. */
   readonly path: string;
   readonly summary: string;
-  /** The body matches any one of these schemas. */
-  readonly body?: readonly SchemaName[];
+  /** The request body must match one of these schemas. */
+  readonly bodySchemas?: readonly SchemaName[];
   readonly query?: z.ZodObject;
   /** The response schema, or the response's media type if it has no schema. */
-  readonly answer: SchemaName | `text/${string}` | 'application/json';
-  /** Success status codes. Defaults to 200. */
-  readonly statuses?: readonly number[];
+  readonly response: SchemaName | `text/${string}` | 'application/json';
+  /** Defaults to 200. */
+  readonly successStatuses?: readonly number[];
+  /** Descriptions of the request headers, by header name. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Set if the route requires no token. */
   readonly isPublic?: true;
@@ -78,92 +80,92 @@ export const routes: readonly Route[] = [
     method: 'get',
     path: '/health',
     summary: 'Whether the peer is up. Needs no token.',
-    answer: 'Health',
+    response: 'Health',
     isPublic: true,
   },
-  { method: 'get', path: '/api/cluster/status', summary: 'The mesh as this peer sees it.', answer: 'Status' },
-  { method: 'get', path: '/api/peers', summary: 'The same without the tasks.', answer: 'Peers' },
-  { method: 'get', path: '/api/node/info', summary: 'This peer.', answer: 'Node' },
-  { method: 'get', path: '/api/tasks', summary: 'All tasks that this peer knows.', answer: 'Tasks' },
+  { method: 'get', path: '/api/cluster/status', summary: 'The mesh as this peer sees it.', response: 'Status' },
+  { method: 'get', path: '/api/peers', summary: 'The same without the tasks.', response: 'Peers' },
+  { method: 'get', path: '/api/node/info', summary: 'This peer.', response: 'Node' },
+  { method: 'get', path: '/api/tasks', summary: 'All tasks that this peer knows.', response: 'Tasks' },
   {
     method: 'post',
     path: '/api/tasks',
     summary: 'Submits an issue or a prompt. Returns the existing task if there is one, unless `again` is true.',
-    body: ['TaskRequest', 'Submission'],
-    answer: 'Submitted',
-    statuses: [200, 201],
+    bodySchemas: ['TaskRequest', 'Submission'],
+    response: 'Submitted',
+    successStatuses: [200, 201],
   },
-  { method: 'get', path: '/api/tasks/{id}', summary: 'One task.', answer: 'Task' },
+  { method: 'get', path: '/api/tasks/{id}', summary: 'One task.', response: 'Task' },
   {
     method: 'get',
     path: '/api/tasks/{id}/log',
     summary: 'What the agent printed, in pieces: continue at `nextOffset`.',
     query: logQuerySchema,
-    answer: 'Log',
+    response: 'Log',
   },
   {
     method: 'get',
     path: '/api/costs',
     summary: 'What agents have cost, by day, repository, PC and agent. Days are in UTC.',
     query: costsQuerySchema,
-    answer: 'Costs',
+    response: 'Costs',
   },
-  { method: 'post', path: '/api/tasks/{id}/cancel', summary: 'Cancels a task.', answer: 'Cancelled' },
+  { method: 'post', path: '/api/tasks/{id}/cancel', summary: 'Cancels a task.', response: 'Cancelled' },
   {
     method: 'post',
     path: '/api/tasks/{id}/retry',
     summary: 'Starts the next round of a task that has ended, or passes words on to the agent that works on it.',
-    body: ['Retry'],
-    answer: 'Submitted',
-    statuses: [200, 201],
+    bodySchemas: ['Retry'],
+    response: 'Submitted',
+    successStatuses: [200, 201],
   },
   {
     method: 'post',
     path: '/api/tasks/{id}/adopt',
     summary: 'Continues a task after most of its electors are gone for good.',
-    answer: 'Adopted',
+    response: 'Adopted',
   },
   {
     method: 'post',
     path: '/api/tasks/{id}/dismiss',
     summary: 'Nothing more is to be done about a task that has failed or asks a question.',
-    answer: 'Dismissed',
+    response: 'Dismissed',
   },
   {
     method: 'get',
     path: '/api/watches',
     summary: 'The repositories whose issues start work by themselves.',
-    answer: 'Watches',
+    response: 'Watches',
   },
   {
     method: 'post',
     path: '/api/watches',
     summary: 'Watches a repository, or changes how. Nothing is changed if this PC cannot watch it.',
-    body: ['WatchRequest'],
-    answer: 'Watched',
+    bodySchemas: ['WatchRequest'],
+    response: 'Watched',
   },
   {
     method: 'post',
     path: '/api/unwatch',
     summary: 'Ends the watch of a repository. Tasks that it started continue.',
-    body: ['UnwatchRequest'],
-    answer: 'Unwatched',
+    bodySchemas: ['UnwatchRequest'],
+    response: 'Unwatched',
   },
-  { method: 'post', path: '/api/pause', summary: 'This PC takes no more work.', answer: 'Work' },
-  { method: 'post', path: '/api/resume', summary: 'This PC takes work again.', answer: 'Work' },
+  { method: 'post', path: '/api/pause', summary: 'This PC takes no more work.', response: 'Work' },
+  { method: 'post', path: '/api/resume', summary: 'This PC takes work again.', response: 'Work' },
   {
     method: 'post',
     path: '/api/stop',
     summary: 'Hands over what runs on this PC, then ends the peer.',
-    answer: 'Stopping',
-    statuses: [202],
+    response: 'Stopping',
+    successStatuses: [202],
   },
   {
     method: 'post',
     path: '/api/restart',
     summary: 'Hands over what runs on this PC, then starts the peer again with the same options.',
-    answer: 'Stopping',
-    statuses: [202],
+    response: 'Stopping',
+    successStatuses: [202],
   },
   {
     method: 'get',
@@ -173,8 +175,8 @@ export const routes: readonly Route[] = [
     headers: {
       'Last-Event-ID': 'The last event that you received. You get what followed, or `hello` if it was too much.',
     },
-    answer: 'text/event-stream',
+    response: 'text/event-stream',
   },
-  { method: 'get', path: '/metrics', summary: "Metrics in Prometheus' text format.", answer: 'text/plain' },
-  { method: 'get', path: '/api/openapi.json', summary: 'This document.', answer: 'application/json' },
+  { method: 'get', path: '/metrics', summary: "Metrics in Prometheus' text format.", response: 'text/plain' },
+  { method: 'get', path: '/api/openapi.json', summary: 'This document.', response: 'application/json' },
 ];

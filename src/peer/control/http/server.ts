@@ -16,8 +16,11 @@ export interface HttpOptions {
 }
 
 export interface HttpApi extends HttpListener {
-  /** Starts forwarding requests to `control`. Earlier requests wait until this is called. */
-  serve(control: RequestHandler): void;
+  /**
+   * Starts forwarding requests to the control API's handler. Requests that arrive earlier wait until this method is
+   * called.
+   */
+  serve(controlHandler: RequestHandler): void;
   /** Returns the path of a new one-time sign-in link for the status page. */
   createSignInPath(): string;
 }
@@ -36,22 +39,22 @@ export async function openHttpApi({
   token,
   rateLimiters = createDefaultRateLimiters(),
 }: HttpOptions): Promise<HttpApi> {
-  const { promise: control, resolve: serve } = Promise.withResolvers<RequestHandler>();
+  const { promise: controlHandler, resolve: serve } = Promise.withResolvers<RequestHandler>();
   const app = new Hono();
   app.use(rejectCrossOrigin(address.host));
-  // Must precede the sign-in route, which reads the body of unauthenticated requests.
+  // Register the limit before the sign-in route, which reads the body of unauthenticated requests.
   app.use('/sign-in', bodyLimit({ maxSize: maxSignInBytes, onError: (c) => c.text('the form is too large', 413) }));
-  const signIns = new PageAuthenticator(token);
-  addStatusPageRoutes(app, { signIns, control, anonymousLimiter: rateLimiters.withoutToken });
+  const authenticator = new PageAuthenticator(token);
+  addStatusPageRoutes(app, { authenticator, controlHandler, anonymousLimiter: rateLimiters.withoutToken });
   app.use(requireToken(token, rateLimiters));
   for (const { method, path } of routes) {
-    app.on(method.toUpperCase(), path.replaceAll(/\{(\w+)\}/g, ':$1'), async (c) => (await control)(c.req.raw));
+    app.on(method.toUpperCase(), path.replaceAll(/\{(\w+)\}/g, ':$1'), async (c) => (await controlHandler)(c.req.raw));
   }
   app.notFound((c) =>
     errorResponse(c, 'not-found', `there is no ${c.req.method} ${c.req.path}: see /api/openapi.json`),
   );
 
-  const name = { what: 'the HTTP API', flag: '--http' };
-  const listener = await listenOn(address, app.fetch, maxConnections, name);
-  return { ...listener, serve, createSignInPath: () => `/?code=${signIns.createCode(Date.now())}` };
+  const description = { label: 'the HTTP API', flag: '--http' };
+  const listener = await listenOn(address, app.fetch, maxConnections, description);
+  return { ...listener, serve, createSignInPath: () => `/?code=${authenticator.createCode(Date.now())}` };
 }

@@ -44,11 +44,11 @@ async function createIfMissing(path: string): Promise<void> {
   const token = `${randomBytes(32).toString('base64url')}\n`;
   const content = await readFile(path, 'latin1').catch(() => null);
   if (content === null) await createAtomically(path, token);
-  // A power cut can leave a file empty, or full of NUL bytes.
+  // A power cut can leave the file empty or full of NUL bytes. Replace such a file.
   else if (/^\0*$/.test(content)) await writeAtomically(path, token);
 }
 
-/** Compares in constant time. Hashing first hides differences in length. */
+/** Compares two tokens in constant time. Hashing them first hides differences in length. */
 export const isSameToken = (candidate: string, token: string): boolean =>
   timingSafeEqual(digest(candidate), digest(token));
 

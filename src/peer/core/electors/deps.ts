@@ -5,13 +5,13 @@ import type { ElectorateHealer } from './electorate-healer.ts';
 import type { Registers } from './registers.ts';
 
 /**
- * Dependencies shared by the elector and leader state machines. Each machine may read all of them, and documents what
- * it modifies.
+ * Dependencies shared by the elector and leader state machines. A state machine may read every dependency, and must
+ * document which ones it modifies.
  */
 export interface ElectorDeps {
   readonly config: CoreConfig;
   readonly catalogue: Catalogue;
   readonly membership: Membership;
   readonly registers: Registers;
-  readonly healing: ElectorateHealer;
+  readonly healer: ElectorateHealer;
 }

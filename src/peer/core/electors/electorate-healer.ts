@@ -8,9 +8,9 @@ import type { Membership } from '../mesh/membership.ts';
 import { randomHex } from '../step/random.ts';
 
 /**
- * Decides when to move a task to other electors, and to which. The target is an electorate of live peers whose size
- * suits the mesh. A lost elector is replaced only after a delay, because most PCs come back. There is no delay if the
- * elector is leaving or the generation was forced.
+ * Decides when a task moves to new electors, and chooses them. The goal is an electorate of live peers whose size suits
+ * the mesh. A lost elector is replaced only after a delay, because most PCs come back. There is no delay if the elector
+ * is shutting down, or if the current electorate was forced (chosen without a majority).
  */
 export class ElectorateHealer {
   readonly #timing: Timing;
@@ -25,7 +25,7 @@ export class ElectorateHealer {
     this.#random = random;
   }
 
-  /** Records when the electorate first has the wrong size. Called every few seconds. */
+  /** Records when a task's electorate is first seen with the wrong size for the mesh. Called every few seconds. */
   trackSize(task: TaskId, { electorate }: Generation, now: MonoMs): void {
     const hasTargetSize = electorate.length === electorateSize(this.#membership.electorCandidates().length);
     if (hasTargetSize) this.#wrongSizeSince.delete(task);
@@ -36,51 +36,58 @@ export class ElectorateHealer {
     this.#wrongSizeSince.delete(task);
   }
 
-  /** Whether the leader should move the task now. */
+  /** Whether the leader should move the task to new electors now. */
   isMoveDue(task: TaskId, { electorate, forced }: Generation, now: MonoMs): boolean {
     const availablePeers = this.#membership.electorCandidates();
     if (availablePeers.length === 0 || !needsReconfiguration(electorate, availablePeers)) return false;
     if ((forced && availablePeers.length > 1) || electorate.some((peer) => this.#membership.isLeaving(peer)))
       return true;
-    const since = this.#wrongSizeSince.get(task);
+    const wrongSizeSince = this.#wrongSizeSince.get(task);
     return (
-      (since !== undefined && now - since >= this.#timing.healAfterMs) ||
+      (wrongSizeSince !== undefined && now - wrongSizeSince >= this.#timing.electorateRepairDelayMs) ||
       electorate.some((peer) => this.#isLost(peer, now))
     );
   }
 
   /**
-   * Whether this peer, as the survivor of two electors, may take over the task without a majority. An unreachable
-   * elector may still be working, so it gets `healAfterMs`. An elector whose process has exited is not working but
-   * often restarts immediately, so it gets `restartMs`.
+   * Whether this peer, as the survivor of two electors, may take over the task without a majority. Waits `electorateRepairDelayMs`
+   * for an unreachable elector, which may still be working. Waits only `restartGraceMs` for an elector whose process has
+   * exited, in case it restarts.
    */
   mayTakeOver({ electorate }: Generation, self: PeerId, now: MonoMs): boolean {
     if (electorate.length !== 2 || !electorate.includes(self) || this.#membership.isLeaving(self)) return false;
-    const { healAfterMs, restartMs } = this.#timing;
+    const { electorateRepairDelayMs, restartGraceMs } = this.#timing;
     const isGone = (peer: PeerId): boolean =>
-      this.#membership.goneForMs(peer, now) >= (this.#membership.hasExited(peer) ? restartMs : healAfterMs);
+      this.#membership.goneForMs(peer, now) >=
+      (this.#membership.hasExited(peer) ? restartGraceMs : electorateRepairDelayMs);
     return electorate.some((peer) => peer !== self && isGone(peer));
   }
 
-  /** Whether a majority is up to seal this generation, and some peer can take over the task. */
+  /**
+   * Whether the task can move: a majority of its electors is up to commit the move, and at least one peer can become a
+   * new elector.
+   */
   canMove({ electorate }: Generation): boolean {
     const upCount = electorate.filter((peer) => this.#membership.isUp(peer)).length;
     return upCount >= majorityOf(electorate.length) && this.#membership.electorCandidates().length > 0;
   }
 
-  /** Returns the next generation for a regular move, which a majority of the current electors must seal. */
-  successor(task: Task, { number, electorate }: Generation): Generation {
+  /** Returns the next generation for a regular move, which a majority of the current electors must commit. */
+  createSuccessor(task: Task, { number, electorate }: Generation): Generation {
     const nextElectors = nextElectorate(electorate, this.#membership.electorCandidates(), task.body.nonce);
     return { number: number + 1, id: this.#newId(), electorate: nextElectors, forced: false };
   }
 
-  /** Returns a next generation that needs no majority of the current electors. The task may fork. */
-  forcedSuccessor({ number }: Pick<Generation, 'number'>, electorate: readonly PeerId[]): Generation {
+  /**
+   * Returns the next generation for a forced move, which needs no majority of the current electors. The task may fork
+   * as a result.
+   */
+  createForcedSuccessor({ number }: Pick<Generation, 'number'>, electorate: readonly PeerId[]): Generation {
     return { number: number + 1, id: this.#newId(), electorate, forced: true };
   }
 
   #isLost(peer: PeerId, now: MonoMs): boolean {
-    return this.#membership.goneForMs(peer, now) >= this.#timing.healAfterMs;
+    return this.#membership.goneForMs(peer, now) >= this.#timing.electorateRepairDelayMs;
   }
 
   #newId(): GenerationId {

@@ -15,8 +15,12 @@ import type { Seats } from './seats.ts';
 type GenerationMessage = MessageOf<'need-install' | 'install' | 'installed' | 'read' | 'read-answer' | 'leaving'>;
 
 /**
- * Changes the electorates of tasks. There are three ways: a leader moves its task as PCs join and leave, the survivor
- * of two electors takes over, or a user adopts the task.
+ * Starts new generations of tasks. A generation is one set of electors with its register. A new generation starts in
+ * three ways:
+ * - The leader moves its task as PCs join and leave. It first commits a seal: a final register value that names the
+ *   next generation.
+ * - The survivor of two electors takes over.
+ * - A user adopts the task.
  */
 export class Generations {
   readonly #deps: ElectorDeps;
@@ -55,12 +59,12 @@ export class Generations {
     this.#adoption.adopt(id, task, step);
   }
 
-  onAdoptTimer(request: string, step: Step): void {
-    this.#adoption.onTimer(request, step);
+  onAdoptTimer(requestId: string, step: Step): void {
+    this.#adoption.onTimer(requestId, step);
   }
 
-  /** Announces that this peer is about to stop, so that its seats move to other peers, if there are any. */
-  leave(step: Step): void {
+  /** Announces that this peer is about to stop, so that other peers replace it as elector. */
+  announceLeaving(step: Step): void {
     const { membership, config } = this.#deps;
     membership.markLeaving(config.self);
     step.sendAll(membership.neighbours(), { type: 'leaving' });
@@ -69,26 +73,26 @@ export class Generations {
 
   /** Looks for electorates that need to change. Called every few seconds. */
   checkElectorates(step: Step): void {
-    const { registers, catalogue, healing, config } = this.#deps;
+    const { registers, catalogue, healer, config } = this.#deps;
     for (const entry of catalogue.all()) this.#installAnnounced(entry, step);
     for (const task of registers.tasks()) {
       const register = registers.current(task);
       const entry = catalogue.get(task);
       if (register === undefined || entry === undefined) continue;
       if (isTerminal(entry.state) || registers.isSuperseded(register)) {
-        healing.clear(task);
+        healer.clear(task);
         continue;
       }
-      healing.trackSize(task, register.generation, step.monoMs);
-      if (healing.mayTakeOver(register.generation, config.self, step.monoMs)) this.#takeOver(register, step);
+      healer.trackSize(task, register.generation, step.monoMs);
+      if (healer.mayTakeOver(register.generation, config.self, step.monoMs)) this.#takeOver(register, step);
       else this.#seats.scheduleTurn(task, step);
     }
   }
 
   /**
-   * M2: a generation is announced only after its seal is committed, so its electors may install it from the
-   * announcement. There is no other way if the peer that moved the task is gone and the previous electors follow
-   * another fork of the task.
+   * Installs an announced generation in which this peer is an elector but has no register yet. This is safe because a
+   * generation is announced only after its seal is committed (M2). Nobody else sends `install` if the peer that moved
+   * the task is gone and the previous electors follow another fork.
    */
   #installAnnounced({ task, state, stamp }: CatalogueEntry, step: Step): void {
     const { generation } = state;
@@ -99,8 +103,8 @@ export class Generations {
   }
 
   /**
-   * Returns the register in which this peer currently votes on the task. Call this before applying an update to the
-   * task.
+   * Returns the register in which this peer currently votes on the task, or null. Call this before a task update, and
+   * pass the result to `onTaskUpdated`.
    */
   activeRegister(task: TaskId): Register | null {
     const register = this.#deps.registers.current(task);
@@ -108,39 +112,41 @@ export class Generations {
   }
 
   /**
-   * Detects a fork after a task update was applied. The task has forked if the register is superseded by a generation
-   * other than the successor named in its seal.
+   * Detects a fork after a task update was applied. The task has forked if the generation that replaces
+   * `previousRegister` is not its regular successor.
    */
   onTaskUpdated(task: TaskId, previousRegister: Register | null, step: Step): void {
     const stamp = this.#deps.catalogue.get(task)?.stamp ?? null;
     if (previousRegister === null || stamp === null || !this.#deps.registers.isSuperseded(previousRegister)) return;
-    this.#reportFork(previousRegister, stamp.generation, step);
+    this.#reportIfForked(previousRegister, stamp.generation, step);
   }
 
-  #reportFork(previousRegister: Register, { number }: Pick<Generation, 'number'>, step: Step): void {
+  #reportIfForked(previousRegister: Register, { number }: Pick<Generation, 'number'>, step: Step): void {
     const { task, generation, acceptor } = previousRegister;
-    // A sole elector cannot have missed the seal of its own generation.
+    // A sole elector would have written the seal itself, so a new generation without a seal must be a fork.
     const isUnsealedSoleElector = generation.electorate.length === 1 && acceptor.accepted?.value.moved === null;
     if (number <= generation.number || isUnsealedSoleElector) step.emit({ type: 'fork-met', task, generation });
   }
 
   /**
-   * Continues a task alone. Two electors need both votes for a majority, so after a long silence the survivor takes
-   * over, even if only to announce the task's end. Skips a task whose state only a newer version understands.
+   * Makes this peer the sole elector of a task whose other elector is gone. The takeover is forced, because a majority
+   * of two needs both votes. It happens even if only the task's end remains to be announced. Skips a task whose state
+   * only a newer release understands.
    */
   #takeOver(register: Register, step: Step): void {
-    const { registers, healing, config, catalogue } = this.#deps;
+    const { registers, healer, config, catalogue } = this.#deps;
     const entry = catalogue.get(register.task);
     const { state } = registers.read(register);
     if (entry === undefined || isInUnknownPhase(state)) return;
-    const nextGeneration = healing.forcedSuccessor(register.generation, [config.self]);
-    // The other elector may also take over and get further, so rank this fork as publishing. With different ranks, one
-    // fork could cancel a duplicate while the other fork yields to that duplicate.
-    const furthest = Math.max(state.furthest, ProgressRank.publishing);
+    const nextGeneration = healer.createForcedSuccessor(register.generation, [config.self]);
+    // Raise the progress rank, which decides between duplicate tasks, to `publishing`. The other elector may also take
+    // over and progress further. If the two forks ranked differently, one could cancel a duplicate task while the other
+    // yields to it.
+    const progressRank = Math.max(state.furthest, ProgressRank.publishing);
     this.moves.begin(
       entry.task,
       nextGeneration,
-      { ...enterGeneration(state, nextGeneration), furthest },
+      { ...enterGeneration(state, nextGeneration), furthest: progressRank },
       'the other PC is gone',
       step,
     );
@@ -150,7 +156,7 @@ export class Generations {
     const previousRegister = this.activeRegister(message.task);
     if (!this.moves.onInstall(from, message, step)) return;
     const { generation } = message.state;
-    if (previousRegister !== null && generation !== null) this.#reportFork(previousRegister, generation, step);
+    if (previousRegister !== null && generation !== null) this.#reportIfForked(previousRegister, generation, step);
     const entry = this.#deps.catalogue.get(message.task);
     if (entry !== undefined) this.#seats.open(entry.task, null);
     this.#seats.dropRemoteCancels(message.task, this.#requests);

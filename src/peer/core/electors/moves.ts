@@ -8,21 +8,24 @@ import { announce } from '../leader/announcer.ts';
 import type { Step } from '../step/step.ts';
 import type { ElectorDeps } from './deps.ts';
 
-/** Only a few entries are expected, because a new elector receives the record right away. */
+/**
+ * Maximum number of task records that this peer waits for. Rarely reached, because a requested record arrives right
+ * away.
+ */
 const maxAwaitedRecords = 1_000;
 
 interface Move {
   readonly task: Task;
   readonly generation: Generation;
-  /** The state that the next generation's electors start from. */
-  readonly initial: TaskState;
-  /** Electors that have not confirmed the install yet. */
-  readonly missing: Set<PeerId>;
+  /** The state that the new electors start from. */
+  readonly initialState: TaskState;
+  /** Electors that have not confirmed the `install` message yet. */
+  readonly unconfirmedElectors: Set<PeerId>;
 }
 
 /**
- * Moves a task to its next generation after the previous generation's seal is committed (M2) or the move is forced.
- * Installs the new electors and announces the new generation to all peers.
+ * Moves a task to its next generation (its next set of electors). Sends `install` to the new electors, so that each
+ * creates a register, and announces the generation to all peers.
  */
 export class Moves {
   readonly #deps: ElectorDeps;
@@ -40,16 +43,18 @@ export class Moves {
   }
 
   /**
-   * Starts the move. M2 must hold for `initial`: it comes from a committed seal or from a forced move, such as an
-   * adoption.
+   * Starts the move. The caller must ensure that a majority of the old electors has committed `initialState` as their
+   * final value (M2), unless the move is forced, as in an adoption.
    */
-  begin(task: Task, generation: Generation, initial: TaskState, reason: string, step: Step): void {
-    const move: Move = { task, generation, initial, missing: new Set(generation.electorate) };
+  begin(task: Task, generation: Generation, initialState: TaskState, reason: string, step: Step): void {
+    const move: Move = { task, generation, initialState, unconfirmedElectors: new Set(generation.electorate) };
     this.#moves.set(task.id, move);
     const { membership, config } = this.#deps;
-    const names = generation.electorate.map((peer) => membership.nameOf(peer)).join(', ');
-    const story = [{ at: step.wallMs, by: config.self, event: 'moved', detail: `to ${names}: ${reason}` }];
-    const summary = { ...initialSummary(task.id, generation, initial), story };
+    const electorNames = generation.electorate.map((peer) => membership.nameOf(peer)).join(', ');
+    const historyEvents = [
+      { at: step.wallMs, by: config.self, event: 'moved', detail: `to ${electorNames}: ${reason}` },
+    ];
+    const summary = { ...initialSummary(task.id, generation, initialState), story: historyEvents };
     this.#deps.catalogue.applySummary(summary, step);
     const remoteElectors = generation.electorate.filter((peer) => peer !== config.self);
     announce(membership, summary, remoteElectors, step);
@@ -62,7 +67,7 @@ export class Moves {
     step.send(from, { type: 'install', task, state: register.initial });
   }
 
-  /** Installs a generation on this elector (M3). Returns true if its seat in that generation is new. */
+  /** Creates this elector's register for a new generation (M3). Returns true if the register did not exist yet. */
   onInstall(from: PeerId, message: MessageOf<'install'>, step: Step): boolean {
     const { generation } = message.state;
     if (generation === null || !generation.electorate.includes(this.#deps.config.self)) return false;
@@ -83,22 +88,25 @@ export class Moves {
     return isNew;
   }
 
-  /** Whether to accept the task's record regardless of its age, because a majority has moved the task here. */
-  awaitsRecord(task: TaskId): boolean {
+  /**
+   * Whether this peer waits for the task's record in order to become its elector. An awaited record is accepted
+   * regardless of its age.
+   */
+  isAwaitingRecord(task: TaskId): boolean {
     return this.#awaitedRecords.has(task);
   }
 
   onInstalled(from: PeerId, { task, generation }: MessageOf<'installed'>): void {
     const move = this.#moves.get(task);
     if (move?.generation.id !== generation) return;
-    move.missing.delete(from);
-    if (move.missing.size === 0) this.#moves.delete(task);
+    move.unconfirmedElectors.delete(from);
+    if (move.unconfirmedElectors.size === 0) this.#moves.delete(task);
   }
 
   /** Resends `install` to an elector that has now received the task's record. */
   onElectorReady(task: TaskId, elector: PeerId, step: Step): void {
     const move = this.#moves.get(task);
-    if (move?.missing.has(elector)) step.send(elector, { type: 'install', task, state: move.initial });
+    if (move?.unconfirmedElectors.has(elector)) step.send(elector, { type: 'install', task, state: move.initialState });
   }
 
   /** Resends `install` to the electors that have not confirmed it, until the task moves again or ends. */
@@ -112,9 +120,12 @@ export class Moves {
     else this.#sendInstall(move, step);
   }
 
-  #sendInstall({ task, generation, initial, missing }: Move, step: Step): void {
-    step.sendAll([...missing], { type: 'install', task: task.id, state: initial });
-    step.setTimer({ type: 'install', task: task.id, generation: generation.id }, this.#deps.config.timing.resendMs);
+  #sendInstall({ task, generation, initialState, unconfirmedElectors }: Move, step: Step): void {
+    step.sendAll([...unconfirmedElectors], { type: 'install', task: task.id, state: initialState });
+    step.setTimer(
+      { type: 'install', task: task.id, generation: generation.id },
+      this.#deps.config.timing.resendIntervalMs,
+    );
   }
 }
 

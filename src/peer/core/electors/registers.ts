@@ -18,12 +18,13 @@ import type { Step } from '../step/step.ts';
 import type { DurableRecord, StoredState } from '../step/stored.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 
-/** One generation's register, as stored by one of its electors. */
+/** One elector's replica of a task's state, for one generation (one set of electors). */
 export interface Register {
   readonly task: TaskId;
   readonly generation: Generation;
-  /** M3: the state that the register was installed with. For the first generation, this is `initialState`. */
+  /** The state that the register started with (M3). For the first generation, this is `initialState`. */
   readonly initial: TaskState;
+  /** This elector's Paxos state: its promise, its accepted value and the lease that it granted. */
   acceptor: AcceptorState;
 }
 
@@ -34,15 +35,15 @@ export interface RegisterValue {
 }
 
 /**
- * This peer's registers, by task and generation: the acceptor side of the election (A1 to A4).
+ * This peer's registers, by task and generation: the acceptor side of the election (rules A1 to A4 in
+ * docs/protocol.md).
  *
  * A5: Only a generation's electors may use its register, each with its own ballots. Any other `prepare`, `accept` or
- * `release` is ignored. An `install` may come from any peer, because a user can adopt a task on any peer and a new
- * elector does not know the previous leader.
+ * `release` is ignored. An `install` may come from any peer, because a user can adopt a task on any peer.
  *
- * M3: An elector of a later generation has no register, and answers nothing, until it has durably installed the sealed
- * value. Once a later generation is known to be active, an elector of an earlier generation keeps its seal, stops
- * voting, and answers with the task's new generation.
+ * M3: A new elector answers nothing until it has persisted the final value of the previous generation. An old elector
+ * stops voting once the new generation has had a leader. It keeps its register, and answers with the task's new
+ * generation.
  */
 export class Registers {
   readonly #config: CoreConfig;
@@ -67,7 +68,8 @@ export class Registers {
   }
 
   /**
-   * Returns the register of the generation that is known to be active, or else the latest register that this peer has.
+   * Returns the register of the announced generation if that generation has had a leader. Falls back to the latest
+   * register that this peer has.
    */
   current(task: TaskId): Register | undefined {
     const stamp = this.#catalogue.get(task)?.stamp ?? null;
@@ -80,8 +82,8 @@ export class Registers {
   }
 
   /**
-   * Creates the register if the task's record names this peer as an elector. Returns true if it is new. Persist
-   * `lazily` only if no other peer relies on the register before the first vote.
+   * Creates the first generation's register if the task's record names this peer as an elector. Returns true if the
+   * register is new. Pass `lazily` only if no other peer relies on the register before the first vote.
    */
   open(task: Task, step: Step, persistence: 'durably' | 'lazily' = 'durably'): boolean {
     if (this.#registers.has(task.id) || !task.body.electorate.includes(this.#config.self)) return false;
@@ -94,8 +96,8 @@ export class Registers {
   }
 
   /**
-   * Creates a register for a later generation. M3: it is durable before this elector answers anything. Returns true if
-   * it is new.
+   * Creates a register for a later generation, and persists it before this elector answers anything (M3). Returns true
+   * if the register is new.
    */
   install(task: Task, initial: TaskState, step: Step): boolean {
     const generation = generationOf(task, initial);
@@ -114,8 +116,8 @@ export class Registers {
   }
 
   /**
-   * Whether a later generation has replaced this register: either one in which this peer is an elector, or one that is
-   * known to have had a leader.
+   * Whether another generation has replaced this register. A generation counts only if this peer is one of its
+   * electors, or if it is known to have had a leader.
    */
   isSuperseded({ task, generation }: Register): boolean {
     if (this.current(task)?.generation.id !== generation.id) return true;
@@ -142,20 +144,20 @@ export class Registers {
   onPrepare(from: PeerId, message: MessageOf<'prepare'>, step: Step): boolean {
     const register = this.#resolveRegister(from, message, step);
     if (register === null) return false;
-    const { state, reply, durable } = onPrepare(register.acceptor, message, step.monoMs);
-    this.#updateAcceptor(register, state, durable, step);
+    const { state, reply, mustPersist } = onPrepare(register.acceptor, message, step.monoMs);
+    this.#updateAcceptor(register, state, mustPersist, step);
     step.send(from, reply);
     return reply.type === 'promise';
   }
 
-  /** Returns true if the version is new. */
+  /** Returns true if this elector accepted a new version. */
   onAccept(from: PeerId, message: MessageOf<'accept'>, step: Step): boolean {
     const register = this.#resolveRegister(from, message, step);
     if (register === null) return false;
     const { electorLeaseMs } = this.#config.timing;
-    const { state, reply, durable } = onAccept(register.acceptor, message, step.monoMs, electorLeaseMs);
+    const { state, reply, mustPersist } = onAccept(register.acceptor, message, step.monoMs, electorLeaseMs);
     const isNew = state !== register.acceptor;
-    this.#updateAcceptor(register, state, durable, step);
+    this.#updateAcceptor(register, state, mustPersist, step);
     step.send(from, reply);
     return isNew;
   }
@@ -163,7 +165,7 @@ export class Registers {
   /** Returns true if the sender was allowed to release the lease. */
   onRelease(from: PeerId, { task, generation, ballot }: MessageOf<'release'>): boolean {
     const register = this.get(task, generation);
-    if (register === undefined || !mayUse(register, from, ballot)) return false;
+    if (register === undefined || !mayUseRegister(register, from, ballot)) return false;
     register.acceptor = onRelease(register.acceptor, ballot);
     return true;
   }
@@ -175,14 +177,15 @@ export class Registers {
   }
 
   /**
-   * Returns the register that a `prepare` or `accept` may use, or null. If the task or its generation is missing here,
-   * requests it. The sender retries once this elector has it.
+   * Returns the register that a `prepare` or `accept` may use, or null. If this peer lacks the task or the generation,
+   * asks the sender for it. The sender then retries its message.
    */
   #resolveRegister(from: PeerId, message: MessageOf<'prepare' | 'accept'>, step: Step): Register | null {
     const { task, generation } = message;
     const register = this.get(task, generation);
     if (register !== undefined) {
-      if (!mayUse(register, from, message.type === 'prepare' ? message.ballot : message.version.ballot)) return null;
+      if (!mayUseRegister(register, from, message.type === 'prepare' ? message.ballot : message.version.ballot))
+        return null;
       if (!this.isSuperseded(register)) return register;
       this.sendSummary(from, task, step);
     } else if (this.#catalogue.get(task) === undefined) {
@@ -194,14 +197,14 @@ export class Registers {
   }
 
   #add(register: Register): void {
-    const existing = this.#registers.get(register.task) ?? [];
-    const sorted = [...existing, register].sort((a, b) => compareGenerations(a.generation, b.generation));
+    const taskRegisters = this.#registers.get(register.task) ?? [];
+    const sorted = [...taskRegisters, register].sort((a, b) => compareGenerations(a.generation, b.generation));
     this.#registers.set(register.task, sorted);
   }
 
-  #updateAcceptor(register: Register, state: AcceptorState, durable: boolean, step: Step): void {
+  #updateAcceptor(register: Register, state: AcceptorState, shouldPersist: boolean, step: Step): void {
     register.acceptor = state;
-    if (durable) step.persist(toDurableRecord(register));
+    if (shouldPersist) step.persist(toDurableRecord(register));
   }
 }
 
@@ -211,5 +214,5 @@ function toDurableRecord({ task, generation, initial, acceptor: { promised, acce
 }
 
 /** A5: the sender must be an elector and must use its own ballot. */
-const mayUse = ({ generation }: Register, from: PeerId, ballot: Ballot): boolean =>
+const mayUseRegister = ({ generation }: Register, from: PeerId, ballot: Ballot): boolean =>
   ballot.peer === from && generation.electorate.includes(from);

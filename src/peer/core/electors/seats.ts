@@ -12,31 +12,32 @@ import type { Step } from '../step/step.ts';
 import type { ElectorDeps } from './deps.ts';
 import type { Register } from './registers.ts';
 
-/** A user's request expires after this many missed resends. */
+/** A user's cancel or note request expires after this number of missed resends. */
 const maxMissedResends = 3;
 
-const maxRequests = 16;
+/** Maximum number of buffered cancel requests, and of note requests, per task. */
+const maxBufferedRequests = 16;
 
 /**
- * Caps the exponential backoff of the delay after a lost ballot and of the ballot timeout. The timeout is then 3.2 s,
- * which is still shorter than a lease.
+ * Caps the exponential backoff of the retry delay and of the ballot timeout. At the cap, the timeout is 3.2 s, which is
+ * still shorter than a lease.
  */
-const maxDoublings = 3;
+const maxBackoffDoublings = 3;
 
-/** A peer's last answer to a task's call for bids, which an elector holds for the leader. Not persisted. */
+/** A peer's last bid or decline for a task, which an elector buffers for the leader. Not persisted. */
 export interface BufferedAnswer {
   readonly attempt: number;
   readonly answer: BidAnswer;
 }
 
 /**
- * A user's request about a task. The sender resends it while it is pending, and it expires otherwise, so a withdrawn
- * request cannot take effect later.
+ * A user's request about a task. The request expires unless its sender keeps resending it, so a withdrawn request
+ * cannot take effect later.
  */
 interface UserRequest {
   readonly from: PeerId;
-  readonly request: string;
-  readonly heardAt: MonoMs;
+  readonly requestId: string;
+  readonly receivedAt: MonoMs;
 }
 
 export interface CancelRequest extends UserRequest {
@@ -47,6 +48,7 @@ export interface NoteRequest extends UserRequest {
   readonly note: Note;
 }
 
+/** This peer's in-memory state as an elector of one task. */
 export interface Seat {
   readonly task: Task;
   /**
@@ -54,46 +56,50 @@ export interface Seat {
    * for bids.
    */
   readonly announcedAt: MonoMs | null;
-  readonly answers: Map<PeerId, BufferedAnswer>;
+  readonly bidAnswers: Map<PeerId, BufferedAnswer>;
   /** An assignment that this peer wrote as leader but has not yet sent to the worker. */
   unsentAssignment: Pick<AttemptRecord, 'worker' | 'startedAt'> | null;
-  cancels: readonly CancelRequest[];
-  notes: readonly NoteRequest[];
+  cancelRequests: readonly CancelRequest[];
+  noteRequests: readonly NoteRequest[];
   /** Id of the current election timer. A timer with a different id is stale. */
-  turn: number;
-  turnAt: MonoMs | null;
-  /** This elector has promised its vote to another candidate, and does not campaign before this time. */
-  yieldsUntil: MonoMs | null;
+  electionTimerId: number;
+  /** When the election timer fires. Null if no timer is pending. */
+  campaignAt: MonoMs | null;
+  /** Set when this elector promises its vote to another candidate, to give that candidate time to win. */
+  noCampaignBefore: MonoMs | null;
   /**
-   * Number of ballots that any peer has started since the task last had a leader. Each doubles the next ballot's
-   * timeout, which helps slow or overloaded meshes.
+   * Number of ballots that any peer has started since the task last had a leader. Each failed ballot doubles the next
+   * ballot's timeout, which helps slow or overloaded meshes.
    */
   failedBallots: number;
 }
 
-/** Returns the requests that have not expired. */
 export const unexpiredRequests = <Request extends UserRequest>(
   requests: readonly Request[],
   now: MonoMs,
   timing: Timing,
-): readonly Request[] => requests.filter(({ heardAt }) => now - heardAt < maxMissedResends * timing.resendMs);
+): readonly Request[] =>
+  requests.filter(({ receivedAt }) => now - receivedAt < maxMissedResends * timing.resendIntervalMs);
 
 /** Adds a request, replacing an earlier copy with the same id. */
-const upsertRequest = <Request extends UserRequest>(requests: readonly Request[], next: Request): readonly Request[] =>
-  [...requests.filter(({ request }) => request !== next.request), next].slice(-maxRequests);
+const upsertRequest = <Request extends UserRequest>(
+  requests: readonly Request[],
+  newRequest: Request,
+): readonly Request[] =>
+  [...requests.filter(({ requestId }) => requestId !== newRequest.requestId), newRequest].slice(-maxBufferedRequests);
 
 /** Drops the bid of a worker that refused its assignment, and carries the other answers over to the next attempt. */
-export function skipRefusingWorker({ answers }: Seat, attempt: number, worker: PeerId): void {
-  answers.delete(worker);
-  for (const [peer, buffered] of answers)
-    if (buffered.attempt === attempt) answers.set(peer, { ...buffered, attempt: attempt + 1 });
+export function skipRefusingWorker({ bidAnswers }: Seat, attempt: number, worker: PeerId): void {
+  bidAnswers.delete(worker);
+  for (const [peer, bufferedAnswer] of bidAnswers)
+    if (bufferedAnswer.attempt === attempt) bidAnswers.set(peer, { ...bufferedAnswer, attempt: attempt + 1 });
 }
 
 export function answerCancels(seat: Seat, result: MessageOf<'cancel-answer'>['result'], step: Step): void {
-  for (const { from, request } of seat.cancels) {
-    step.send(from, { type: 'cancel-answer', task: seat.task.id, request, result });
+  for (const { from, requestId } of seat.cancelRequests) {
+    step.send(from, { type: 'cancel-answer', task: seat.task.id, request: requestId, result });
   }
-  seat.cancels = [];
+  seat.cancelRequests = [];
 }
 
 /**
@@ -118,30 +124,33 @@ export class Seats {
     return this.#seats.get(task);
   }
 
-  /** Creates the seat for a register. `announcedAt` is set if the task was just announced. */
+  /** Creates the seat for a task, unless it exists. `announcedAt` is set if the task was just announced. */
   open(task: Task, announcedAt: MonoMs | null): void {
     if (this.#seats.has(task.id)) return;
     this.#seats.set(task.id, {
       task,
       announcedAt,
-      answers: new Map(),
-      cancels: [],
-      notes: [],
-      turn: 0,
-      turnAt: null,
-      yieldsUntil: null,
+      bidAnswers: new Map(),
+      cancelRequests: [],
+      noteRequests: [],
+      electionTimerId: 0,
+      campaignAt: null,
+      noCampaignBefore: null,
       unsentAssignment: null,
       failedBallots: 0,
     });
   }
 
-  /** Clears the buffered answers and requests of an ended task. The register stays, for peers that missed the end. */
+  /**
+   * Clears the buffered bids and requests of an ended task. The register stays, for peers that have not learned that
+   * the task ended.
+   */
   onEnded(task: TaskId): void {
     const seat = this.#seats.get(task);
     if (seat === undefined) return;
-    seat.answers.clear();
-    seat.cancels = [];
-    seat.notes = [];
+    seat.bidAnswers.clear();
+    seat.cancelRequests = [];
+    seat.noteRequests = [];
   }
 
   close(task: TaskId): void {
@@ -149,8 +158,8 @@ export class Seats {
   }
 
   /**
-   * An accept with seq > 0 proves that a leader exists, so it resets the backoff. The first accept of a ballot does not
-   * prove that.
+   * Resets the backoff once a leader exists, and reschedules this elector's turn. Only an `accept` with seq > 0 proves
+   * that a leader exists: seq 0 is part of the campaign.
    */
   onAccepted({ task, version }: MessageOf<'accept'>, step: Step): void {
     const seat = this.#seats.get(task);
@@ -161,50 +170,52 @@ export class Seats {
 
   /** Returns the timeout for the task's next ballot. */
   ballotTimeoutMs(task: TaskId): number {
-    return this.#timing.ballotMs * 2 ** Math.min(this.#seats.get(task)?.failedBallots ?? 0, maxDoublings);
+    return this.#timing.ballotTimeoutMs * 2 ** Math.min(this.#seats.get(task)?.failedBallots ?? 0, maxBackoffDoublings);
   }
 
   /** Reschedules this elector's turn after the lease was released early. */
   onReleased(task: TaskId, step: Step): void {
     const seat = this.#seats.get(task);
     if (seat === undefined) return;
-    seat.turnAt = null;
-    seat.yieldsUntil = null;
+    seat.campaignAt = null;
+    seat.noCampaignBefore = null;
     this.scheduleTurn(task, step);
   }
 
   /**
-   * Yields to the candidate that got this elector's promise. Otherwise candidates would preempt each other forever when
-   * replies take longer than the rank delay.
+   * Postpones this elector's campaign after it promised its vote to another candidate. Without this delay, candidates
+   * on a slow network would preempt each other forever.
    */
-  onPromised(to: PeerId, task: TaskId, step: Step): void {
+  onPromised(candidate: PeerId, task: TaskId, step: Step): void {
     const seat = this.#seats.get(task);
-    if (seat === undefined || to === this.#deps.config.self) return;
-    seat.yieldsUntil = (step.monoMs + this.ballotTimeoutMs(task)) as MonoMs;
+    if (seat === undefined || candidate === this.#deps.config.self) return;
+    seat.noCampaignBefore = (step.monoMs + this.ballotTimeoutMs(task)) as MonoMs;
     seat.failedBallots += 1;
   }
 
   /**
-   * Stores a peer's answer for the leader. The answer received last wins, not the highest attempt. Forks of a task
-   * count attempts separately, and a high number from the losing fork would block that peer's answers forever.
+   * Buffers a peer's bid or decline for the leader. The answer received last wins, even if its attempt number is lower.
+   * Forks of a task count attempts separately, so a high number from a discarded fork would block that peer's answers
+   * forever.
    */
   onAnswer(from: PeerId, message: MessageOf<'answer'>, step: Step): void {
     const seat = this.#seats.get(message.task);
     if (seat === undefined) return this.#requestMissingRecord(from, message.task, step);
     if (this.#isSuperseded(message.task)) return this.#deps.registers.sendSummary(from, message.task, step);
-    if (!seat.answers.has(from) && !this.#hasRoom(seat)) return;
-    seat.answers.set(from, { attempt: message.attempt, answer: message.answer });
+    if (!seat.bidAnswers.has(from) && !this.#makeRoomForAnswer(seat)) return;
+    seat.bidAnswers.set(from, { attempt: message.attempt, answer: message.answer });
     this.scheduleTurn(message.task, step);
   }
 
   /**
-   * Drops other peers' cancel requests when a new generation starts. A peer that still wants to cancel resends its
-   * request, whereas a peer that adopted the task does not. This peer's own requests stay, because the new leader could
-   * publish before they are resent.
+   * Drops other peers' cancel requests when a new generation starts, because adopting a task withdraws its cancel
+   * request. A peer that still wants to cancel resends its request. This peer's own requests stay, because the new
+   * leader could publish before they are resent.
    */
   dropRemoteCancels(task: TaskId, localRequests: Pick<Requests, 'isOpen'>): void {
     const seat = this.#seats.get(task);
-    if (seat !== undefined) seat.cancels = seat.cancels.filter(({ request }) => localRequests.isOpen(request));
+    if (seat !== undefined)
+      seat.cancelRequests = seat.cancelRequests.filter(({ requestId }) => localRequests.isOpen(requestId));
   }
 
   onCancel(from: PeerId, message: MessageOf<'cancel'>, step: Step): void {
@@ -212,7 +223,12 @@ export class Seats {
     if (seat === undefined) return;
     if (this.#isSuperseded(message.task)) return this.#deps.registers.sendSummary(from, message.task, step);
     const { request, reason } = message;
-    seat.cancels = upsertRequest(seat.cancels, { from, request, reason, heardAt: step.monoMs });
+    seat.cancelRequests = upsertRequest(seat.cancelRequests, {
+      from,
+      requestId: request,
+      reason,
+      receivedAt: step.monoMs,
+    });
     this.scheduleTurn(message.task, step);
   }
 
@@ -220,7 +236,7 @@ export class Seats {
     const seat = this.#seats.get(task);
     if (seat === undefined) return;
     if (this.#isSuperseded(task)) return this.#deps.registers.sendSummary(from, task, step);
-    seat.notes = upsertRequest(seat.notes, { from, request, note, heardAt: step.monoMs });
+    seat.noteRequests = upsertRequest(seat.noteRequests, { from, requestId: request, note, receivedAt: step.monoMs });
     this.scheduleTurn(task, step);
   }
 
@@ -229,22 +245,22 @@ export class Seats {
     const seat = this.#seats.get(task);
     const register = this.#deps.registers.current(task);
     if (seat === undefined || register === undefined || !this.#needsLeader(seat, register, step)) return;
-    const at = this.#turnTime(seat, register, step.monoMs);
-    if (seat.turnAt !== null && seat.turnAt <= at && seat.turnAt >= step.monoMs) return;
-    seat.turn += 1;
-    seat.turnAt = at;
-    step.setTimer({ type: 'elect', task, turn: seat.turn }, at - step.monoMs);
+    const campaignAt = this.#nextTurnAt(seat, register, step.monoMs);
+    if (seat.campaignAt !== null && seat.campaignAt <= campaignAt && seat.campaignAt >= step.monoMs) return;
+    seat.electionTimerId += 1;
+    seat.campaignAt = campaignAt;
+    step.setTimer({ type: 'elect', task, turn: seat.electionTimerId }, campaignAt - step.monoMs);
   }
 
   /**
    * Handles an election timer. Returns true if this elector should campaign now. Reschedules the turn if it came too
    * early.
    */
-  takeTurn(task: TaskId, turn: number, step: Step): boolean {
+  takeTurn(task: TaskId, timerId: number, step: Step): boolean {
     const seat = this.#seats.get(task);
     const register = this.#deps.registers.current(task);
-    if (seat === undefined || register === undefined || seat.turn !== turn) return false;
-    seat.turnAt = null;
+    if (seat === undefined || register === undefined || seat.electionTimerId !== timerId) return false;
+    seat.campaignAt = null;
     if (!this.#needsLeader(seat, register, step)) return false;
     if (this.#leaseFreeAt(seat, register, step.monoMs) <= step.monoMs) return true;
     this.scheduleTurn(task, step);
@@ -259,33 +275,35 @@ export class Seats {
     const seat = this.#seats.get(task);
     const register = this.#deps.registers.current(task);
     if (seat === undefined || register === undefined) return;
-    seat.turn += 1;
+    seat.electionTimerId += 1;
     seat.failedBallots += 1;
-    const backoff = 2 ** Math.min(seat.failedBallots - 1, maxDoublings);
-    const afterMs = this.#timing.rankDelayMs * backoff * (0.5 + this.#rank(register) + this.#deps.config.random());
-    seat.turnAt = (step.monoMs + afterMs) as MonoMs;
-    step.setTimer({ type: 'elect', task, turn: seat.turn }, afterMs);
+    const backoff = 2 ** Math.min(seat.failedBallots - 1, maxBackoffDoublings);
+    const afterMs =
+      this.#timing.rankDelayMs * backoff * (0.5 + this.#campaignRank(register) + this.#deps.config.random());
+    seat.campaignAt = (step.monoMs + afterMs) as MonoMs;
+    step.setTimer({ type: 'elect', task, turn: seat.electionTimerId }, afterMs);
   }
 
-  /** Whether every seat is either handed over or impossible to hand over. */
-  areHandedOver(): boolean {
+  /** Whether this peer can stop: each of its tasks has ended, has moved to other electors, or cannot be moved. */
+  isHandoverComplete(): boolean {
     return this.#deps.registers.tasks().every((task) => {
       const register = this.#deps.registers.current(task);
       const entry = this.#deps.catalogue.get(task);
       if (register === undefined || entry === undefined || isTerminal(entry.state)) return true;
-      return this.#deps.registers.isSuperseded(register) || !this.#deps.healing.canMove(register.generation);
+      return this.#deps.registers.isSuperseded(register) || !this.#deps.healer.canMove(register.generation);
     });
   }
 
   /**
-   * A running attempt always needs a leader. An open task needs a leader only if there is something to do:
-   * - a peer bids, or a peer that declined while stopping is back
-   * - a user sends a cancel or a note
-   * - another task has the same key
+   * Whether the task needs a leader now. A running attempt always does. An open task needs a leader only if there is
+   * something to do:
+   * - a peer bids, or a peer that declined during its shutdown is back online
+   * - a user sends a cancel request or a note
+   * - the task is a duplicate of another task
    * - the electorate should change
    * - the task has never had a leader
    *
-   * A task whose state only a newer version understands is left to a leader with that version.
+   * A task whose state only a newer release understands is left to electors with that release.
    */
   #needsLeader(seat: Seat, register: Register, step: Step): boolean {
     const now = step.monoMs;
@@ -295,33 +313,33 @@ export class Seats {
     const state = register.acceptor.accepted?.value ?? entry.state;
     if (isInUnknownPhase(state) && state.moved === null) return false;
     if (state.phase.name !== 'open' || state.moved !== null) return true;
-    const userRequests = [...seat.cancels, ...seat.notes];
+    const userRequests = [...seat.cancelRequests, ...seat.noteRequests];
     if (entry.stalled === null || unexpiredRequests(userRequests, now, this.#timing).length > 0) return true;
     if (this.#deps.catalogue.findWinnerOver(task, step, this.#timing) !== null) return true;
-    if (this.#deps.healing.isMoveDue(task, register.generation, now)) return true;
+    if (this.#deps.healer.isMoveDue(task, register.generation, now)) return true;
     const { membership } = this.#deps;
-    const isBack = (peer: PeerId): boolean => membership.isUp(peer) && !membership.isLeaving(peer);
-    if (entry.answers.some(({ peer, answer }) => isDrainingDecline(answer) && isBack(peer))) return true;
-    return [...seat.answers].some(([peer, { answer }]) => answer.type === 'bid' && membership.isUp(peer));
+    const isBackOnline = (peer: PeerId): boolean => membership.isUp(peer) && !membership.isLeaving(peer);
+    if (entry.answers.some(({ peer, answer }) => isDrainingDecline(answer) && isBackOnline(peer))) return true;
+    return [...seat.bidAnswers].some(([peer, { answer }]) => answer.type === 'bid' && membership.isUp(peer));
   }
 
   /**
-   * Rank 0 campaigns immediately and rank r after r × 300 ms, counted from the end of the last lease or of another
-   * peer's ballot.
+   * Returns when this elector may campaign. Electors take turns by rank: rank r waits r × 300 ms after the last lease,
+   * or another peer's ballot, has ended.
    */
-  #turnTime(seat: Seat, register: Register, now: MonoMs): MonoMs {
-    return (this.#leaseFreeAt(seat, register, now) + this.#rank(register) * this.#timing.rankDelayMs) as MonoMs;
+  #nextTurnAt(seat: Seat, register: Register, now: MonoMs): MonoMs {
+    return (this.#leaseFreeAt(seat, register, now) + this.#campaignRank(register) * this.#timing.rankDelayMs) as MonoMs;
   }
 
   #leaseFreeAt(seat: Seat, { acceptor }: Register, now: MonoMs): MonoMs {
-    return Math.max(now, liveLease(acceptor, now)?.until ?? now, seat.yieldsUntil ?? now) as MonoMs;
+    return Math.max(now, liveLease(acceptor, now)?.expiresAt ?? now, seat.noCampaignBefore ?? now) as MonoMs;
   }
 
   /**
-   * The worker ranks last: if a PC that is both leader and worker dies, the next attempt must wait for the lease to
-   * expire.
+   * Returns this elector's position in the campaign order, from 0. The task's worker ranks last: if a PC that is both
+   * leader and worker dies, the next attempt must wait for the lease to expire.
    */
-  #rank({ generation, acceptor, initial }: Register): number {
+  #campaignRank({ generation, acceptor, initial }: Register): number {
     const { self } = this.#deps.config;
     const worker = activePhase(acceptor.accepted?.value ?? initial)?.worker;
     const nonWorkers = generation.electorate.filter((peer) => peer !== worker);
@@ -329,13 +347,13 @@ export class Seats {
   }
 
   /**
-   * Whether another answer fits. If full, first evicts the answers of offline peers: a task may wait longer than most
-   * peers stay online.
+   * Whether the seat can buffer another bid or decline. If the buffer is full, first evicts the answers of offline
+   * peers, which pile up while a task waits.
    */
-  #hasRoom({ answers }: Seat): boolean {
-    if (answers.size < Limits.answersPerTask) return true;
-    for (const peer of answers.keys()) if (!this.#deps.membership.isUp(peer)) answers.delete(peer);
-    return answers.size < Limits.answersPerTask;
+  #makeRoomForAnswer({ bidAnswers }: Seat): boolean {
+    if (bidAnswers.size < Limits.bidResponsesPerTask) return true;
+    for (const peer of bidAnswers.keys()) if (!this.#deps.membership.isUp(peer)) bidAnswers.delete(peer);
+    return bidAnswers.size < Limits.bidResponsesPerTask;
   }
 
   #isSuperseded(task: TaskId): boolean {

@@ -1,37 +1,43 @@
-import type { Committed } from '../../../election/proposer.ts';
+import type { CommittedWrite } from '../../../election/proposer.ts';
 import { generationOf } from '../../../protocol/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
-import type { Progress, RankedAnswer, StoryEvent, Summary } from '../../../protocol/summary.ts';
+import type { Progress, RankedAnswer, Summary, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { ElectorDeps } from '../electors/deps.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Step } from '../step/step.ts';
 
-type StoryDetails = Pick<StoryEvent, 'attempt' | 'declined'>;
+type HistoryEventDetails = Pick<TaskHistoryEvent, 'attempt' | 'declined'>;
 
-/** Broadcasts a task summary. The peers in `direct` get a direct message even if the others get it by gossip. */
-export function announce(membership: Membership, summary: Summary, direct: readonly PeerId[], step: Step): void {
+/**
+ * Broadcasts a task summary. `directRecipients` always get a direct message, even if the other peers get the summary by
+ * gossip.
+ */
+export function announce(
+  membership: Membership,
+  summary: Summary,
+  directRecipients: readonly PeerId[],
+  step: Step,
+): void {
   const message = {
     type: 'summary',
     summary: { ...summary, state: membership.downgradeForOldPeers(summary.state) },
   } as const;
-  step.sendAll(direct, message);
-  step.broadcast(message, direct);
+  step.sendAll(directRecipients, message);
+  step.broadcast(message, directRecipients);
 }
 
-/**
- * A leader's broadcasts: the state after each commit, the task history ("story") since the last summary, and throttled
- * progress.
- */
+/** Sends a leader's broadcasts: a summary of the task after each commit, and throttled progress updates. */
 export class Announcer {
   readonly #task: Task;
   readonly #deps: ElectorDeps;
-  #story: StoryEvent[] = [];
+  /** History events recorded since the last summary, which carries them in its `story` field. */
+  #unsentEvents: TaskHistoryEvent[] = [];
   #lastSentProgress: { readonly progress: Progress; readonly atMs: MonoMs } | null = null;
-  /** The answers of the last auction, for display. Cleared once they have been sent in a summary. */
-  answers: readonly RankedAnswer[] = [];
+  /** The bids and declines of the last auction, for display. Cleared once they have been sent in a summary. */
+  rankedAnswers: readonly RankedAnswer[] = [];
 
   constructor(task: Task, deps: ElectorDeps) {
     this.#task = task;
@@ -39,17 +45,19 @@ export class Announcer {
   }
 
   /** Adds an event to the task's history. The event is sent with the next summary. */
-  recordEvent(event: string, detail: string, step: Step, details: StoryDetails = {}): void {
+  recordEvent(event: string, detail: string, step: Step, details: HistoryEventDetails = {}): void {
     const { self } = this.#deps.config;
-    this.#story.push({ at: step.wallMs, by: self, event, detail: detail.slice(0, Limits.reason), ...details });
+    this.#unsentEvents.push({ at: step.wallMs, by: self, event, detail: detail.slice(0, Limits.reason), ...details });
   }
 
   /**
    * Broadcasts the committed state. In a fully connected mesh, the electors get only the version, because they have
-   * already accepted the state. A leader that is about to release its lease always messages the electors directly, so
-   * that none campaigns needlessly.
+   * already accepted the state.
+   *
+   * `stallReasons` is set if no peer has bid and the leader is about to release its lease. The electors then always get
+   * a direct message, so that they do not campaign needlessly.
    */
-  broadcastSummary(committed: Committed, stalled: Summary['stalled'], step: Step): void {
+  broadcastSummary(committed: CommittedWrite, stallReasons: Summary['stalled'], step: Step): void {
     const { config, catalogue, membership } = this.#deps;
     const electors = generationOf(this.#task, committed.value).electorate.filter((peer) => peer !== config.self);
     const hasEnded = isTerminal(committed.value);
@@ -57,15 +65,15 @@ export class Announcer {
       task: this.#task.id,
       version: committed.valueVersion,
       state: committed.value,
-      leader: stalled === null && !hasEnded ? config.self : null,
-      stalled,
-      answers: [...this.answers],
-      story: this.#story.slice(-Limits.storyEventsPerSummary),
+      leader: stallReasons === null && !hasEnded ? config.self : null,
+      stalled: stallReasons,
+      answers: [...this.rankedAnswers],
+      story: this.#unsentEvents.slice(-Limits.historyEventsPerSummary),
     };
-    this.#story = [];
-    this.answers = [];
+    this.#unsentEvents = [];
+    this.rankedAnswers = [];
     catalogue.applySummary(summary, step);
-    if (!membership.isFullyConnected) return announce(membership, summary, stalled === null ? [] : electors, step);
+    if (!membership.isFullyConnected) return announce(membership, summary, stallReasons === null ? [] : electors, step);
     const { state: _, ...summaryWithoutState } = summary;
     step.sendAll(electors, { type: 'committed', ...summaryWithoutState });
     step.broadcast({ type: 'summary', summary }, electors);
@@ -86,9 +94,9 @@ export class Announcer {
   }
 
   /** Formats the bids as `alpha bid 0.91, beta bid 0.85`. */
-  describeBids(): string {
+  formatBids(): string {
     const nameOf = (peer: PeerId): string => this.#deps.membership.nameOf(peer);
-    return this.answers
+    return this.rankedAnswers
       .flatMap(({ peer, answer }) => (answer.type === 'bid' ? [`${nameOf(peer)} bid ${answer.score.toFixed(2)}`] : []))
       .join(', ');
   }

@@ -12,58 +12,66 @@ export interface Auction {
 }
 
 export type AuctionDecision =
+  /** No peer has bid within `stallThresholdMs`. */
   | { readonly type: 'choose'; readonly worker: PeerId }
   | { readonly type: 'wait'; readonly forMs: number }
   | { readonly type: 'stall' };
 
-/** Returns the answers that count in an auction: those from reachable peers, for this attempt or a later attempt. */
+/**
+ * Returns the bids and declines that count in an auction. They must come from a reachable peer, and be for this attempt
+ * or a later attempt.
+ */
 export function eligibleAnswers(
   answers: ReadonlyMap<PeerId, BufferedAnswer>,
   attempt: number,
-  reachable: readonly PeerId[],
+  reachablePeers: readonly PeerId[],
 ): ReadonlyMap<PeerId, BidAnswer> {
-  const eligible = new Map<PeerId, BidAnswer>();
-  for (const peer of reachable) {
-    const buffered = answers.get(peer);
-    if (buffered !== undefined && buffered.attempt >= attempt) eligible.set(peer, buffered.answer);
+  const answersByPeer = new Map<PeerId, BidAnswer>();
+  for (const peer of reachablePeers) {
+    const bufferedAnswer = answers.get(peer);
+    if (bufferedAnswer !== undefined && bufferedAnswer.attempt >= attempt)
+      answersByPeer.set(peer, bufferedAnswer.answer);
   }
-  return eligible;
+  return answersByPeer;
 }
 
-/** All inputs to the decision of an open auction. */
+/** The inputs needed to decide an auction. */
 export interface AuctionState {
   readonly auction: Auction;
   readonly answers: ReadonlyMap<PeerId, BidAnswer>;
-  readonly live: readonly PeerId[];
+  readonly livePeers: readonly PeerId[];
   /** Peers that have already failed an attempt at this task. */
-  readonly hasFailed: ReadonlySet<PeerId>;
-  readonly tieBreak: string;
+  readonly failedPeers: ReadonlySet<PeerId>;
+  readonly tieBreakSeed: string;
   readonly leader: PeerId;
 }
 
 /**
- * Decides an auction. It closes when every live peer has answered, or at the end of the bid window if there is at least
- * one bid.
+ * Decides an auction. The auction closes when every live peer has answered, or at the end of the bid window if there is
+ * at least one bid.
  */
 export function decideAuction(
-  { auction, answers, live, hasFailed, tieBreak, leader }: AuctionState,
+  { auction, answers, livePeers, failedPeers, tieBreakSeed, leader }: AuctionState,
   now: MonoMs,
-  { bidWindowMs, stallMs }: Timing,
+  { bidWindowMs, stallThresholdMs }: Timing,
 ): AuctionDecision {
   const elapsedMs = now - auction.startedAt;
   const closesAtMs = auction.startedAt + bidWindowMs;
-  const isClosed = now >= closesAtMs || live.every((peer) => answers.has(peer));
-  const best = isClosed ? rankBids(answers, tieBreak, hasFailed, leader)[0] : undefined;
-  if (best !== undefined) return { type: 'choose', worker: best.peer };
+  const isClosed = now >= closesAtMs || livePeers.every((peer) => answers.has(peer));
+  const bestBid = isClosed ? rankBids(answers, tieBreakSeed, failedPeers, leader)[0] : undefined;
+  if (bestBid !== undefined) return { type: 'choose', worker: bestBid.peer };
   if (now < closesAtMs) return { type: 'wait', forMs: closesAtMs - now };
-  if (elapsedMs < stallMs) return { type: 'wait', forMs: stallMs - elapsedMs };
+  if (elapsedMs < stallThresholdMs) return { type: 'wait', forMs: stallThresholdMs - elapsedMs };
   return { type: 'stall' };
 }
 
 /** Orders the answers for display: bids first, from best to worst, then declines. */
-export function rankAnswers({ answers, tieBreak, hasFailed, leader }: AuctionState, max: number): RankedAnswer[] {
-  const ranked = rankBids(answers, tieBreak, hasFailed, leader);
-  const bids = ranked.map(({ peer, bid }): RankedAnswer => ({ peer, answer: bid }));
+export function rankAnswers(
+  { answers, tieBreakSeed, failedPeers, leader }: AuctionState,
+  maxCount: number,
+): RankedAnswer[] {
+  const rankedBids = rankBids(answers, tieBreakSeed, failedPeers, leader);
+  const bids = rankedBids.map(({ peer, bid }): RankedAnswer => ({ peer, answer: bid }));
   const declines = [...answers].flatMap(([peer, answer]) => (answer.type === 'decline' ? [{ peer, answer }] : []));
-  return [...bids, ...declines].slice(0, max);
+  return [...bids, ...declines].slice(0, maxCount);
 }

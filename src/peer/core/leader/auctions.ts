@@ -12,7 +12,7 @@ import type { StateTransition, Tenure } from './tenure.ts';
 export class Auctions {
   readonly #tenure: Tenure;
   #assignedAttempt: number | null = null;
-  #auction: (Auction & { readonly called: boolean }) | null = null;
+  #auction: (Auction & { readonly hasCalledForBids: boolean }) | null = null;
 
   constructor(tenure: Tenure) {
     this.#tenure = tenure;
@@ -32,9 +32,9 @@ export class Auctions {
   }
 
   /**
-   * Resumes an assignment that this peer wrote but never sent to the worker, and returns true if there is one. A leader
-   * may lose its lease before it learns that its assignment is committed, and then sends it when it leads again. No
-   * other leader may send it: a restarted worker would start the attempt twice.
+   * Takes over an assignment that this peer wrote under an earlier lease but never sent to the worker. Returns true if
+   * there is such an assignment. Only its author may send an assignment: if another leader resent it, a restarted
+   * worker would start the attempt twice.
    */
   resumeUnsentAssignment(attempt: number): boolean {
     const { seat, state } = this.#tenure;
@@ -48,40 +48,42 @@ export class Auctions {
   }
 
   /**
-   * Assigns the next attempt in a single write: open → assigned, or lapsed → assigned to the next worker. Until that
-   * write, the old worker may still return. `endLapsed` is the transition that ends the lapsed attempt.
+   * Advances the auction for the next attempt, and assigns the attempt once there is a winner.
+   *
+   * If the current attempt has lapsed (its worker went silent), `endLapsedAttempt` ends it in the same write as the new
+   * assignment. Until that write, the old worker may still return.
    */
-  place(endLapsed: StateTransition | null, step: Step): void {
+  assignNextAttempt(endLapsedAttempt: StateTransition | null, step: Step): void {
     const { announcer, timer } = this.#tenure;
     const { decision, answers } = this.#decide(this.#tenure.state, step);
     switch (decision.type) {
       case 'wait':
         return timer.setAfter(decision.forMs, step);
       case 'stall': {
-        if (endLapsed !== null) return this.#tenure.write(endLapsed, step);
-        const declined = this.#groupDeclines(answers);
-        announcer.recordEvent('stalled', '', step, { declined });
-        return this.#tenure.releaseStalled(declined, step);
+        if (endLapsedAttempt !== null) return this.#tenure.write(endLapsedAttempt, step);
+        const declineGroups = this.#groupDeclines(answers);
+        announcer.recordEvent('stalled', '', step, { declined: declineGroups });
+        return this.#tenure.releaseStalled(declineGroups, step);
       }
       case 'choose':
         this.#recordAssignment(this.#tenure.state.attemptsStarted + 1, decision.worker, answers, step);
         return this.#tenure.write(
-          (previous) => assign(endLapsed?.(previous) ?? previous, decision.worker, step.wallMs),
+          (previous) => assign(endLapsedAttempt?.(previous) ?? previous, decision.worker, step.wallMs),
           step,
         );
     }
   }
 
   /**
-   * Assigns a new task in the same write that wins its lease, if every peer has answered its announcement. Returns null
-   * to keep waiting for answers, for up to `remainingMs`.
+   * Returns the state that this peer writes while it wins the lease of a new task. If the auction already has a winner,
+   * that state includes the first assignment. Returns null to keep waiting for bids, for up to `remainingMs`.
    */
-  placeFirst(initial: TaskState, remainingMs: number, step: Step): TaskState | null {
-    if (remainingMs <= 0 || initial.attemptsStarted > 0 || !this.#isJustAnnounced(1, step)) return initial;
-    const { decision, answers } = this.#decide(initial, step);
+  assignFirstAttempt(initialState: TaskState, remainingMs: number, step: Step): TaskState | null {
+    if (remainingMs <= 0 || initialState.attemptsStarted > 0 || !this.#isJustAnnounced(1, step)) return initialState;
+    const { decision, answers } = this.#decide(initialState, step);
     if (decision.type === 'choose') {
       this.#recordAssignment(1, decision.worker, answers, step);
-      return assign(initial, decision.worker, step.wallMs);
+      return assign(initialState, decision.worker, step.wallMs);
     }
     this.#tenure.timer.setAfter(remainingMs, step);
     return null;
@@ -89,7 +91,7 @@ export class Auctions {
 
   #recordAssignment(attempt: number, worker: PeerId, answers: ReadonlyMap<PeerId, BidAnswer>, step: Step): void {
     const { announcer } = this.#tenure;
-    const detail = `attempt ${attempt} to ${this.#tenure.nameOf(worker)}; ${announcer.describeBids()}`;
+    const detail = `attempt ${attempt} to ${this.#tenure.nameOf(worker)}; ${announcer.formatBids()}`;
     announcer.recordEvent('assigned', detail, step, { attempt, declined: this.#groupDeclines(answers) });
     this.#assignedAttempt = attempt;
     this.#tenure.seat.unsentAssignment = { worker, startedAt: step.wallMs };
@@ -104,21 +106,22 @@ export class Auctions {
     const { seat, task, announcer, deps } = this.#tenure;
     const { config, membership } = deps;
     const auction = this.#auction?.attempt === attempt ? this.#auction : this.#open(attempt, step);
-    const reachable = membership.livePeers().filter((peer) => membership.isUp(peer));
-    const answers = eligibleAnswers(seat.answers, attempt, reachable);
+    const reachablePeers = membership.livePeers().filter((peer) => membership.isUp(peer));
+    const answers = eligibleAnswers(seat.bidAnswers, attempt, reachablePeers);
     const auctionState = {
       auction,
       answers,
-      live: reachable,
-      hasFailed: failedWorkers(attempts),
-      tieBreak: task,
+      livePeers: reachablePeers,
+      failedPeers: failedWorkers(attempts),
+      tieBreakSeed: task,
       leader: config.self,
     };
     const decision = decideAuction(auctionState, step.monoMs, config.timing);
-    if (decision.type !== 'wait') announcer.answers = rankAnswers(auctionState, Limits.bidsPerStory);
-    // The announcement may have been lost. Send an explicit call for bids before the auction ends without an answer.
+    if (decision.type !== 'wait') announcer.rankedAnswers = rankAnswers(auctionState, Limits.bidsPerSummary);
+    // The task's announcement, which doubles as a call for bids, may have been lost. Send an explicit call before the
+    // task stalls.
     const isOverdue = decision.type === 'wait' && step.monoMs - auction.startedAt >= config.timing.bidWindowMs;
-    if (isOverdue && !auction.called) this.#callForBids(auction, step);
+    if (isOverdue && !auction.hasCalledForBids) this.#callForBids(auction, step);
     return { decision, answers };
   }
 
@@ -131,11 +134,11 @@ export class Auctions {
   }
 
   /**
-   * A new task's announcement is also the call for bids for its first attempt. Every other attempt needs an explicit
-   * call.
+   * Opens an auction and calls for bids. The first attempt of a new task needs no explicit call, because peers already
+   * bid in response to the task's announcement.
    */
-  #open(attempt: number, step: Step): Auction & { readonly called: boolean } {
-    const auction = { attempt, startedAt: step.monoMs, called: false };
+  #open(attempt: number, step: Step): Auction & { readonly hasCalledForBids: boolean } {
+    const auction = { attempt, startedAt: step.monoMs, hasCalledForBids: false };
     this.#auction = auction;
     return this.#isJustAnnounced(attempt, step) ? auction : this.#callForBids(auction, step);
   }
@@ -146,13 +149,13 @@ export class Auctions {
     return attempt === 1 && announcedAt !== null && step.monoMs - announcedAt < deps.config.timing.bidWindowMs;
   }
 
-  #callForBids(auction: Auction, step: Step): Auction & { readonly called: boolean } {
-    const calledAuction = { ...auction, called: true };
-    this.#auction = calledAuction;
+  #callForBids(auction: Auction, step: Step): Auction & { readonly hasCalledForBids: boolean } {
+    const updatedAuction = { ...auction, hasCalledForBids: true };
+    this.#auction = updatedAuction;
     const { task, ballot, deps } = this.#tenure;
     const message = { type: 'call', task, attempt: auction.attempt, ballot } as const;
     step.sendAll([...deps.membership.neighbours(), deps.config.self], message);
-    return calledAuction;
+    return updatedAuction;
   }
 }
 

@@ -10,25 +10,25 @@ import type { Seats } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import { Leadership } from './leadership.ts';
 
+/** This peer's campaign for the lease of one task, and its leadership once it has won. */
 interface Candidacy {
   readonly proposer: Proposer;
-  /** The leadership for the current ballot. It becomes active once the lease is won. */
+  /** The leader logic for the current ballot. It stays inactive until the lease is won. */
   leadership: Leadership | null;
-  /** When the current ballot started. */
-  since: MonoMs;
+  ballotStartedAt: MonoMs;
 }
 
 /**
- * Fraction of the ballot timeout that may be spent waiting for bids for the first value. The remainder must cover the
- * electors' replies.
+ * Fraction of the ballot timeout that a candidate may spend waiting for bids, so that its first write can already
+ * assign a worker. The remaining time must cover the electors' replies.
  */
-const firstValueTimeFraction = 0.25;
+const bidWaitFraction = 0.25;
 
 export type WorkerToLeaderMessage = MessageOf<'heartbeat' | 'publish-request' | 'outcome'>;
 
 /**
- * Manages the tasks that this peer leads or campaigns for. Requests the lease when it is this elector's turn, renews
- * it, and forwards messages to the `Leadership` while the lease is held. Checks the lease (P4) before every handler.
+ * Manages the tasks that this peer leads or campaigns for. Requests the lease when it is this elector's turn, and
+ * renews it. Forwards messages to the task's `Leadership`, but only after checking that the lease is still held (P4).
  */
 export class Leaders {
   readonly #deps: ElectorDeps;
@@ -53,11 +53,11 @@ export class Leaders {
     const register = this.#deps.registers.current(task);
     if (register === undefined || this.#isDraining) return;
     const nextGeneration = register.acceptor.accepted?.value.moved ?? null;
-    // The register is sealed and this peer is already installing its successor. A ballot would add nothing, and the
-    // next electors may be offline for days.
+    // Skip the ballot if this peer is already moving the task to its next electors. A ballot would add nothing, and
+    // those electors may be offline for days.
     if (nextGeneration !== null && this.#moves.isInstalling(task, nextGeneration.id)) return;
     const candidacy = this.#getOrCreateCandidacy(register, step);
-    if (!candidacy.proposer.idle) return;
+    if (!candidacy.proposer.isIdle) return;
     const { promised, lease } = register.acceptor;
     candidacy.proposer.observeBallotNumber(Math.max(promised?.number ?? 0, lease?.ballot.number ?? 0));
     for (const { to, message } of candidacy.proposer.prepare(step.now)) step.send(to, message);
@@ -65,11 +65,11 @@ export class Leaders {
     const seat = this.#seats.get(task);
     if (ballot === null) return;
     candidacy.leadership = seat === undefined ? null : new Leadership(ballot, seat, candidacy.proposer, this.#deps);
-    candidacy.since = step.monoMs;
+    candidacy.ballotStartedAt = step.monoMs;
     step.setTimer({ type: 'ballot', task, ballot }, this.#seats.ballotTimeoutMs(task));
   }
 
-  onElection(
+  onElectionReply(
     from: PeerId,
     message: MessageOf<'promise' | 'prepare-reject' | 'accepted' | 'accept-reject'>,
     step: Step,
@@ -79,23 +79,24 @@ export class Leaders {
     const { proposer } = candidacy;
     switch (message.type) {
       case 'promise':
-        return this.#onEvent(
+        return this.#onProposerEvent(
           message.task,
           candidacy,
-          proposer.onPromise(from, message, step.now, this.#firstValue(message.task, candidacy, step)),
+          proposer.onPromise(from, message, step.now, this.#firstValueFactory(message.task, candidacy, step)),
           step,
         );
       case 'prepare-reject':
-        return this.#onEvent(message.task, candidacy, proposer.onPrepareReject(from, message), step);
+        return this.#onProposerEvent(message.task, candidacy, proposer.onPrepareReject(from, message), step);
       case 'accepted':
-        return this.#onEvent(message.task, candidacy, proposer.onAccepted(from, message, step.now), step);
+        return this.#onProposerEvent(message.task, candidacy, proposer.onAccepted(from, message, step.now), step);
       case 'accept-reject':
-        return this.#onEvent(message.task, candidacy, proposer.onAcceptReject(from, message), step);
+        return this.#onProposerEvent(message.task, candidacy, proposer.onAcceptReject(from, message), step);
     }
   }
 
   /**
-   * If this peer is not the leader, it answers a heartbeat with `unknown`, and the worker keeps looking for the leader.
+   * Forwards a worker's message to the task's `Leadership`. If this peer is not the leader, it answers a heartbeat with
+   * `unknown`, so that the worker keeps looking for the leader.
    */
   onWorkerMessage(from: PeerId, message: WorkerToLeaderMessage, step: Step): void {
     const leadership = this.#activeLeadership(message.task, step);
@@ -115,16 +116,21 @@ export class Leaders {
   }
 
   /**
-   * Re-evaluates a task after a relevant change: a new bid, a cancel request, a task with the same key, or a peer going
-   * up or down.
+   * Re-evaluates a task after a relevant change: a new bid, a cancel request, a duplicate task, or a peer going up or
+   * down.
    */
   reevaluate(task: TaskId, step: Step): void {
     const candidacy = this.#candidacies.get(task);
     if (candidacy === undefined) return;
     const { proposer, leadership } = candidacy;
-    if (proposer.isLeader(step.now)) leadership?.drive(step);
+    if (proposer.isLeader(step.now)) leadership?.advance(step);
     else
-      this.#onEvent(task, candidacy, proposer.tryStartAccept(step.now, this.#firstValue(task, candidacy, step)), step);
+      this.#onProposerEvent(
+        task,
+        candidacy,
+        proposer.tryStartAccept(step.now, this.#firstValueFactory(task, candidacy, step)),
+        step,
+      );
   }
 
   reevaluateAll(step: Step): void {
@@ -163,13 +169,16 @@ export class Leaders {
     this.reevaluate(task, step);
   }
 
-  /** Drops every lease. Must run first after a system sleep, because the clocks cannot be trusted then. */
+  /**
+   * Drops every lease. Must run before anything else after a system sleep, because the clocks may have stopped and the
+   * leases may have expired.
+   */
   dropAllLeases(step: Step): void {
     for (const [task, candidacy] of this.#candidacies)
-      if (!candidacy.proposer.idle) this.#onBallotLost(task, candidacy, step);
+      if (!candidacy.proposer.isIdle) this.#onBallotLost(task, candidacy, step);
   }
 
-  /** Stops leading all tasks. The next elector in rank takes over immediately. */
+  /** Releases every lease for shutdown, so that the next elector in rank can take over immediately. */
   drain(step: Step): void {
     this.#isDraining = true;
     for (const { leadership, proposer } of this.#candidacies.values()) {
@@ -187,18 +196,18 @@ export class Leaders {
       this.#endCandidacy(task, candidacy, step);
   }
 
-  /** leading | candidate → gone: the task has ended. */
+  /** Ends this peer's candidacy for a task that has ended. */
   onTaskEnded(task: TaskId, step: Step): void {
     const candidacy = this.#candidacies.get(task);
     if (candidacy !== undefined) this.#endCandidacy(task, candidacy, step);
   }
 
-  #firstValue(task: TaskId, { leadership, since }: Candidacy, step: Step): FirstValueFactory {
-    const remainingMs = since + firstValueTimeFraction * this.#seats.ballotTimeoutMs(task) - step.monoMs;
-    return (initial) => (leadership === null ? initial : leadership.firstValue(initial, remainingMs, step));
+  #firstValueFactory(task: TaskId, { leadership, ballotStartedAt }: Candidacy, step: Step): FirstValueFactory {
+    const remainingMs = ballotStartedAt + bidWaitFraction * this.#seats.ballotTimeoutMs(task) - step.monoMs;
+    return (initial) => (leadership === null ? initial : leadership.chooseFirstValue(initial, remainingMs, step));
   }
 
-  #onEvent(task: TaskId, candidacy: Candidacy, event: ProposerEvent, step: Step): void {
+  #onProposerEvent(task: TaskId, candidacy: Candidacy, event: ProposerEvent, step: Step): void {
     switch (event.type) {
       case 'nothing':
         return;
@@ -210,7 +219,7 @@ export class Leaders {
       case 'sealed':
         return this.#onSealed(task, event.value, step);
       case 'committed':
-        if (event.won) this.#onLeaseWon(task, candidacy, step);
+        if (event.isNewLeader) this.#onLeaseWon(task, candidacy, step);
         else candidacy.leadership?.onCommitted(step);
     }
   }
@@ -224,7 +233,10 @@ export class Leaders {
     leadership.begin(step);
   }
 
-  /** M2: the seal is committed, so the next electors may be installed. */
+  /**
+   * Starts the move to the next electors. Called once a majority has committed the seal (M2): the final register value,
+   * which names those electors.
+   */
   #onSealed(id: TaskId, value: TaskState, step: Step): void {
     this.#candidacies.delete(id);
     const entry = this.#deps.catalogue.get(id);
@@ -233,8 +245,8 @@ export class Leaders {
   }
 
   /**
-   * leading | candidate → idle. Retries later if the task still needs a leader. Sends a release, because some electors
-   * may already have granted the lease, which would block every candidate until it expires.
+   * Gives up the ballot or lease, and retries later if the task still needs a leader. Sends a release, because a lease
+   * granted by some electors would block every candidate until it expires.
    */
   #onBallotLost(task: TaskId, candidacy: Candidacy, step: Step): void {
     candidacy.leadership?.onLeaseLost(step);
@@ -243,7 +255,7 @@ export class Leaders {
     this.#seats.retryTurn(task, step);
   }
 
-  /** leading | candidate → gone: the register is no longer in use. */
+  /** Steps down and deletes the candidacy, because its register is no longer in use. */
   #endCandidacy(task: TaskId, { leadership, proposer }: Candidacy, step: Step): void {
     leadership?.onLeaseLost(step);
     proposer.stepDown();
@@ -257,22 +269,22 @@ export class Leaders {
   }
 
   #getOrCreateCandidacy({ task, generation, initial }: Register, step: Step): Candidacy {
-    const existing = this.#candidacies.get(task);
-    if (existing?.proposer.register.generation === generation.id) {
-      existing.leadership = existing.proposer.idle ? null : existing.leadership;
-      return existing;
+    const existingCandidacy = this.#candidacies.get(task);
+    if (existingCandidacy?.proposer.register.generation === generation.id) {
+      existingCandidacy.leadership = existingCandidacy.proposer.isIdle ? null : existingCandidacy.leadership;
+      return existingCandidacy;
     }
     const { self, incarnation, timing } = this.#deps.config;
-    if (existing !== undefined) this.#endCandidacy(task, existing, step);
+    if (existingCandidacy !== undefined) this.#endCandidacy(task, existingCandidacy, step);
     const register = { task, generation: generation.id, electors: generation.electorate, initial };
     const proposer = new Proposer(register, { peer: self, incarnation }, timing.leaseMs);
-    const candidacy: Candidacy = { proposer, leadership: null, since: step.monoMs };
+    const candidacy: Candidacy = { proposer, leadership: null, ballotStartedAt: step.monoMs };
     this.#candidacies.set(task, candidacy);
     return candidacy;
   }
 }
 
 const hasBallot = (candidacy: Candidacy | undefined, ballot: Ballot): candidacy is Candidacy => {
-  const current = candidacy?.proposer.ballot ?? null;
-  return current !== null && isSameBallot(current, ballot);
+  const currentBallot = candidacy?.proposer.ballot ?? null;
+  return currentBallot !== null && isSameBallot(currentBallot, ballot);
 };

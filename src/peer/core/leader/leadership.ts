@@ -1,5 +1,5 @@
 import type { Proposer } from '../../../election/proposer.ts';
-import { type Ballot, compareMaybeVersions, type Version } from '../../../protocol/ballot.ts';
+import { type Ballot, compareNullableVersions, type Version } from '../../../protocol/ballot.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import {
   type ActivePhase,
@@ -21,8 +21,8 @@ import { Supervision } from './supervision.ts';
 import { Tenure } from './tenure.ts';
 
 /**
- * The leader of one task for one ballot. Writes one change at a time. `drive` derives the next action from the
- * committed state and the messages received since, so every event handler can simply call it again.
+ * The leader of one task for one ballot. Writes one change at a time. `advance` derives the next action from the
+ * committed state and the messages received since, so every event handler can simply call it.
  */
 export class Leadership {
   readonly #proposer: Proposer;
@@ -46,12 +46,12 @@ export class Leadership {
 
   /**
    * Returns the value to write to an empty register while winning the lease. Returns null to keep waiting for bids (see
-   * `Auctions.placeFirst`).
+   * `Auctions.assignFirstAttempt`).
    */
-  firstValue(initial: TaskState, remainingMs: number, step: Step): TaskState | null {
+  chooseFirstValue(initialState: TaskState, remainingMs: number, step: Step): TaskState | null {
     const { catalogue, config } = this.#deps;
     const isDuplicate = catalogue.findWinnerOver(this.#tenure.task, step, config.timing) !== null;
-    return isDuplicate ? initial : this.#auctions.placeFirst(initial, remainingMs, step);
+    return isDuplicate ? initialState : this.#auctions.assignFirstAttempt(initialState, remainingMs, step);
   }
 
   /**
@@ -59,9 +59,9 @@ export class Leadership {
    * it answers.
    */
   begin(step: Step): void {
-    const { active, announcer } = this.#tenure;
-    if (active !== null && !this.#auctions.resumeUnsentAssignment(active.attempt))
-      this.#supervision.inherit(active, step);
+    const { runningAttempt, announcer } = this.#tenure;
+    if (runningAttempt !== null && !this.#auctions.resumeUnsentAssignment(runningAttempt.attempt))
+      this.#supervision.inheritAttempt(runningAttempt, step);
     announcer.recordEvent('leader', `${this.#tenure.nameOf(this.#deps.config.self)} is now the leader`, step);
     this.onCommitted(step);
   }
@@ -69,25 +69,30 @@ export class Leadership {
   /** Called when a majority has acknowledged the last version sent. That version is final and may be announced. */
   onCommitted(step: Step): void {
     const { committed } = this.#proposer;
-    if (committed === null || compareMaybeVersions(committed.valueVersion, this.#appliedVersion) === 0) return;
+    if (committed === null || compareNullableVersions(committed.valueVersion, this.#appliedVersion) === 0) return;
     this.#appliedVersion = committed.valueVersion;
     this.#applyCommitted(committed.value, step);
     const { generation, attemptsStarted } = committed.value;
     const shouldAnnounce = attemptsStarted > 0 || generation !== null;
     if (shouldAnnounce && !isTerminal(committed.value)) this.#tenure.broadcastSummary(null, step);
-    this.drive(step);
+    this.advance(step);
   }
 
   /**
-   * Whether this leader assigned the task to itself and another elector can take the lease. The leader then hands over
-   * the lease as soon as the attempt runs: if a PC that both leads and works dies, the next attempt must wait for the
-   * lease to expire. A leader that inherited its own attempt keeps the lease, because no other elector could take it.
+   * Whether this leader should hand over its lease, because it assigned the attempt to itself and another elector is
+   * available. If a PC that is both leader and worker dies, the next attempt must wait for the lease to expire.
+   *
+   * A leader that was already the worker when it won the lease keeps it, because no other elector was able to win.
    */
   #shouldHandOverLease(): boolean {
-    const { active } = this.#tenure;
+    const { runningAttempt } = this.#tenure;
     const { config, membership } = this.#deps;
     const { self } = config;
-    if (active?.name !== 'assigned' || active.worker !== self || !this.#auctions.hasAssigned(active.attempt))
+    if (
+      runningAttempt?.name !== 'assigned' ||
+      runningAttempt.worker !== self ||
+      !this.#auctions.hasAssigned(runningAttempt.attempt)
+    )
       return false;
     return this.#tenure.generation.electorate.some(
       (peer) => peer !== self && membership.isUp(peer) && !membership.isLeaving(peer),
@@ -95,19 +100,19 @@ export class Leadership {
   }
 
   /** Takes the next action, if any. Called after every event that could enable an action. */
-  drive(step: Step): void {
+  advance(step: Step): void {
     if (!this.#proposer.isLeader(step.now) || this.#proposer.isWriting || this.#proposer.committed === null) return;
     const state = this.#proposer.committed.value;
-    if (isTerminal(state)) return this.#tenure.end(step);
+    if (isTerminal(state)) return this.#tenure.announceEndAndStepDown(step);
     if (isInUnknownPhase(state)) return this.#tenure.handOver(step);
-    const active = activePhase(state);
-    if (active !== null && this.#supervision.tryWriteReports(state, active, step)) return;
+    const runningAttempt = activePhase(state);
+    if (runningAttempt !== null && this.#supervision.tryWriteReports(state, runningAttempt, step)) return;
     if (this.#tryCancel(state, step)) return;
     if (tryWriteNote(this.#tenure, state, this.#supervision.acknowledgedNoteKeys, step)) return;
-    if (this.#mustMove(active, step)) return this.#move(step);
-    if (active !== null) return this.#supervision.check(state, active, step);
+    if (this.#shouldMoveNow(runningAttempt, step)) return this.#moveToNewElectors(step);
+    if (runningAttempt !== null) return this.#supervision.superviseAttempt(state, runningAttempt, step);
     if (this.#tryFailOverBudget(state, step)) return;
-    this.#auctions.place(null, step);
+    this.#auctions.assignNextAttempt(null, step);
   }
 
   onTimer(): void {
@@ -117,20 +122,20 @@ export class Leadership {
   onHeartbeat(from: PeerId, message: MessageOf<'heartbeat'>, step: Step): void {
     this.#supervision.onHeartbeat(from, message, step);
     if (!this.#proposer.isWriting && this.#shouldHandOverLease()) return this.#tenure.handOver(step);
-    this.drive(step);
+    this.advance(step);
   }
 
   onPublishRequest(from: PeerId, message: MessageOf<'publish-request'>, step: Step): void {
-    if (this.#supervision.onPublishRequest(from, message, step)) this.drive(step);
+    if (this.#supervision.onPublishRequest(from, message, step)) this.advance(step);
   }
 
   onOutcome(from: PeerId, message: MessageOf<'outcome'>, step: Step): void {
-    if (this.#supervision.onOutcome(from, message, step)) this.drive(step);
+    if (this.#supervision.onOutcome(from, message, step)) this.advance(step);
   }
 
   onPeerGone(peer: PeerId, reason: string, step: Step): void {
     this.#supervision.onPeerGone(peer, reason);
-    this.drive(step);
+    this.advance(step);
   }
 
   handOver(step: Step): void {
@@ -144,9 +149,9 @@ export class Leadership {
 
   /** Performs the side effects of a newly committed state. Called once per version. */
   #applyCommitted(state: TaskState, step: Step): void {
-    const active = activePhase(state);
-    if (active?.name === 'assigned') this.#supervision.sendAssignment(active, state, step);
-    if (active === null) this.#supervision.acknowledgeOutcome(state, step);
+    const runningAttempt = activePhase(state);
+    if (runningAttempt?.name === 'assigned') this.#supervision.sendAssignment(runningAttempt, state, step);
+    if (runningAttempt === null) this.#supervision.acknowledgeOutcome(state, step);
     if (!isTerminal(state)) return;
     const isCancelled = state.phase.name === 'cancelled';
     const worker = state.attempts.at(-1)?.worker;
@@ -155,41 +160,42 @@ export class Leadership {
   }
 
   /**
-   * open | assigned → cancelled, on a user's request or because another task has the same key. Returns true if a write
-   * was started.
+   * Cancels the task if a user requested it or if the task is a duplicate. A task that is publishing cannot be
+   * cancelled. Returns true if a write was started.
    */
   #tryCancel(state: TaskState, step: Step): boolean {
     const { task, seat, announcer } = this.#tenure;
     const { catalogue, config } = this.#deps;
-    const winner = catalogue.findWinnerOver(task, step, config.timing);
+    const duplicateOf = catalogue.findWinnerOver(task, step, config.timing);
     const isPublishing = state.phase.name === 'publishing';
     if (isPublishing) answerCancels(seat, 'publishing', step);
-    const [cancelRequest] = unexpiredRequests(seat.cancels, step.monoMs, config.timing);
-    if (isPublishing || (winner === null && cancelRequest === undefined)) return false;
-    const reason = winner === null ? (cancelRequest?.reason ?? '') : `duplicate of task ${winner.slice(0, 8)}`;
+    const [cancelRequest] = unexpiredRequests(seat.cancelRequests, step.monoMs, config.timing);
+    if (isPublishing || (duplicateOf === null && cancelRequest === undefined)) return false;
+    const reason =
+      duplicateOf === null ? (cancelRequest?.reason ?? '') : `duplicate of task ${duplicateOf.slice(0, 8)}`;
     announcer.recordEvent('cancelled', reason, step);
     const costUsd = this.#supervision.reportedCostUsd();
-    this.#tenure.write((previous) => cancel(previous, reason, winner, step.wallMs, costUsd), step);
+    this.#tenure.write((previous) => cancel(previous, reason, duplicateOf, step.wallMs, costUsd), step);
     return true;
   }
 
   /**
-   * Waits until a lost worker's publish grant has expired: after a move, the next leader would have to restart that
-   * wait.
+   * Whether the task should move to new electors now. The move is postponed while the leader waits for a lost worker's
+   * permission to publish to expire, because the next leader would have to restart that wait.
    */
-  #mustMove(active: ActivePhase | null, step: Step): boolean {
-    if (active?.name === 'publishing' && this.#supervision.isWorkerLost(step.monoMs)) return false;
+  #shouldMoveNow(runningAttempt: ActivePhase | null, step: Step): boolean {
+    if (runningAttempt?.name === 'publishing' && this.#supervision.isWorkerLost(step.monoMs)) return false;
     const { task, generation } = this.#tenure;
-    return this.#deps.healing.isMoveDue(task, generation, step.monoMs);
+    return this.#deps.healer.isMoveDue(task, generation, step.monoMs);
   }
 
-  /** Seals the register, so that the task moves to other electors. */
-  #move(step: Step): void {
+  /** Starts the move by sealing the register: its final value names the new electors. */
+  #moveToNewElectors(step: Step): void {
     const { seat, generation } = this.#tenure;
-    this.#tenure.seal(this.#deps.healing.successor(seat.task, generation), step);
+    this.#tenure.seal(this.#deps.healer.createSuccessor(seat.task, generation), step);
   }
 
-  /** open → failed if the budget does not allow another attempt. Returns true if a write was started. */
+  /** Fails an open task if its budget does not allow another attempt. Returns true if a write was started. */
   #tryFailOverBudget(state: TaskState, step: Step): boolean {
     const { seat, announcer } = this.#tenure;
     const reason = outOfBudgetReason(state, seat.task.body);

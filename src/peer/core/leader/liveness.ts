@@ -8,23 +8,26 @@ export interface Liveness {
   readonly attempt: number;
   readonly lastContactAt: MonoMs;
   /**
-   * What the leader is waiting for, as shown to users. A new leader measures only its own wait, not the silence before
-   * it.
+   * The message that the leader is waiting for, worded for the timeout reason that users see. For example, "no
+   * heartbeat for 5.0 s".
    */
-  readonly awaited: 'heartbeat' | 'answer to its assignment' | 'answer to its new leader';
-  /** The attempt lapses if the worker is silent for this duration. */
+  readonly awaitedMessage: 'heartbeat' | 'answer to its assignment' | 'answer to its new leader';
+  /** The attempt lapses (counts as abandoned) if the worker is silent for this duration. */
   readonly timeoutMs: number;
-  /** Set if the worker is known to be gone regardless of the timeout: its connection closed, or its peer restarted. */
+  /**
+   * Why the worker is known to be gone before the timeout: its connection closed, or its process restarted. Null
+   * otherwise.
+   */
   readonly goneReason: string | null;
 }
 
 /** Returns why the attempt has lapsed, or null if it has not. */
 export function findLapseReason(
-  { lastContactAt, awaited, timeoutMs, goneReason }: Liveness,
+  { lastContactAt, awaitedMessage, timeoutMs, goneReason }: Liveness,
   now: MonoMs,
 ): string | null {
   const silentMs = now - lastContactAt;
-  return goneReason ?? (silentMs >= timeoutMs ? `no ${awaited} for ${(silentMs / 1_000).toFixed(1)} s` : null);
+  return goneReason ?? (silentMs >= timeoutMs ? `no ${awaitedMessage} for ${(silentMs / 1_000).toFixed(1)} s` : null);
 }
 
 export const msUntilLapse = ({ lastContactAt, timeoutMs }: Liveness, now: MonoMs): number =>

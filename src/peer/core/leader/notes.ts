@@ -16,11 +16,11 @@ import type { Tenure } from './tenure.ts';
 type NoteResult = MessageOf<'note-answer'>['result'];
 
 /**
- * Writes users' pending notes to the register, one at a time, and answers the requests. `state` is the committed state.
- * `acknowledgedKeys` are the note keys that the worker has reported. Returns true if a write was started.
+ * Writes the next pending note (a user's message to the task) to the register, and answers the note requests that are
+ * settled. Returns true if a write was started. `state` must be the committed state.
  *
- * A request is answered only after the worker has acknowledged the note, because the agent may finish before the note
- * reaches it.
+ * While an attempt runs, a request is answered only once its note's key is in `acknowledgedKeys`, which the worker
+ * reports. Until then, the agent may finish without seeing the note.
  */
 export function tryWriteNote(
   tenure: Tenure,
@@ -29,27 +29,27 @@ export function tryWriteNote(
   step: Step,
 ): boolean {
   const { seat, task, deps } = tenure;
-  const unacknowledged = activePhase(state) === null ? [] : unacknowledgedNotes(state, acknowledgedKeys);
-  for (const { from, request, note } of unexpiredRequests(seat.notes, step.monoMs, deps.config.timing)) {
-    if (unacknowledged.some(({ key }) => key === note.key)) continue;
+  const notesInTransit = activePhase(state) === null ? [] : unacknowledgedNotes(state, acknowledgedKeys);
+  for (const { from, requestId, note } of unexpiredRequests(seat.noteRequests, step.monoMs, deps.config.timing)) {
+    if (notesInTransit.some(({ key }) => key === note.key)) continue;
     const result = hasNote(state, note.key) ? 'noted' : findNoteRefusal(tenure, state);
     if (result === null) {
       tenure.announcer.recordEvent('note', formatNote(note), step);
       tenure.write((previous) => appendNote(previous, note), step);
       return true;
     }
-    step.send(from, { type: 'note-answer', task, request, result });
-    seat.notes = seat.notes.filter((pending) => pending.request !== request);
+    step.send(from, { type: 'note-answer', task, request: requestId, result });
+    seat.noteRequests = seat.noteRequests.filter((noteRequest) => noteRequest.requestId !== requestId);
   }
   return false;
 }
 
-/** Returns why the task accepts no more notes, or null if it does. */
+/** Returns why the task cannot accept another note, or null if it can. */
 function findNoteRefusal({ generation, deps }: Tenure, state: TaskState): NoteResult | null {
   if (isTooLateForNotes(state)) return 'publishing';
   const worker = activePhase(state)?.worker;
-  const involved = worker === undefined ? generation.electorate : [...generation.electorate, worker];
-  if (!deps.membership.allSupportNotes(involved)) return 'outdated';
+  const involvedPeers = worker === undefined ? generation.electorate : [...generation.electorate, worker];
+  if (!deps.membership.allSupportNotes(involvedPeers)) return 'outdated';
   return (state.notes?.length ?? 0) < Limits.notes ? null : 'full';
 }
 

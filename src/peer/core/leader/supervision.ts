@@ -26,15 +26,17 @@ type PublishRequest = MessageOf<'publish-request'>;
 type WorkerReportFields = Pick<MessageOf<'heartbeat'>, 'checkpoint' | 'heard'>;
 
 /**
- * The leader's supervision of the running attempt: the worker's liveness, its reports and its pending requests. Not
- * persisted: the next leader asks the worker again.
+ * The leader's supervision of the running attempt: the worker's liveness, its reports and its pending requests. An
+ * attempt lapses when its worker is silent or gone. Nothing here is persisted: the next leader asks the worker again.
  */
 export class Supervision {
   readonly #tenure: Tenure;
   readonly #auctions: Auctions;
   #liveness: Liveness | null = null;
-  /** Expiry of the publish grant. A publishing attempt does not lapse before this time. */
-  #grantUntil: MonoMs | null = null;
+  /**
+   * When the worker's permission to publish (its grant) expires. A publishing attempt does not lapse before this time.
+   */
+  #grantExpiresAt: MonoMs | null = null;
   #publishRequest: PublishRequest | null = null;
   #pendingOutcome: MessageOf<'outcome'> | null = null;
   #acknowledgedNoteKeys: readonly string[] = [];
@@ -55,25 +57,31 @@ export class Supervision {
    * Takes over an attempt from a previous leader. Asks the worker to report, and the worker keeps the attempt if it
    * answers.
    */
-  inherit(active: ActivePhase, step: Step): void {
+  inheritAttempt(runningAttempt: ActivePhase, step: Step): void {
     const { config, membership } = this.#tenure.deps;
     const { timing } = config;
     const { task, ballot } = this.#tenure;
-    const { attempt } = active;
-    const awaited = 'answer to its new leader';
+    const { attempt } = runningAttempt;
+    const awaitedMessage = 'answer to its new leader';
     // A connected worker is alive even if its PC is busy, so it gets the full heartbeat timeout.
-    const timeoutMs = membership.isUp(active.worker) ? timing.heartbeatLapseMs : timing.reportMs;
-    this.#liveness = { attempt, lastContactAt: step.monoMs, awaited, timeoutMs, goneReason: null };
-    if (active.name === 'publishing') this.#grantUntil = monoMs(step.monoMs + timing.grantMs);
-    step.send(active.worker, { type: 'report', task, attempt, ballot });
+    const timeoutMs = membership.isUp(runningAttempt.worker) ? timing.heartbeatTimeoutMs : timing.workerReportTimeoutMs;
+    this.#liveness = { attempt, lastContactAt: step.monoMs, awaitedMessage, timeoutMs, goneReason: null };
+    if (runningAttempt.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);
+    step.send(runningAttempt.worker, { type: 'report', task, attempt, ballot });
   }
 
   /** Sends a committed assignment to the worker, once. */
   sendAssignment({ attempt, worker }: ActivePhase, state: TaskState, step: Step): void {
     if (this.#liveness?.attempt === attempt) return;
-    const { assignMs } = this.#tenure.deps.config.timing;
-    const awaited = 'answer to its assignment';
-    this.#liveness = { attempt, lastContactAt: step.monoMs, awaited, timeoutMs: assignMs, goneReason: null };
+    const { assignTimeoutMs } = this.#tenure.deps.config.timing;
+    const awaitedMessage = 'answer to its assignment';
+    this.#liveness = {
+      attempt,
+      lastContactAt: step.monoMs,
+      awaitedMessage,
+      timeoutMs: assignTimeoutMs,
+      goneReason: null,
+    };
     this.#auctions.close();
     this.#publishRequest = null;
     this.#acknowledgedNoteKeys = [];
@@ -93,8 +101,8 @@ export class Supervision {
   }
 
   /**
-   * Acknowledges a committed outcome, so that the worker can discard the attempt. If the worker refused, the next best
-   * bid is tried.
+   * Acknowledges a committed outcome, so that the worker can discard the attempt. If the worker refused the assignment,
+   * drops its bid so that the next best bid wins.
    */
   acknowledgeOutcome({ attempts }: TaskState, step: Step): void {
     if (this.#pendingOutcome === null) return;
@@ -110,7 +118,7 @@ export class Supervision {
 
   onHeartbeat(from: PeerId, message: MessageOf<'heartbeat'>, step: Step): void {
     const { attempt } = message;
-    if (!this.#tenure.isCurrent(from, attempt)) return this.#tenure.answerStale(from, attempt, step);
+    if (!this.#tenure.isCurrentAttempt(from, attempt)) return this.#tenure.answerStale(from, attempt, step);
     this.#recordContact(message, step);
     const notes = unacknowledgedNotes(this.#tenure.state, this.#acknowledgedNoteKeys);
     const notesField = notes.length > 0 && { notes };
@@ -120,7 +128,7 @@ export class Supervision {
 
   /** Returns true if the request belongs to the current attempt, in which case the leader must act on it. */
   onPublishRequest(from: PeerId, message: PublishRequest, step: Step): boolean {
-    const isCurrent = this.#tenure.isCurrent(from, message.attempt);
+    const isCurrent = this.#tenure.isCurrentAttempt(from, message.attempt);
     if (isCurrent) {
       this.#recordContact(message, step);
       this.#publishRequest = message;
@@ -133,10 +141,10 @@ export class Supervision {
   /** Returns true if the outcome belongs to the current attempt, in which case the leader must act on it. */
   onOutcome(from: PeerId, message: MessageOf<'outcome'>, step: Step): boolean {
     const { attempt, outcome } = message;
-    const isCurrent = this.#tenure.isCurrent(from, attempt);
+    const isCurrent = this.#tenure.isCurrentAttempt(from, attempt);
     if (outcome.type === 'lapsed') {
-      // The worker does not know the attempt. A grant may still be valid, so only mark the worker as gone and let
-      // `check` decide.
+      // The worker has no record of this attempt. Its grant may still be valid, so only mark the worker as gone and let
+      // `superviseAttempt` end the attempt.
       if (isCurrent) this.onPeerGone(from, outcome.reason);
     } else if (isCurrent) {
       this.#pendingOutcome = message;
@@ -149,7 +157,7 @@ export class Supervision {
 
   /** Called when a peer's connection closed and redialing failed, or when the peer restarted. */
   onPeerGone(peer: PeerId, reason: string): void {
-    if (this.#tenure.active?.worker === peer && this.#liveness !== null)
+    if (this.#tenure.runningAttempt?.worker === peer && this.#liveness !== null)
       this.#liveness = { ...this.#liveness, goneReason: reason };
   }
 
@@ -165,29 +173,31 @@ export class Supervision {
   }
 
   /** Writes what the worker has reported: first a checkpoint, then the outcome. Returns true if a write was started. */
-  tryWriteReports(state: TaskState, active: ActivePhase, step: Step): boolean {
-    if (this.#tryWriteCheckpoint(state, active, step)) return true;
-    if (this.#pendingOutcome?.attempt !== active.attempt) return false;
-    this.#writeOutcome(this.#pendingOutcome, active.worker, step);
+  tryWriteReports(state: TaskState, runningAttempt: ActivePhase, step: Step): boolean {
+    if (this.#tryWriteCheckpoint(state, runningAttempt, step)) return true;
+    if (this.#pendingOutcome?.attempt !== runningAttempt.attempt) return false;
+    this.#writeOutcome(this.#pendingOutcome, runningAttempt.worker, step);
     return true;
   }
 
   /** Handles a pending publish request, waits for the worker, or declares the attempt lapsed. */
-  check(state: TaskState, active: ActivePhase, step: Step): void {
-    if (this.#publishRequest?.attempt === active.attempt)
-      return this.#handlePublishRequest(this.#publishRequest, state, active, step);
+  superviseAttempt(state: TaskState, runningAttempt: ActivePhase, step: Step): void {
+    if (this.#publishRequest?.attempt === runningAttempt.attempt)
+      return this.#handlePublishRequest(this.#publishRequest, state, runningAttempt, step);
     const lapseReason = this.#liveness && findLapseReason(this.#liveness, step.monoMs);
     if (lapseReason === null) {
       this.#auctions.close();
       return this.#scheduleLapseCheck(step);
     }
-    if (active.name === 'publishing' && this.#grantUntil !== null && step.monoMs < this.#grantUntil) {
-      return this.#tenure.timer.setAfter(this.#grantUntil - step.monoMs, step);
+    if (runningAttempt.name === 'publishing' && this.#grantExpiresAt !== null && step.monoMs < this.#grantExpiresAt) {
+      return this.#tenure.timer.setAfter(this.#grantExpiresAt - step.monoMs, step);
     }
-    this.#lapseAttempt(lapseReason, state, active, step);
+    this.#lapseAttempt(lapseReason, state, runningAttempt, step);
   }
 
-  /** assigned | publishing → the next attempt, open or failed, in a single write. */
+  /**
+   * Ends the attempt as lapsed. If the task may continue, the same write assigns the next attempt or reopens the task.
+   */
   #lapseAttempt(reason: string, state: TaskState, { attempt, worker }: ActivePhase, step: Step): void {
     const { announcer, seat } = this.#tenure;
     const outcome: Outcome = { type: 'lapsed', reason };
@@ -196,17 +206,18 @@ export class Supervision {
         attempt,
       });
     const costUsd = this.reportedCostUsd();
-    const details = this.#tenure.deps.catalogue.get(this.#tenure.task)?.progress ?? {};
-    const end: StateTransition = (previous) => endAttempt(previous, outcome, step.wallMs, costUsd, undefined, details);
-    const endedState = end(state);
+    const lastProgress = this.#tenure.deps.catalogue.get(this.#tenure.task)?.progress ?? {};
+    const endTransition: StateTransition = (previous) =>
+      endAttempt(previous, outcome, step.wallMs, costUsd, undefined, lastProgress);
+    const endedState = endTransition(state);
     if (isTerminal(endedState) || outOfBudgetReason(endedState, seat.task.body) !== null)
-      return this.#tenure.write(end, step);
-    this.#auctions.place(end, step);
+      return this.#tenure.write(endTransition, step);
+    this.#auctions.assignNextAttempt(endTransition, step);
   }
 
   /**
-   * assigned → assigned or publishing → publishing, with a new checkpoint. Takes priority over the worker's other
-   * requests. Returns true if a write was started.
+   * Writes the pending checkpoint to the register if it is newer than the stored checkpoint. Returns true if a write
+   * was started.
    */
   #tryWriteCheckpoint(state: TaskState, { attempt }: ActivePhase, step: Step): boolean {
     const checkpoint = this.#pendingCheckpoint;
@@ -215,35 +226,43 @@ export class Supervision {
       return false;
     const detail = `attempt ${attempt} has saved ${checkpoint.commit.slice(0, 10)}`;
     this.#tenure.announcer.recordEvent('checkpoint', detail, step, { attempt });
-    const save: StateTransition = (previous) => saveCheckpoint(previous, checkpoint);
-    this.#tenure.write(checkpoint.finished ? this.#droppingLateNotes(save, step) : save, step);
+    const saveTransition: StateTransition = (previous) => saveCheckpoint(previous, checkpoint);
+    this.#tenure.write(checkpoint.finished ? this.#withLateNotesDropped(saveTransition, step) : saveTransition, step);
     return true;
   }
 
-  /** assigned | publishing → publishing, at the worker's request. Sends the grant once that state is committed. */
-  #handlePublishRequest(publishRequest: PublishRequest, state: TaskState, active: ActivePhase, step: Step): void {
+  /**
+   * Writes the `publishing` phase that the worker requests. Once that write is committed, the next call sends the
+   * grant.
+   */
+  #handlePublishRequest(
+    publishRequest: PublishRequest,
+    state: TaskState,
+    runningAttempt: ActivePhase,
+    step: Step,
+  ): void {
     const { commit, expectedTip, request, attempt } = publishRequest;
     const { publication } = state;
     const isCommitted =
-      active.name === 'publishing' && publication?.commit === commit && publication.expectedTip === expectedTip;
+      runningAttempt.name === 'publishing' && publication?.commit === commit && publication.expectedTip === expectedTip;
     if (!isCommitted) {
       const verb = this.#tenure.seat.task.body.source.type === 'pull' ? 'updates' : 'opens';
       const action = publishRequest.step === 'push' ? `publishes ${commit.slice(0, 10)}` : `${verb} the pull request`;
       this.#tenure.announcer.recordEvent('publishing', `attempt ${attempt} ${action}`, step, { attempt });
       return this.#tenure.write(
-        this.#droppingLateNotes((previous) => startPublishing(previous, { commit, expectedTip }), step),
+        this.#withLateNotesDropped((previous) => startPublishing(previous, { commit, expectedTip }), step),
         step,
       );
     }
     const { task, deps } = this.#tenure;
-    const { grantMs } = deps.config.timing;
+    const { publishGrantMs } = deps.config.timing;
     this.#publishRequest = null;
-    this.#grantUntil = monoMs(step.monoMs + grantMs);
-    step.send(active.worker, { type: 'publish-grant', task, attempt, request, validMs: grantMs });
+    this.#grantExpiresAt = monoMs(step.monoMs + publishGrantMs);
+    step.send(runningAttempt.worker, { type: 'publish-grant', task, attempt, request, validMs: publishGrantMs });
     this.#scheduleLapseCheck(step);
   }
 
-  /** assigned | publishing → open, done or failed, according to the worker's outcome. */
+  /** Ends the attempt with the worker's outcome. The task becomes open, done or failed. */
   #writeOutcome(message: MessageOf<'outcome'>, worker: PeerId, step: Step): void {
     const { outcome, costUsd, attempt, agent } = message;
     const checkpoints = this.#tenure.state.attempts.find(({ number }) => number === attempt)?.checkpoints ?? [];
@@ -257,34 +276,40 @@ export class Supervision {
     const name = this.#tenure.nameOf(worker);
     const cause = outcome.type === 'quota' || outcome.type === 'refused' ? outcome.why : null;
     const until = outcome.type === 'quota' ? outcome.until : null;
-    const declined = cause === null ? [] : groupDeclines([{ name, decline: decline(cause, until) }]);
-    this.#tenure.announcer.recordEvent('ended', `attempt ${attempt} ${detail}`, step, { attempt, declined });
-    const end: StateTransition = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent, message);
-    this.#tenure.write(outcome.type === 'done' ? this.#droppingLateNotes(end, step) : end, step);
+    const declineGroups = cause === null ? [] : groupDeclines([{ name, decline: decline(cause, until) }]);
+    this.#tenure.announcer.recordEvent('ended', `attempt ${attempt} ${detail}`, step, {
+      attempt,
+      declined: declineGroups,
+    });
+    const endTransition: StateTransition = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent, message);
+    this.#tenure.write(outcome.type === 'done' ? this.#withLateNotesDropped(endTransition, step) : endTransition, step);
   }
 
-  /** Extends a transition that finishes the work, so that it also drops unacknowledged notes and logs them as late. */
-  #droppingLateNotes(change: StateTransition, step: Step): StateTransition {
+  /**
+   * Wraps a transition after which the agent reads no more notes. The wrapped transition also drops the unacknowledged
+   * notes, which are logged as late.
+   */
+  #withLateNotesDropped(transition: StateTransition, step: Step): StateTransition {
     const acknowledgedKeys = this.#acknowledgedNoteKeys;
     for (const { by, text } of unacknowledgedNotes(this.#tenure.state, acknowledgedKeys))
       this.#tenure.announcer.recordEvent('note-late', by === null ? text : `${by}: ${text}`, step);
-    return (previous) => dropUnacknowledgedNotes(change(previous), acknowledgedKeys);
+    return (previous) => dropUnacknowledgedNotes(transition(previous), acknowledgedKeys);
   }
 
   #recordContact(message: WorkerReportFields & { readonly attempt: number }, step: Step): void {
-    const { heartbeatLapseMs } = this.#tenure.deps.config.timing;
+    const { heartbeatTimeoutMs } = this.#tenure.deps.config.timing;
     this.#liveness = {
       attempt: message.attempt,
       lastContactAt: step.monoMs,
-      awaited: 'heartbeat',
-      timeoutMs: heartbeatLapseMs,
+      awaitedMessage: 'heartbeat',
+      timeoutMs: heartbeatTimeoutMs,
       goneReason: null,
     };
     this.#recordReport(message);
   }
 
-  #recordReport({ checkpoint, heard = [] }: WorkerReportFields): void {
-    this.#acknowledgedNoteKeys = heard;
+  #recordReport({ checkpoint, heard: acknowledgedKeys = [] }: WorkerReportFields): void {
+    this.#acknowledgedNoteKeys = acknowledgedKeys;
     if (checkpoint !== null && isNewerCheckpoint(checkpoint, this.#pendingCheckpoint))
       this.#pendingCheckpoint = checkpoint;
   }

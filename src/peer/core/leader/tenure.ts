@@ -14,8 +14,8 @@ import { SingleTimer } from './single-timer.ts';
 export type StateTransition = (previous: TaskState) => TaskState;
 
 /**
- * One lease on one task. The leader reads and writes the register, and ends the lease, through this class.
- * `Leadership`, `Auctions` and `Supervision` decide what to write.
+ * A leader's term for one task, which lasts as long as its lease. Reads and writes the task's register, and ends the
+ * lease. `Leadership`, `Auctions` and `Supervision` decide what to write.
  */
 export class Tenure {
   readonly ballot: Ballot;
@@ -39,12 +39,12 @@ export class Tenure {
     return this.seat.task.id;
   }
 
-  /** The last state sent to the electors. Committed or not, this leader cannot revoke it. */
+  /** The last state sent to the electors. It may not be committed yet, but this leader can no longer revoke it. */
   get state(): TaskState {
-    return this.#proposer.latest;
+    return this.#proposer.latestValue;
   }
 
-  get active(): ActivePhase | null {
+  get runningAttempt(): ActivePhase | null {
     return activePhase(this.state);
   }
 
@@ -56,41 +56,51 @@ export class Tenure {
     return this.#proposer.isWriting;
   }
 
-  /** Whether this is the running attempt. Any other attempt has ended, or belongs to another fork of the task. */
-  isCurrent(worker: PeerId, attempt: number): boolean {
-    const { active } = this;
-    return active?.worker === worker && active.attempt === attempt;
+  /**
+   * Whether `worker` and `attempt` identify the running attempt. Any other attempt has ended, or belongs to another
+   * fork of the task.
+   */
+  isCurrentAttempt(worker: PeerId, attempt: number): boolean {
+    const { runningAttempt } = this;
+    return runningAttempt?.worker === worker && runningAttempt.attempt === attempt;
   }
 
   nameOf(peer: PeerId): string {
     return this.deps.membership.nameOf(peer);
   }
 
-  write(change: StateTransition, step: Step): void {
-    for (const { to, message } of this.#proposer.write(change, step.now)) step.send(to, message);
+  write(transition: StateTransition, step: Step): void {
+    for (const { to, message } of this.#proposer.write(transition, step.now)) step.send(to, message);
   }
 
-  broadcastSummary(stalled: Summary['stalled'], step: Step): void {
+  broadcastSummary(stallReasons: Summary['stalled'], step: Step): void {
     const { committed } = this.#proposer;
-    if (committed !== null) this.announcer.broadcastSummary(committed, stalled, step);
+    if (committed !== null) this.announcer.broadcastSummary(committed, stallReasons, step);
   }
 
+  /** Tells a worker that its attempt is no longer the running attempt. */
   answerStale(to: PeerId, attempt: number, step: Step): void {
     step.send(to, { type: 'heartbeat-ack', task: this.task, attempt, standing: 'stale' });
   }
 
   // ── the end of the lease ───────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Announces the task's end and steps down. Nobody waits for the lease, so it expires without a release. */
-  end(step: Step): void {
+  /**
+   * Announces the task's end and steps down. The lease is left to expire, because an ended task needs no further
+   * leader.
+   */
+  announceEndAndStepDown(step: Step): void {
     this.broadcastSummary(null, step);
     this.#proposer.stepDown();
     this.#markEnded('released', step);
   }
 
-  /** Releases the lease of a stalled task. The electors receive the current state in the same frame as the release. */
-  releaseStalled(stalled: DeclineGroup[], step: Step): void {
-    this.broadcastSummary(stalled, step);
+  /**
+   * Releases the lease of a task that no peer has bid for. The electors receive the current state in the same frame as
+   * the release.
+   */
+  releaseStalled(stallReasons: DeclineGroup[], step: Step): void {
+    this.broadcastSummary(stallReasons, step);
     this.handOver(step);
   }
 
@@ -102,13 +112,19 @@ export class Tenure {
     this.#markEnded('released', step);
   }
 
-  /** Seals the register. M1: this peer stops leading before it sends the seal. `Leaders` completes the move. */
-  seal(next: Generation, step: Step): void {
-    const supportsNotes = this.deps.membership.allSupportNotes(next.electorate);
-    const messages = this.#proposer.seal((state) => seal(supportsNotes ? state : stripNoteText(state), next), step.now);
+  /**
+   * Writes the seal: the register's final value, which names the next electors. This peer stops leading before it sends
+   * the seal (M1). `Leaders` installs the next electors once the seal is committed.
+   */
+  seal(nextGeneration: Generation, step: Step): void {
+    const supportsNotes = this.deps.membership.allSupportNotes(nextGeneration.electorate);
+    const messages = this.#proposer.seal(
+      (state) => seal(supportsNotes ? state : stripNoteText(state), nextGeneration),
+      step.now,
+    );
     this.#markEnded('sealed', step);
     for (const { to, message } of messages) step.send(to, message);
-    step.setTimer({ type: 'ballot', task: this.task, ballot: this.ballot }, this.deps.config.timing.ballotMs);
+    step.setTimer({ type: 'ballot', task: this.task, ballot: this.ballot }, this.deps.config.timing.ballotTimeoutMs);
   }
 
   /** Reports the lease as lost, unless it was already sealed or released. */

@@ -5,29 +5,30 @@ import type { Step } from '../step/step.ts';
 import type { StoredPeer, StoredState } from '../step/stored.ts';
 
 /**
- * More than any mesh has at one time. A limit is needed because containers that join with a new identity each time add
- * up over the years.
+ * Maximum number of remembered peers, far above the size of any mesh. The limit is needed because a container may join
+ * with a new identity on every start.
  */
 const maxKnownPeers = 1_000;
 
-/** `versions` omits peers that have not been seen for this duration. */
+/** The software version of a peer is no longer reported once the peer has not been seen for this duration. */
 const versionTtlMs = 30 * 24 * 3_600_000;
 const dayMs = 24 * 3_600_000;
 /** A peer that has not been seen for this duration must be invited again after the mesh key changes. */
 const membershipTtlMs = 365 * dayMs;
 const maxMembers = 200;
 
+/** A stored peer. Its `heardAt` is when the peer was last seen, rounded down to the day. */
 interface KnownPeer extends Omit<StoredPeer, 'peer'> {
   /**
-   * Whether the peer can store notes. Not persisted, because the peer may run a different version by the next start.
+   * Whether the peer's software can store notes (users' messages to a task). Not persisted, because the peer may run a
+   * different version by the next start.
    */
   readonly supportsNotes?: boolean;
 }
 
 /**
- * Persistent names and addresses of all peers ever met. Users refer to a PC by name even while it is offline, and the
- * next start dials these addresses. The least recently seen peer is evicted first. After a restart, the eviction order
- * falls back to id order.
+ * Persists the names and addresses of all peers ever seen. Users refer to a PC by name even while it is offline, and
+ * this peer dials the addresses when it starts. The least recently seen peer is evicted first.
  */
 export class KnownPeers {
   /** Ordered by last advert, most recent last. Peers not seen since this peer started come first, by id. */
@@ -49,12 +50,12 @@ export class KnownPeers {
     return this.#peers.get(peer)?.supportsNotes === true;
   }
 
-  /** Sorted by id. */
+  /** Returns the id and name of every known peer, sorted by id. */
   names(): readonly (readonly [PeerId, string])[] {
     return [...this.#peers].map(([peer, { name }]) => [peer, name] as const).sort(([a], [b]) => compareStrings(a, b));
   }
 
-  /** Returns the version of every other peer seen in the last 30 days, online or not, sorted by id. */
+  /** Returns the software version of every other peer seen in the last 30 days, online or not, sorted by id. */
   versions(now: WallMs): readonly (readonly [PeerId, string])[] {
     return [...this.#peers]
       .flatMap(([peer, { version, heardAt = 0 }]) =>
@@ -64,8 +65,8 @@ export class KnownPeers {
   }
 
   /**
-   * Returns the peers seen in the last year, most recent last. Includes peers recorded by the first version, which
-   * stored no date.
+   * Returns the peers seen in the last year, most recent last. Records written by the first release have no date, and
+   * count as recent.
    */
   recentlySeen(now: WallMs): readonly { readonly peer: PeerId; readonly name: string }[] {
     return [...this.#peers]
@@ -74,8 +75,8 @@ export class KnownPeers {
   }
 
   /**
-   * Records a peer's advert. An unchanged advert is persisted at most once a day. A new peer is persisted durably: a
-   * removal after a crash must know all other members, or it would lock them out too.
+   * Records a peer's advert. An unchanged advert is persisted at most once a day. A new peer is persisted immediately:
+   * removing a member locks out every unknown peer, so a crash must not lose this record.
    */
   add({ peer, name, addresses, version, notes }: Advert, step: Step): void {
     const previous = this.#peers.get(peer);

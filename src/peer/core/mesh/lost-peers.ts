@@ -1,6 +1,6 @@
 import { compareStrings, type MonoMs, type PeerId } from '../../../protocol/values/ids.ts';
 
-/** Peers that disconnected without a goodbye. For display only: no decision depends on this list. */
+/** Peers that disconnected without announcing their shutdown. For display only: no decision depends on this list. */
 export class LostPeers {
   readonly #lostAt = new Map<PeerId, MonoMs>();
   readonly #retentionMs: number;
@@ -21,7 +21,7 @@ export class LostPeers {
     for (const [peer, lostAt] of this.#lostAt) if (now - lostAt >= this.#retentionMs) this.#lostAt.delete(peer);
   }
 
-  /** Sorted by id. */
+  /** Returns each lost peer with the time at which it was lost, sorted by id. */
   all(): readonly (readonly [peer: PeerId, since: MonoMs])[] {
     return [...this.#lostAt].sort(([a], [b]) => compareStrings(a, b));
   }

@@ -23,8 +23,8 @@ const initialKey: MeshKey = { key: new Uint8Array(32), change: null };
 /**
  * Manages the member list and the mesh key.
  *
- * With its initial key, a mesh is open: any peer with the key is a member. The first removal closes the mesh: it admits
- * every peer that this PC has met, and rotates the key. From then on, the key alone grants no access.
+ * A mesh starts open: any peer with the initial key is a member. The first removal closes the mesh. The removing PC
+ * adds every peer that it has seen to the list, and rotates the key. From then on, only listed peers are members.
  *
  * The list and the key are sent together, only over direct links between members and never by gossip. A PC that was
  * offline receives them in the join handshake: see `src/peer/network/handshake/`.
@@ -33,7 +33,7 @@ export class Members {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
   #list: MemberList;
-  /** Computed lazily, and reset to null on every change. */
+  /** Cached hash of the list. Null until it is needed, and after every change. */
   #digest: string | null = null;
 
   constructor(config: CoreConfig, membership: Membership) {
@@ -52,15 +52,18 @@ export class Members {
     return this.#list.key.change !== null;
   }
 
-  standing(peer: PeerId): MembershipStatus {
-    const entry = this.#list.members.get(peer)?.body;
+  statusOf(peer: PeerId): MembershipStatus {
+    const entry = this.#list.entryByPeer.get(peer)?.body;
     if (entry !== undefined) return entry.isMember ? 'member' : 'removed';
     return this.isClosed && peer !== this.#config.self ? 'unknown' : 'member';
   }
 
-  /** Returns all listed peers, unsorted. In an open mesh, also returns the unlisted peers seen in the last year. */
-  views(now: WallMs): readonly MemberView[] {
-    const listed = [...this.#list.members.values()].map(({ body: { peer, name, isMember, edit, at } }) => ({
+  /**
+   * Returns the members and removed peers for display, unsorted. In an open mesh, also returns the unlisted peers seen
+   * in the last year.
+   */
+  memberViews(now: WallMs): readonly MemberView[] {
+    const listedPeers = [...this.#list.entryByPeer.values()].map(({ body: { peer, name, isMember, edit, at } }) => ({
       // Prefer the current name: the PC may have been renamed since its admission.
       peer,
       name: this.#membership.findName(peer) ?? name,
@@ -69,25 +72,25 @@ export class Members {
       by: this.#membership.nameOf(edit.by),
     }));
     return [
-      ...listed,
+      ...listedPeers,
       ...this.#unlistedPeers(now).map((member) => ({ ...member, isMember: true, by: null, at: null })),
     ];
   }
 
   /**
-   * Returns what a peer is allowed to receive. Only a member gets the list and the key. A removed peer gets only its
-   * own removal.
+   * Returns the membership data that a peer may receive. Only a member gets the list and the key. A removed peer gets
+   * only its own removal.
    */
   payloadFor(peer: PeerId): Pick<MembersMessage, 'members' | 'key'> {
-    const { key, members } = this.#list;
-    if (this.standing(peer) === 'member') return { members: signedEntriesOf(this.#list), key };
-    const entry = members.get(peer);
+    const { key, entryByPeer } = this.#list;
+    if (this.statusOf(peer) === 'member') return { members: signedEntriesOf(this.#list), key };
+    const entry = entryByPeer.get(peer);
     return { members: entry === undefined ? [] : [entry.signed], key: null };
   }
 
   admit(id: CommandId, { peer, name }: NamedPeer, step: Step): void {
     // Idempotent: a peer repeats its join request if the reply was lost.
-    if (this.#list.members.get(peer)?.body.isMember !== true) {
+    if (this.#list.entryByPeer.get(peer)?.body.isMember !== true) {
       const { key, entries } = this.#list;
       this.#applyList(createMemberList(key, [...entries, this.#createEntry({ peer, name }, true, step)]), step);
       step.emit({ type: 'member-added', peer, name });
@@ -98,21 +101,21 @@ export class Members {
   /** Removes a peer and rotates the key. If `peer` is null, only rotates the key. */
   remove(id: CommandId, peer: PeerId | null, key: Uint8Array, step: Step): void {
     if (peer === this.#config.self) return step.reply(id, { type: 'is-self' });
-    const target = this.views(step.wallMs).find((member) => member.peer === peer);
+    const target = this.memberViews(step.wallMs).find((member) => member.peer === peer);
     if (peer !== null && target === undefined) return step.reply(id, { type: 'unknown-member' });
-    const outdated = this.#outdatedNeighbours().filter((member) => member !== peer);
+    const outdatedPeers = this.#outdatedNeighbours().filter((member) => member !== peer);
     const unlistedPeers = this.#unlistedPeers(step.wallMs).filter((member) => member.peer !== peer);
     const entries = [...this.#list.entries, ...unlistedPeers.map((member) => this.#createEntry(member, true, step))];
     if (target !== undefined) entries.push(this.#createEntry(target, false, step));
     this.#applyList(createMemberList(signKey(key, this.#nextEdit(), this.#config.sign), entries), step);
-    step.reply(id, { type: 'member-removed', outdated });
+    step.reply(id, { type: 'member-removed', outdated: outdatedPeers });
   }
 
   /**
-   * Sends the member list if the other peer's `digest` differs. `digest` is absent from the first version, which has no
-   * list.
+   * Sends the member list to a peer whose list has a different `digest`. Peers that run the first release have no
+   * member list and send no digest.
    */
-  onRoot(from: PeerId, digest: string | undefined, step: Step): void {
+  onSyncRoot(from: PeerId, digest: string | undefined, step: Step): void {
     if (digest === undefined || digest === this.digest || !this.#membership.areBothPeers(from)) return;
     step.send(from, { type: 'members', ...this.payloadFor(from), reply: true });
   }
@@ -120,61 +123,61 @@ export class Members {
   onMembers(
     from: PeerId,
     members: readonly Member[],
-    { key, reply }: Omit<MembersMessage, 'members'>,
+    { key, reply: wantsReply }: Omit<MembersMessage, 'members'>,
     step: Step,
   ): void {
-    if (this.standing(from) !== 'member') return;
+    if (this.statusOf(from) !== 'member') return;
     if (key === null) return this.#onRemovalClaim(members, step);
     const remoteList = createMemberList(key, members);
     this.#applyList(mergeMemberLists(this.#list, remoteList), step);
     const isRemoteBehind = digestOf(remoteList) !== this.digest;
-    if (reply && isRemoteBehind && this.standing(from) === 'member')
+    if (wantsReply && isRemoteBehind && this.statusOf(from) === 'member')
       step.send(from, { type: 'members', ...this.payloadFor(from), reply: false });
   }
 
   /**
-   * Handles a claim that this peer was removed. The claim is merged rather than trusted: the sender may have missed a
-   * later invitation, or may follow an attacker's list.
+   * Handles a claim that this peer was removed. The claim is merged into the list instead of being trusted outright.
+   * The sender may have missed a later invitation, or may have received its list from an attacker.
    */
   #onRemovalClaim(members: readonly Member[], step: Step): void {
-    const ownRemovals = members.filter(({ body }) => body.peer === this.#config.self && !body.isMember);
-    if (ownRemovals.length > 0)
-      this.#applyList(mergeMemberLists(this.#list, createMemberList(initialKey, ownRemovals)), step);
+    const removalsOfSelf = members.filter(({ body }) => body.peer === this.#config.self && !body.isMember);
+    if (removalsOfSelf.length > 0)
+      this.#applyList(mergeMemberLists(this.#list, createMemberList(initialKey, removalsOfSelf)), step);
   }
 
   #applyList(list: MemberList, step: Step): void {
-    const previous = this.#list;
-    if (list === previous) return;
+    const previousList = this.#list;
+    if (list === previousList) return;
     this.#list = list;
     this.#digest = null;
     // Every member forwards the change, because its author may not be connected to all members.
     for (const peer of this.#membership.neighbours())
       step.send(peer, { type: 'members', ...this.payloadFor(peer), reply: false });
     step.saveMesh({ key: list.key, members: signedEntriesOf(list) });
-    for (const { body } of list.members.values()) {
-      if (body.isMember || previous.members.get(body.peer)?.body.isMember === false) continue;
+    for (const { body } of list.entryByPeer.values()) {
+      if (body.isMember || previousList.entryByPeer.get(body.peer)?.body.isMember === false) continue;
       const { peer, name, edit } = body;
       step.emit({ type: 'member-removed', peer, name, by: this.#membership.nameOf(edit.by) });
     }
-    this.#disconnectExcluded(list.key !== previous.key, step);
+    this.#disconnectExcluded(list.key !== previousList.key, step);
   }
 
   /**
-   * Disconnects non-members, and after a key rotation also first-version peers and clients. The first version cannot
-   * switch keys and could forward messages to a removed PC. A client has only the old key, and its command can be
-   * rerun.
+   * Disconnects non-members. After a key rotation, also disconnects everything that cannot switch to the new key:
+   * - peers that run the first release, which could forward messages to a removed PC
+   * - clients (one-off CLI commands), which the user can rerun
    */
   #disconnectExcluded(isNewKey: boolean, step: Step): void {
     const clients = this.#membership.clients();
     const unableToRekey = isNewKey ? [...this.#outdatedNeighbours(), ...clients] : [];
     const nonMembers = [
-      ...this.#membership.neighbours().filter((peer) => this.standing(peer) !== 'member'),
-      ...clients.filter((peer) => this.standing(peer) === 'removed'),
+      ...this.#membership.neighbours().filter((peer) => this.statusOf(peer) !== 'member'),
+      ...clients.filter((peer) => this.statusOf(peer) === 'removed'),
     ];
     for (const peer of new Set([...nonMembers, ...unableToRekey])) step.disconnect(peer);
   }
 
-  /** Returns the neighbours that run the first version. */
+  /** Returns the neighbours that run the first release, which is recognized by its lack of support for notes. */
   #outdatedNeighbours(): readonly PeerId[] {
     return this.#membership.neighbours().filter((peer) => !this.#membership.allSupportNotes([peer]));
   }
@@ -184,6 +187,7 @@ export class Members {
     return signMember(isMember ? { ...body, overrides: removalHashesOf(this.#list, peer) } : body, this.#config.sign);
   }
 
+  /** Returns the Lamport timestamp for a new entry or key: a counter above all known edits, and this peer's id. */
   #nextEdit(): Edit {
     const { key, entries } = this.#list;
     const counts = entries.map(({ body }) => body.edit.count);
@@ -192,7 +196,7 @@ export class Members {
 
   #unlistedPeers(now: WallMs): readonly NamedPeer[] {
     if (this.isClosed) return [];
-    return this.#membership.recentlySeen(now).filter(({ peer }) => !this.#list.members.has(peer));
+    return this.#membership.recentlySeenPeers(now).filter(({ peer }) => !this.#list.entryByPeer.has(peer));
   }
 }
 

@@ -9,25 +9,25 @@ import type { CatalogueEntry } from '../tasks/catalogue.ts';
 export type RetryCommand = Extract<Command, { type: 'retry' }>;
 
 /**
- * Builds the draft for the round after `entry`, with the user's overrides applied. `question` is the agent's open
- * question that the user's text answers, or null.
+ * Builds the task draft for a retry of `entry`, with the user's overrides applied. `question` is the agent's question
+ * that the user is answering, or null.
  */
 export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, question: string | null): Draft {
-  const { allowWorkflows, model, budgetUsd, timeoutMs, answer, words } = command;
+  const { allowWorkflows, model, budgetUsd, timeoutMs, answer, words: freeText } = command;
   const previousDraft = draftOf(entry.task);
   const isFailed = entry.state.phase.name === 'failed';
   const priorAnswers = appendNotes(
     previousDraft.answers ?? [],
     isFailed ? notesWithText(entry.state).map(formatNote) : [],
   );
-  const userText = answer ?? words;
+  const userText = answer ?? freeText;
   const allAnswers =
     userText === undefined
       ? priorAnswers
       : question === null
         ? appendNotes(priorAnswers, [userText])
         : [...priorAnswers, { question, answer: userText }];
-  const answers = allAnswers.slice(-Limits.answers);
+  const answers = allAnswers.slice(-Limits.questionsPerTask);
   const { limits } = previousDraft;
   return {
     ...previousDraft,
@@ -47,17 +47,17 @@ type Answers = NonNullable<Draft['answers']>;
 const isAnswer = ({ question }: Answers[number]): boolean => question !== '';
 
 /**
- * Appends free-form notes as answers with an empty question. The first release accepts only three answers, so short
- * notes are merged into one entry.
+ * Appends free-form notes as answers with an empty question. Merges short notes into one entry, because peers on the
+ * first release of issue-mesh accept only three answers.
  */
 function appendNotes(answers: Answers, texts: readonly string[]): Answers {
   const result = [...answers];
   for (const text of texts) {
-    const last = result.at(-1);
-    const merged = last?.question === '' ? `${last.answer}\n\n${text}` : '';
-    const canMerge = merged !== '' && merged.length <= Limits.answer;
+    const lastEntry = result.at(-1);
+    const mergedText = lastEntry?.question === '' ? `${lastEntry.answer}\n\n${text}` : '';
+    const canMerge = mergedText !== '' && mergedText.length <= Limits.answer;
     if (canMerge) result.pop();
-    result.push({ question: '', answer: canMerge ? merged : text });
+    result.push({ question: '', answer: canMerge ? mergedText : text });
   }
   return result;
 }

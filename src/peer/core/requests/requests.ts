@@ -9,22 +9,29 @@ import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 
-/** A request that is sent to a task's electors. */
+/** A command that is forwarded to a task's electors. */
 type ElectorCommand =
   | { readonly type: 'cancel'; readonly id: CommandId; readonly task: TaskId; readonly reason: string }
   | { readonly type: 'note'; readonly id: CommandId; readonly task: TaskId; readonly note: Note };
 
+/**
+ * A command that another peer must handle. In a `submit`, `again` asks for a new round if the task has already ended.
+ */
 type ForwardedCommand =
   | ElectorCommand
   | { readonly type: 'submit'; readonly id: CommandId; readonly draft: Draft; readonly again: boolean };
 
-interface Request {
+interface PendingRequest {
   readonly command: ForwardedCommand;
+  /** The peer that receives a submission. Null for commands that go to the electors. */
   readonly peer: PeerId | null;
-  /** Number of resends left before the requester gets a reply, even if no peer has answered. */
+  /** Number of resends left before the caller gets a reply, even if no peer has answered. */
   resendsLeft: number;
-  /** Whether the requester has its reply. After a `pending` reply, the request is still resent until the task ends. */
-  replied: boolean;
+  /**
+   * Whether the caller has received its reply. After a `pending` reply, the request is still resent until the task
+   * ends.
+   */
+  hasReplied: boolean;
 }
 
 /**
@@ -35,7 +42,7 @@ export class Requests {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
-  readonly #requests = new Map<string, Request>();
+  readonly #requests = new Map<string, PendingRequest>();
 
   constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership) {
     this.#config = config;
@@ -43,34 +50,35 @@ export class Requests {
     this.#membership = membership;
   }
 
-  /** Whether this peer made the request and is still resending it. */
-  isOpen(request: string): boolean {
-    return this.#requests.has(request);
+  /** Whether this peer is still resending the request with this id. */
+  isOpen(requestId: string): boolean {
+    return this.#requests.has(requestId);
   }
 
   /** Whether a cancel of this task was requested here and waits for a majority of its electors. */
   isCancelPending(task: TaskId): boolean {
-    return this.#pendingCancels(task).length > 0;
+    return this.#pendingCancelIds(task).length > 0;
   }
 
   /** Stops resending the cancel request, so that it expires at the electors. */
   withdrawCancel(task: TaskId): void {
-    for (const key of this.#pendingCancels(task)) this.#requests.delete(key);
+    for (const requestId of this.#pendingCancelIds(task)) this.#requests.delete(requestId);
   }
 
   cancel(id: CommandId, task: TaskId, reason: string, step: Step): void {
     this.#sendToElectors({ type: 'cancel', id, task, reason }, step);
   }
 
-  note(id: CommandId, task: TaskId, note: Note, step: Step): void {
+  sendNote(id: CommandId, task: TaskId, note: Note, step: Step): void {
     this.#sendToElectors({ type: 'note', id, task, note }, step);
   }
 
-  /** Asks the task's worker to save and stop, so that the user `by` can take over. The message is not resent. */
-  take(id: CommandId, task: TaskId, by: string, step: Step): void {
+  /** Asks the task's worker to save its work and stop, so that `user` can take over. The message is sent only once. */
+  requestTakeover(id: CommandId, task: TaskId, user: string, step: Step): void {
     const state = this.#catalogue.get(task)?.state;
-    const active = state === undefined ? null : activePhase(state);
-    if (active !== null) step.send(active.worker, { type: 'take', task, attempt: active.attempt, by });
+    const activeAttempt = state === undefined ? null : activePhase(state);
+    if (activeAttempt !== null)
+      step.send(activeAttempt.worker, { type: 'take', task, attempt: activeAttempt.attempt, by: user });
     step.reply(id, { type: 'take-sent' });
   }
 
@@ -79,81 +87,93 @@ export class Requests {
     const entry = this.#catalogue.get(task);
     if (entry === undefined) return step.reply(id, { type: this.#catalogue.isPruned(task) ? 'ended' : 'unknown-task' });
     if (isTerminal(entry.state)) return step.reply(id, { type: 'ended' });
-    this.#open(command, null, step);
+    this.#startRequest(command, null, step);
   }
 
-  /** A client cannot be an elector or store tasks, so it asks a peer to submit the task on its behalf. */
-  submitViaPeer(id: CommandId, draft: Draft, again: boolean, step: Step): void {
+  /** Asks a neighbouring peer to submit the task. Used by clients, which cannot be electors or store tasks. */
+  submitViaPeer(id: CommandId, draft: Draft, startNewRound: boolean, step: Step): void {
     const [peer] = this.#membership.neighbours();
     if (peer === undefined) return step.reply(id, { type: 'refused', reason: 'no peer was found: try again' });
-    this.#open({ type: 'submit', id, draft, again }, peer, step);
+    this.#startRequest({ type: 'submit', id, draft, again: startNewRound }, peer, step);
   }
 
   onCancelAnswer(message: MessageOf<'cancel-answer'>, step: Step): void {
     const request = this.#requests.get(message.request);
-    if (request?.command.type === 'cancel') this.#close(message.request, request, { type: message.result }, step);
+    if (request?.command.type === 'cancel')
+      this.#finishRequest(message.request, request, { type: message.result }, step);
   }
 
   onNoteAnswer(message: MessageOf<'note-answer'>, step: Step): void {
     const request = this.#requests.get(message.request);
-    if (request?.command.type === 'note') this.#close(message.request, request, { type: message.result }, step);
+    if (request?.command.type === 'note') this.#finishRequest(message.request, request, { type: message.result }, step);
   }
 
   onSubmitAnswer(message: MessageOf<'submit-answer'>, step: Step): void {
     const request = this.#requests.get(message.request);
-    if (request?.command.type === 'submit') this.#close(message.request, request, message.reply, step);
+    if (request?.command.type === 'submit') this.#finishRequest(message.request, request, message.reply, step);
   }
 
-  onTimer(key: string, step: Step): void {
-    const request = this.#requests.get(key);
+  onTimer(requestId: string, step: Step): void {
+    const request = this.#requests.get(requestId);
     if (request === undefined) return;
     const finalReply = this.#replyIfTaskEnded(request.command);
-    if (finalReply !== null) return this.#close(key, request, finalReply, step);
+    if (finalReply !== null) return this.#finishRequest(requestId, request, finalReply, step);
     request.resendsLeft -= 1;
-    if (request.resendsLeft > 0) return this.#send(key, request, step);
+    if (request.resendsLeft > 0) return this.#send(requestId, request, step);
     if (request.command.type === 'submit') {
-      return this.#close(key, request, { type: 'refused', reason: 'the peer did not answer: try again' }, step);
+      return this.#finishRequest(
+        requestId,
+        request,
+        { type: 'refused', reason: 'the peer did not answer: try again' },
+        step,
+      );
     }
-    if (!request.replied) step.emit({ type: 'task', task: request.command.task });
+    if (!request.hasReplied) step.emit({ type: 'task', task: request.command.task });
     this.#reply(request, { type: `${request.command.type}-pending` }, step);
-    this.#send(key, request, step);
+    this.#send(requestId, request, step);
   }
 
   /**
-   * Returns the reply for a request whose task has ended, otherwise null. An ended task has no leader that could
-   * answer.
+   * Returns the final reply if the command's task has ended, otherwise null. The reply is built locally because an
+   * ended task has no leader that could answer.
    */
   #replyIfTaskEnded(command: ForwardedCommand): Reply | null {
     if (command.type === 'submit') return null;
     const entry = this.#catalogue.get(command.task);
     if (entry !== undefined && !isTerminal(entry.state)) return null;
-    const end = entry === undefined ? this.#catalogue.tombstones.get(command.task)?.end : terminalPhaseOf(entry.state);
-    return { type: command.type === 'cancel' && end?.name === 'cancelled' ? 'cancelled' : 'ended' };
+    const terminalPhase =
+      entry === undefined ? this.#catalogue.tombstones.get(command.task)?.end : terminalPhaseOf(entry.state);
+    return { type: command.type === 'cancel' && terminalPhase?.name === 'cancelled' ? 'cancelled' : 'ended' };
   }
 
-  #pendingCancels(task: TaskId): readonly string[] {
-    const isPending = ({ command, replied }: Request): boolean =>
-      replied && command.type === 'cancel' && command.task === task;
-    return [...this.#requests].flatMap(([key, request]) => (isPending(request) ? [key] : []));
+  #pendingCancelIds(task: TaskId): readonly string[] {
+    const isPending = ({ command, hasReplied }: PendingRequest): boolean =>
+      hasReplied && command.type === 'cancel' && command.task === task;
+    return [...this.#requests].flatMap(([requestId, request]) => (isPending(request) ? [requestId] : []));
   }
 
-  #open(command: ForwardedCommand, peer: PeerId | null, step: Step): void {
+  #startRequest(command: ForwardedCommand, peer: PeerId | null, step: Step): void {
     const { timing, random } = this.#config;
-    const timeoutMs = command.type === 'submit' ? timing.submitMs * 1.5 : timing.cancelMs;
-    const key = randomHex(random);
-    const request: Request = { command, peer, resendsLeft: Math.ceil(timeoutMs / timing.resendMs), replied: false };
-    this.#requests.set(key, request);
-    this.#send(key, request, step);
+    const timeoutMs = command.type === 'submit' ? timing.submitTimeoutMs * 1.5 : timing.cancelTimeoutMs;
+    const requestId = randomHex(random);
+    const request: PendingRequest = {
+      command,
+      peer,
+      resendsLeft: Math.ceil(timeoutMs / timing.resendIntervalMs),
+      hasReplied: false,
+    };
+    this.#requests.set(requestId, request);
+    this.#send(requestId, request, step);
   }
 
-  #send(key: string, { command, peer }: Request, step: Step): void {
-    step.setTimer({ type: 'request', request: key }, this.#config.timing.resendMs);
+  #send(requestId: string, { command, peer }: PendingRequest, step: Step): void {
+    step.setTimer({ type: 'request', request: requestId }, this.#config.timing.resendIntervalMs);
     switch (command.type) {
       case 'cancel': {
         return step.sendAll(this.#catalogue.electorate(command.task), {
           type: 'cancel',
           task: command.task,
-          request: key,
+          request: requestId,
           reason: command.reason,
         });
       }
@@ -161,22 +181,27 @@ export class Requests {
         return step.sendAll(this.#catalogue.electorate(command.task), {
           type: 'note',
           task: command.task,
-          request: key,
+          request: requestId,
           note: command.note,
         });
       case 'submit':
         if (peer !== null)
-          step.send(peer, { type: 'submit', request: key, draft: encodeDraft(command.draft), again: command.again });
+          step.send(peer, {
+            type: 'submit',
+            request: requestId,
+            draft: encodeDraft(command.draft),
+            again: command.again,
+          });
     }
   }
 
-  #close(key: string, request: Request, reply: Reply, step: Step): void {
-    this.#requests.delete(key);
+  #finishRequest(requestId: string, request: PendingRequest, reply: Reply, step: Step): void {
+    this.#requests.delete(requestId);
     this.#reply(request, reply, step);
   }
 
-  #reply(request: Request, reply: Reply, step: Step): void {
-    if (!request.replied) step.reply(request.command.id, reply);
-    request.replied = true;
+  #reply(request: PendingRequest, reply: Reply, step: Step): void {
+    if (!request.hasReplied) step.reply(request.command.id, reply);
+    request.hasReplied = true;
   }
 }

@@ -15,7 +15,7 @@ import type { TaskUpdates } from '../task-updates.ts';
 import { isAbandoned, isOld } from '../tasks/age.ts';
 import { type Catalogue, type CatalogueEntry, endedWithoutResult } from '../tasks/catalogue.ts';
 import { savedWorkOf, shouldKeepWork, unsavedWorkOf } from '../tasks/saved-work.ts';
-import type { Pulls } from '../watches/pulls.ts';
+import type { PullRequestCache } from '../watches/pulls.ts';
 import type { Bidder } from '../worker/bidder.ts';
 import { createRetryDraft, type RetryCommand } from './next-round.ts';
 
@@ -24,7 +24,7 @@ export type Requester =
   | { readonly type: 'command'; readonly id: CommandId }
   | { readonly type: 'client'; readonly peer: PeerId; readonly request: string };
 
-/** The task to create: one round of its key. */
+/** A task that is about to be created. `round` is 1 for a new task key and increases with each rerun. */
 interface PlannedRound {
   readonly draft: Draft;
   readonly round: number;
@@ -38,18 +38,19 @@ type EarlierWork = Pick<TaskBody, 'savedWork' | 'unsavedWork' | 'savedSession'>;
 interface Preflight extends PlannedRound {
   readonly nonce: string;
   readonly requesters: Requester[];
-  readonly probed: readonly PeerId[];
-  readonly answered: Set<PeerId>;
+  readonly probedPeers: readonly PeerId[];
+  readonly respondingPeers: Set<PeerId>;
 }
 
+/** A task whose signed record is being replicated to its electors. */
 interface Submission {
   readonly task: Task;
-  /** Whether the task was submitted here. If not, it already existed, but no majority was known to store it. */
+  /** True if this peer created the task. False if the task already existed and this peer only replicates it. */
   readonly isSubmittedHere: boolean;
   readonly requesters: Requester[];
-  /** The electors that have confirmed that they store the record. */
-  readonly stored: Set<PeerId>;
-  /** Number of resends left before the reply is `pending`. The peer keeps resending after that reply. */
+  /** The electors that have confirmed storing the task. */
+  readonly confirmedElectors: Set<PeerId>;
+  /** Number of resends left before the requesters get a `pending` reply. Resending continues after that reply. */
   resendsLeft: number;
 }
 
@@ -57,40 +58,40 @@ interface SubmissionsDeps {
   readonly config: CoreConfig;
   readonly catalogue: Catalogue;
   readonly membership: Membership;
-  readonly pulls: Pulls;
-  readonly news: Pick<TaskUpdates, 'onLocalSubmit'>;
+  readonly pulls: PullRequestCache;
+  readonly taskUpdates: Pick<TaskUpdates, 'onLocalSubmit'>;
   readonly bidder: Pick<Bidder, 'onLocalRequest'>;
 }
 
 /**
- * Maximum number of peers in a preflight. It exceeds the electorate size, so that one unresponsive peer does not delay
- * a submission.
+ * Maximum number of peers that a preflight probes. The limit exceeds the electorate size, so that one unresponsive peer
+ * does not delay a submission.
  */
 const maxPreflightPeers = 8;
 
 /**
- * Submits tasks: finds peers that can be electors, signs the record, and waits until a majority of the electors has
- * stored it. Only then is the task acknowledged (I4, I8).
+ * Submits tasks: finds peers that can be electors, signs the task record, and replicates the record to the electors. A
+ * submission is acknowledged only after a majority of the electors has stored it (invariants I4 and I8).
  */
 export class Submissions {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
-  readonly #pulls: Pulls;
-  readonly #news: SubmissionsDeps['news'];
+  readonly #pullRequests: PullRequestCache;
+  readonly #taskUpdates: SubmissionsDeps['taskUpdates'];
   readonly #bidder: SubmissionsDeps['bidder'];
   readonly #preflights = new Map<string, Preflight>();
   readonly #submissions = new Map<TaskId, Submission>();
 
   constructor(
-    { config, catalogue, membership, pulls, news, bidder }: SubmissionsDeps,
+    { config, catalogue, membership, pulls, taskUpdates, bidder }: SubmissionsDeps,
     stored: Pick<StoredState, 'submissions'>,
   ) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#membership = membership;
-    this.#pulls = pulls;
-    this.#news = news;
+    this.#pullRequests = pulls;
+    this.#taskUpdates = taskUpdates;
     this.#bidder = bidder;
     for (const id of stored.submissions) {
       const task = catalogue.get(id)?.task;
@@ -99,7 +100,7 @@ export class Submissions {
   }
 
   /** Resumes the submissions that were unfinished when this peer last stopped. */
-  begin(step: Step): void {
+  resumeUnfinished(step: Step): void {
     for (const id of this.#submissions.keys()) this.onTimer(id, step);
   }
 
@@ -108,7 +109,7 @@ export class Submissions {
    * receives the notes that users have sent.
    */
   retry(command: RetryCommand, requester: Requester, step: Step): void {
-    const { task, answer, words } = command;
+    const { task, answer, words: freeText } = command;
     const entry = this.#catalogue.get(task);
     if (entry === undefined) {
       return this.#reply(
@@ -117,7 +118,7 @@ export class Submissions {
         step,
       );
     }
-    const question = answer === undefined && words === undefined ? null : this.#findOpenQuestion(entry);
+    const question = answer === undefined && freeText === undefined ? null : this.#findOpenQuestion(entry);
     if (answer !== undefined && question === null) {
       return this.#reply(
         [requester],
@@ -144,36 +145,41 @@ export class Submissions {
    * question.
    */
   #findOpenQuestion({ task: { body }, state: { phase } }: CatalogueEntry): string | null {
-    const [latest] = this.#catalogue.withKey(body.key);
-    const isLatestRound = latest?.task.body.round === body.round && endedWithoutResult(latest.state);
+    const [latestEntry] = this.#catalogue.withKey(body.key);
+    const isLatestRound = latestEntry?.task.body.round === body.round && endedWithoutResult(latestEntry.state);
     const isAwaitingAnswer = isLatestRound && this.#findPreflight(body.key) === undefined;
     const tombstone = this.#catalogue.tombstones.latest(body.key);
     const isSuperseded = (tombstone?.round ?? 0) > body.round || isRoundDone(tombstone, body.round);
     return isAwaitingAnswer && !isSuperseded && phase.name === 'failed' ? (phase.question ?? null) : null;
   }
 
-  /** Returns the running preflight for this key, if any. */
+  /** Returns the running preflight for this task key, if any. */
   #findPreflight(key: TaskKey): Preflight | undefined {
     return [...this.#preflights.values()].find(({ draft }) => draft.key === key);
   }
 
   /**
-   * Submits a draft, or replies with the existing task of its key. An ended task gets a new round only if a user asks
-   * for it (`again`) or the triggering GitHub event is newer than the task's end. The check belongs here because many
-   * peers handle the same event, and the first peer's task may already have ended. A new round starts from scratch
-   * unless `continueWork` is set.
+   * Submits a draft, or replies with the existing task that has the same task key.
+   *
+   * An ended task gets a new round only if `startNewRound` is set, or if the triggering GitHub event is newer than the
+   * task's end. The time comparison prevents reruns when several peers handle the same event. A new round starts from
+   * scratch unless `continueWork` is set.
    */
-  submit(draft: Draft, again: boolean, requester: Requester, step: Step, continueWork = false): void {
-    const latest = this.#catalogue.withKey(draft.key).find((entry) => !isAbandoned(entry, step, this.#config.timing));
+  submit(draft: Draft, startNewRound: boolean, requester: Requester, step: Step, continueWork = false): void {
+    const latestEntry = this.#catalogue
+      .withKey(draft.key)
+      .find((entry) => !isAbandoned(entry, step, this.#config.timing));
     const tombstone = this.#catalogue.tombstones.latest(draft.key);
-    const round = Math.max(latest?.task.body.round ?? 0, tombstone?.round ?? 0);
-    const isLatestCurrent =
-      latest?.task.body.round === round && !(isRoundDone(tombstone, round) && endedWithoutResult(latest.state));
-    if (isLatestCurrent) {
-      const { task, state } = latest;
-      const needsNewRound = isTerminal(state) && (again || isTriggeredAfter(draft, endTimeOf(task.body, state)));
-      if (!needsNewRound) return this.#replyWithExisting(latest, requester, step);
-    } else if (tombstone !== undefined && !again && !isTriggeredAfter(draft, tombstone.endedAt)) {
+    const round = Math.max(latestEntry?.task.body.round ?? 0, tombstone?.round ?? 0);
+    const isLatestEntryCurrent =
+      latestEntry?.task.body.round === round &&
+      !(isRoundDone(tombstone, round) && endedWithoutResult(latestEntry.state));
+    if (isLatestEntryCurrent) {
+      const { task, state } = latestEntry;
+      const needsNewRound =
+        isTerminal(state) && (startNewRound || isTriggeredAfter(draft, endTimeOf(task.body, state)));
+      if (!needsNewRound) return this.#replyWithExisting(latestEntry, requester, step);
+    } else if (tombstone !== undefined && !startNewRound && !isTriggeredAfter(draft, tombstone.endedAt)) {
       return this.#reply([requester], { type: 'existing', task: tombstone.task, ended: true }, step);
     }
     const runningPreflight = this.#findPreflight(draft.key);
@@ -182,15 +188,15 @@ export class Submissions {
       return;
     }
     const { self } = this.#config;
-    if (!this.#catalogue.open.canAdd(self, this.#preflights.size))
+    if (!this.#catalogue.openTasks.canAdd(self, this.#preflights.size))
       return this.#reply([requester], this.#tooManyTasksReply(), step);
-    const savedSession = this.#pulls.sessionFor(draft, step);
-    const work = continueWork ? this.#findEarlierWork(draft.key, round, step) : {};
-    if (continueWork && handoverOf(draft) !== null && work.savedWork === undefined) {
+    const savedSession = this.#pullRequests.sessionFor(draft, step);
+    const continuedWork = continueWork ? this.#findEarlierWork(draft.key, round, step) : {};
+    if (continueWork && handoverOf(draft) !== null && continuedWork.savedWork === undefined) {
       const reason = 'the work that it began with is no longer kept: run `peer submit --here` in your clone again';
       return this.#reply([requester], { type: 'refused', reason }, step);
     }
-    const earlierWork = { ...work, ...(savedSession && { savedSession }) };
+    const earlierWork = { ...continuedWork, ...(savedSession && { savedSession }) };
     this.#startPreflight({ draft, round: round + 1, earlierWork }, requester, step);
   }
 
@@ -199,20 +205,20 @@ export class Submissions {
    * only some may have saved work.
    */
   #findEarlierWork(key: TaskKey, round: number, step: Step): EarlierWork {
-    const failed = this.#catalogue
+    const failedEntries = this.#catalogue
       .withKey(key)
       .filter(({ task, state }) => task.body.round === round && state.phase.name === 'failed')
       .filter(({ task }) => shouldKeepWork(task.id, this.#catalogue, step, this.#config.timing));
-    const [savedWork] = failed.flatMap((entry) => savedWorkOf(entry) ?? []);
-    const [unsavedWork] = failed.flatMap((entry) => unsavedWorkOf(entry) ?? []);
+    const [savedWork] = failedEntries.flatMap((entry) => savedWorkOf(entry) ?? []);
+    const [unsavedWork] = failedEntries.flatMap((entry) => unsavedWorkOf(entry) ?? []);
     return { ...(savedWork && { savedWork }), ...(unsavedWork && { unsavedWork }) };
   }
 
   onPreflightOk(from: PeerId, message: MessageOf<'preflight-ok'>, step: Step): void {
     const preflight = this.#preflights.get(message.nonce);
-    if (preflight === undefined || !preflight.probed.includes(from)) return;
-    preflight.answered.add(from);
-    if (preflight.probed.every((peer) => preflight.answered.has(peer))) this.#createTask(preflight, step);
+    if (preflight === undefined || !preflight.probedPeers.includes(from)) return;
+    preflight.respondingPeers.add(from);
+    if (preflight.probedPeers.every((peer) => preflight.respondingPeers.has(peer))) this.#createTask(preflight, step);
   }
 
   onPreflightTimer(nonce: string, step: Step): void {
@@ -223,9 +229,9 @@ export class Submissions {
   onStored(from: PeerId, task: TaskId, step: Step): void {
     const submission = this.#submissions.get(task);
     if (submission === undefined || !submission.task.body.electorate.includes(from)) return;
-    submission.stored.add(from);
-    if (submission.stored.size < majorityOf(submission.task.body.electorate.length)) return;
-    this.#close(submission, step);
+    submission.confirmedElectors.add(from);
+    if (submission.confirmedElectors.size < majorityOf(submission.task.body.electorate.length)) return;
+    this.#finishSubmission(submission, step);
     const { isSubmittedHere, requesters } = submission;
     this.#reply(
       requesters,
@@ -234,15 +240,19 @@ export class Submissions {
     );
   }
 
-  /** Resends the record to the electors that have not stored it, until a majority has. */
+  /** Resends the task record to the electors that have not stored it, until a majority has. */
   onTimer(task: TaskId, step: Step): void {
     const submission = this.#submissions.get(task);
     if (submission === undefined) return;
-    if (this.#canStopResending(submission, step)) return this.#close(submission, step);
+    if (this.#canStopResending(submission, step)) return this.#finishSubmission(submission, step);
     submission.resendsLeft -= 1;
     if (submission.resendsLeft <= 0 && submission.requesters.length > 0) {
-      const electors = submission.task.body.electorate.length;
-      this.#reply(submission.requesters, { type: 'pending', task, stored: submission.stored.size, electors }, step);
+      const electorCount = submission.task.body.electorate.length;
+      this.#reply(
+        submission.requesters,
+        { type: 'pending', task, stored: submission.confirmedElectors.size, electors: electorCount },
+        step,
+      );
       submission.requesters.length = 0;
       if (!submission.isSubmittedHere) return void this.#submissions.delete(task);
     }
@@ -250,12 +260,12 @@ export class Submissions {
   }
 
   /**
-   * Replies with an existing task. A stamp comes from a leader, which proves that a majority stores the task. Without a
-   * stamp, this peer may hold the only copy, so it replicates the record to a majority before it replies.
+   * Replies with an existing task. If no leader has reported a state yet (`stamp` is null), this peer may hold the only
+   * copy. The peer then replicates the task to a majority of the electors before it replies.
    */
   #replyWithExisting({ task, stamp, state }: CatalogueEntry, requester: Requester, step: Step): void {
-    const pending = this.#submissions.get(task.id);
-    if (pending !== undefined) return void pending.requesters.push(requester);
+    const pendingSubmission = this.#submissions.get(task.id);
+    if (pendingSubmission !== undefined) return void pendingSubmission.requesters.push(requester);
     if (stamp !== null)
       return this.#reply([requester], { type: 'existing', task: task.id, ended: isTerminal(state) }, step);
     const submission = this.#createSubmission(task, false, [requester]);
@@ -264,15 +274,15 @@ export class Submissions {
   }
 
   /**
-   * Whether resending can stop: nobody waits for an answer, and either a majority has stored the task at some time or
-   * the record is too old to be accepted.
+   * Whether resending can stop. No requester may be waiting, and the task must either have had a leader or be too old
+   * for peers to accept.
    */
   #canStopResending({ task, requesters }: Submission, step: Step): boolean {
     const stamp = this.#catalogue.get(task.id)?.stamp;
     return requesters.length === 0 && (stamp !== null || isOld(task, step, this.#config.timing));
   }
 
-  #close({ task, isSubmittedHere }: Submission, step: Step): void {
+  #finishSubmission({ task, isSubmittedHere }: Submission, step: Step): void {
     this.#submissions.delete(task.id);
     if (isSubmittedHere) step.persistLazily({ kind: 'submission', task: task.id, pending: false });
   }
@@ -283,62 +293,61 @@ export class Submissions {
       task,
       isSubmittedHere,
       requesters,
-      stored: new Set(),
-      resendsLeft: Math.ceil(timing.submitMs / timing.resendMs) + 1,
+      confirmedElectors: new Set(),
+      resendsLeft: Math.ceil(timing.submitTimeoutMs / timing.resendIntervalMs) + 1,
     };
   }
 
-  #startPreflight(planned: PlannedRound, requester: Requester, step: Step): void {
+  #startPreflight(plannedRound: PlannedRound, requester: Requester, step: Step): void {
     const nonce = randomHex(this.#config.random);
     const { self } = this.#config;
-    // The first release drops the record of a handover. Peers on that release are recognized by their lack of support
-    // for notes.
-    const canStore = (peer: PeerId): boolean =>
-      handoverOf(planned.draft) === null || this.#membership.allSupportNotes([peer]);
-    const candidates = rankByHash([...this.#membership.neighbours().filter(canStore), self], nonce).slice(
+    // Peers on the first release of issue-mesh discard a task that starts from work handed over by a user. Missing
+    // support for notes identifies those peers.
+    const canStoreTask = (peer: PeerId): boolean =>
+      handoverOf(plannedRound.draft) === null || this.#membership.allSupportNotes([peer]);
+    const candidates = rankByHash([...this.#membership.neighbours().filter(canStoreTask), self], nonce).slice(
       0,
       maxPreflightPeers,
     );
-    const probed = candidates.filter((peer) => peer !== self);
-    const answered = new Set(candidates.filter((peer) => peer === self));
-    const preflight: Preflight = { ...planned, nonce, requesters: [requester], probed, answered };
-    if (probed.length === 0) return this.#createTask(preflight, step);
+    const probedPeers = candidates.filter((peer) => peer !== self);
+    const respondingPeers = new Set(candidates.filter((peer) => peer === self));
+    const preflight: Preflight = { ...plannedRound, nonce, requesters: [requester], probedPeers, respondingPeers };
+    if (probedPeers.length === 0) return this.#createTask(preflight, step);
     this.#preflights.set(nonce, preflight);
-    step.sendAll(probed, { type: 'preflight', nonce });
-    step.setTimer({ type: 'preflight', nonce }, this.#config.timing.preflightMs);
+    step.sendAll(probedPeers, { type: 'preflight', nonce });
+    step.setTimer({ type: 'preflight', nonce }, this.#config.timing.preflightTimeoutMs);
   }
 
   #createTask(preflight: Preflight, step: Step): void {
-    const { draft, round, earlierWork, nonce, requesters, answered } = preflight;
+    const { draft, round, earlierWork, nonce, requesters, respondingPeers } = preflight;
     this.#preflights.delete(nonce);
     const { self, sign } = this.#config;
-    const electorate = moveToFront(self, chooseElectorate([...answered], nonce));
+    const electorate = moveToFront(self, chooseElectorate([...respondingPeers], nonce));
     if (electorate.length === 0) {
       return this.#reply(requesters, { type: 'refused', reason: 'no peer answered: try again' }, step);
     }
     const body = { ...draft, format: 1, round, submitter: self, createdAt: step.wallMs, nonce, electorate } as const;
     const task = signTask({ ...body, ...earlierWork }, sign);
     this.#submissions.set(task.id, this.#createSubmission(task, true, requesters));
-    // A lazy write is enough: the "submitted" reply relies on the electors' disks, and this peer has promised nothing
-    // yet.
+    // A lazy write is enough: the "submitted" reply depends only on the electors having the task on disk.
     step.persistLazily({ kind: 'submission', task: task.id, pending: true });
-    const record = { type: 'task', record: task.signed } as const;
+    const taskMessage = { type: 'task', record: task.signed } as const;
     step.sendAll(
       electorate.filter((peer) => peer !== self),
-      record,
+      taskMessage,
     );
-    step.broadcast(record, electorate);
-    step.setTimer({ type: 'submission', task: task.id }, this.#config.timing.resendMs);
-    this.#news.onLocalSubmit(task, step);
+    step.broadcast(taskMessage, electorate);
+    step.setTimer({ type: 'submission', task: task.id }, this.#config.timing.resendIntervalMs);
+    this.#taskUpdates.onLocalSubmit(task, step);
   }
 
-  #sendRecord({ task, stored, isSubmittedHere }: Submission, step: Step): void {
-    const missing = task.body.electorate.filter((peer) => !stored.has(peer));
+  #sendRecord({ task, confirmedElectors, isSubmittedHere }: Submission, step: Step): void {
+    const unconfirmedElectors = task.body.electorate.filter((peer) => !confirmedElectors.has(peer));
     // Force a durable write: this peer's copy may have been written only lazily so far.
-    if (missing.includes(this.#config.self))
+    if (unconfirmedElectors.includes(this.#config.self))
       step.persist({ kind: 'submission', task: task.id, pending: isSubmittedHere });
-    step.sendAll(missing, { type: 'task', record: task.signed });
-    step.setTimer({ type: 'submission', task: task.id }, this.#config.timing.resendMs);
+    step.sendAll(unconfirmedElectors, { type: 'task', record: task.signed });
+    step.setTimer({ type: 'submission', task: task.id }, this.#config.timing.resendIntervalMs);
   }
 
   /** Sends the client the task that the reply refers to, so that the client can display it. */
@@ -368,8 +377,8 @@ export class Submissions {
 }
 
 /**
- * Moves `first` to the front. The first elector requests the lease, and the submitter can do so in the same frame that
- * carries the record.
+ * Moves `first` to the front of the electorate. The first elector campaigns for leader, so a submitter in that position
+ * can send its ballot together with the task record.
  */
 const moveToFront = (first: PeerId, electorate: readonly PeerId[]): PeerId[] => [
   ...electorate.filter((peer) => peer === first),
@@ -380,6 +389,9 @@ const moveToFront = (first: PeerId, electorate: readonly PeerId[]): PeerId[] => 
 const isTriggeredAfter = ({ source }: Draft, endedAt: WallMs | null): boolean =>
   source.type === 'issue' && source.trigger !== undefined && endedAt !== null && source.trigger.at > endedAt;
 
-/** Whether the pruned task finished this round successfully. A cancelled duplicate can outlive that task. */
+/**
+ * Whether the tombstone shows that `round` finished successfully. The successful task can be pruned while its cancelled
+ * duplicate is still stored.
+ */
 const isRoundDone = (tombstone: Tombstone | undefined, round: number): boolean =>
   tombstone?.round === round && tombstone.end.name === 'done';

@@ -8,7 +8,7 @@ import type { Gossip, Message, MessageOf, SubmitReply } from '../../../protocol/
 import type { Draft, Repository, Sign, Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
-import type { Progress, RankedAnswer, StoryEvent } from '../../../protocol/summary.ts';
+import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type {
   BlobId,
@@ -30,19 +30,19 @@ export type Input =
   | { readonly type: 'message'; readonly from: PeerId; readonly message: ReceivedMessage }
   | { readonly type: 'gossip'; readonly from: PeerId; readonly gossip: ReceivedGossip }
   | { readonly type: 'peer-up'; readonly peer: PeerId; readonly hello: Hello }
-  /** `hasEnded`: the peer's PC is reachable, but its process has exited. */
+  /** The connection to a peer was lost. `hasEnded` is true if the peer's PC is reachable but its process has exited. */
   | { readonly type: 'peer-down'; readonly peer: PeerId; readonly hasEnded: boolean }
   /**
-   * A member sent its hello but shares no protocol version with this peer. This peer may leave the polling of watched
-   * repositories to that member.
+   * A mesh member connected but has no protocol version in common with this peer. That member may take over the polling
+   * of watched repositories.
    */
   | MessageOf<'incompatible-peer'>
   | { readonly type: 'timer'; readonly timer: Timer }
   | { readonly type: 'command'; readonly id: CommandId; readonly command: Command }
   | { readonly type: 'agent'; readonly run: RunId; readonly report: AgentReport }
   /**
-   * Replication progress. `holders` are the target peers that are now known to have the checkpoint. More reports may
-   * follow unless `isLast` is set.
+   * Progress of a `replicate` effect. `holders` are the target peers that are known to have the checkpoint `blob`. More
+   * reports may follow unless `isLast` is set.
    */
   | {
       readonly type: 'replicated';
@@ -51,7 +51,7 @@ export type Input =
       readonly holders: readonly PeerId[];
       readonly isLast: boolean;
     }
-  /** The machine slept or this process was suspended, so every lease and grant must be dropped. */
+  /** The machine slept or this process was suspended for `lostMs`, so every lease and grant must be dropped. */
   | { readonly type: 'woke'; readonly lostMs: number };
 
 /** A message as the core receives it. The driver has already verified and decoded signed task and member records. */
@@ -65,13 +65,14 @@ export type ReceivedGossip = Exclude<Gossip, { type: 'task' }> | { readonly type
 export type InputOf<Type extends Input['type']> = Extract<Input, { type: Type }>;
 
 /**
- * An action for the driver. Effects run in list order.
+ * An action that the core asks its driver to perform. Effects run in list order.
  * - A `persist` must be durable before the next effect begins.
- * - A `lazy` persist is written with the next durable write. A crash may lose it, but sync restores it.
+ * - A `lazy` persist is written with the next durable write. A crash may lose the record, but sync restores it.
  * - A `send` to this peer itself arrives as a message after the preceding effects have run.
  * - Timers are never cancelled. The core ignores a stale timer when it fires.
  */
 export type Effect =
+  /** Forward a user's note to the running agent. */
   | { readonly type: 'persist'; readonly record: DurableRecord; readonly lazy: boolean }
   | { readonly type: 'send'; readonly to: PeerId; readonly message: Message }
   | { readonly type: 'broadcast'; readonly gossip: Gossip }
@@ -81,13 +82,13 @@ export type Effect =
   | { readonly type: 'tell-agent'; readonly run: RunId; readonly note: Note }
   | { readonly type: 'stop-agent'; readonly run: RunId; readonly reason: StopReason }
   /**
-   * Copy the checkpoint to each of these peers, which may include this peer. `replicated` inputs report the progress,
-   * and the final report arrives even if copying failed. Nothing is copied if this peer lacks the checkpoint.
+   * Copy the checkpoint `blob` to the peers in `to`, which may include this peer. Progress arrives as `replicated`
+   * inputs, and the final input arrives even if copying failed. Nothing is copied if this peer lacks the checkpoint.
    */
   | { readonly type: 'replicate'; readonly run: RunId; readonly blob: BlobId; readonly to: readonly PeerId[] }
   /**
-   * Delete the task's local checkpoints, because nobody will continue the task. Keep `except`, which a follow-up may
-   * need.
+   * Delete the task's local checkpoints, because nobody will continue the task. Keep the checkpoint `except`, which a
+   * follow-up task may need.
    */
   | { readonly type: 'forget-checkpoints'; readonly task: TaskId; readonly except: BlobId | null }
   /** Persist the changed member list and mesh key for the next start. The key also takes effect immediately. */
@@ -104,11 +105,12 @@ export interface MeshState {
 }
 
 export type Timer =
+  /** Bids for waiting tasks. A timer with an old `turn` number is stale. */
   | { readonly type: 'tick' }
   | { readonly type: 'advert' }
   | { readonly type: 'status' }
   | { readonly type: 'sync' }
-  /** An elector's turn to try for the lease. A timer with an old `turn` is stale. */
+  /** This elector's turn to campaign for leader. A timer with an old `turn` number is stale. */
   | { readonly type: 'elect'; readonly task: TaskId; readonly turn: number }
   | { readonly type: 'ballot'; readonly task: TaskId; readonly ballot: Ballot }
   | { readonly type: 'renew'; readonly task: TaskId; readonly ballot: Ballot }
@@ -116,7 +118,7 @@ export type Timer =
   | { readonly type: 'work'; readonly run: RunId }
   | { readonly type: 'preflight'; readonly nonce: string }
   | { readonly type: 'submission'; readonly task: TaskId }
-  /** Resends `install` to the new electors that have not answered. */
+  /** Resends the `install` message to the electors of a new generation that have not answered. */
   | { readonly type: 'install'; readonly task: TaskId; readonly generation: GenerationId }
   | { readonly type: 'adopt'; readonly request: string }
   | { readonly type: 'request'; readonly request: string }
@@ -125,11 +127,9 @@ export type Timer =
   | { readonly type: 'drain' };
 
 export type Command =
+  /** Submit a task. `again` asks for a new round if a task with the same key has already ended. */
   | { readonly type: 'submit'; readonly draft: Draft; readonly again: boolean }
-  /**
-   * Start the next round of an ended task. After a failure, the round continues from the saved work. `answer` replies
-   * to the agent's question. `words` is free-form text for the agent.
-   */
+  /** Start the next round of an ended task. After a failure, the round continues from the saved work. */
   | {
       readonly type: 'retry';
       readonly task: TaskId;
@@ -137,19 +137,24 @@ export type Command =
       readonly model?: string;
       readonly budgetUsd?: number;
       readonly timeoutMs?: number;
+      /** The user's reply to the agent's question. */
       readonly answer?: string;
+      /** Free-form text from the user for the agent. */
       readonly words?: string;
     }
   /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }
   | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string }
-  /** A user declares a majority of the electors permanently lost. Starts a new generation on the reachable peers. */
+  /**
+   * Recover a task after a user has declared most of its electors permanently lost. Reachable peers become the new
+   * electors.
+   */
   | { readonly type: 'adopt'; readonly task: TaskId }
   /** Record the cost of a review that a local agent ran for another PC. */
   | { readonly type: 'spend'; readonly usd: number }
   /**
-   * Ask the worker to save and stop, so that a local user can take over. The caller must repeat the command until the
-   * task has ended.
+   * Ask the worker to save its work and stop, so that the user named in `by` can take over. The caller must repeat the
+   * command until the task has ended.
    */
   | { readonly type: 'take'; readonly task: TaskId; readonly by: string }
   /** Accept no new work until `resume` or the time `until`. Running attempts continue. */
@@ -159,11 +164,11 @@ export type Command =
   /** Start work on this repository's issues automatically. Replaces an earlier watch of the same repository. */
   | { readonly type: 'watch'; readonly watch: Watch }
   | { readonly type: 'unwatch'; readonly key: WatchKey }
-  /** Add a PC that has proven its invitation to the mesh. */
+  /** Add a PC to the mesh after its invitation has been verified. */
   | { readonly type: 'admit'; readonly peer: PeerId; readonly name: string }
   /** Remove `peer` from the mesh and rotate the mesh key to `key`. If `peer` is null, only rotate the key. */
   | { readonly type: 'remove-member'; readonly peer: PeerId | null; readonly key: Uint8Array }
-  /** Report which watched repositories this PC can read. */
+  /** Report which watched repositories this PC is able to poll. */
   | { readonly type: 'polls'; readonly keys: readonly WatchKey[] }
   /** Record how a user resolved an ended task. */
   | { readonly type: 'resolve'; readonly task: TaskId; readonly resolution: Resolution }
@@ -175,9 +180,10 @@ export type Command =
   | { readonly type: 'drain' };
 
 export type Reply =
+  /** A peer cannot remove itself from the mesh. */
   | SubmitReply
   | { readonly type: 'cancelled' }
-  /** Too late: the result is already being published. */
+  /** The cancel or note came too late: the result is already being published. */
   | { readonly type: 'publishing' }
   | { readonly type: 'ended' }
   | { readonly type: 'unknown-task' }
@@ -196,7 +202,10 @@ export type Reply =
   | { readonly type: 'unwatched' }
   | { readonly type: 'not-watched' }
   | { readonly type: 'admitted' }
-  /** `outdated`: PCs on the first release, which are also locked out until they are updated. */
+  /**
+   * `outdated` lists the PCs on the first release of issue-mesh. The removal also locks those PCs out until they are
+   * updated.
+   */
   | { readonly type: 'member-removed'; readonly outdated: readonly PeerId[] }
   | { readonly type: 'unknown-member' }
   | { readonly type: 'is-self' }
@@ -207,26 +216,33 @@ export type Reply =
   | { readonly type: 'drained' };
 
 export type PeerEvent =
+  /** An event was added to the task's history. */
   | { readonly type: 'peer-up'; readonly peer: PeerId; readonly name: string }
   | { readonly type: 'peer-down'; readonly peer: PeerId; readonly name: string }
-  /** This peer changed its name because the peer in `because` already had that name. */
+  /**
+   * This peer changed its name to `name` after a name clash. `because` is the id of the peer that already had the old
+   * name.
+   */
   | { readonly type: 'renamed'; readonly name: string; readonly because: PeerId }
   | { readonly type: 'member-added'; readonly peer: PeerId; readonly name: string }
   | { readonly type: 'member-removed'; readonly peer: PeerId; readonly name: string; readonly by: string }
   /** The task's user-visible state changed. */
   | { readonly type: 'task'; readonly task: TaskId }
-  | { readonly type: 'story'; readonly task: TaskId; readonly story: StoryEvent }
+  | { readonly type: 'story'; readonly task: TaskId; readonly story: TaskHistoryEvent }
   | {
+      /** This peer won or gave up a task's leadership. `sealed` means that it moved the task to new electors. */
       readonly type: 'lease';
       readonly task: TaskId;
       readonly change: 'won' | 'lost' | 'released' | 'sealed';
       readonly ballot: Ballot;
     }
-  /** This peer is an elector of a new generation. */
+  /** This peer has joined a new generation (set of electors) of the task. */
   | { readonly type: 'generation'; readonly task: TaskId; readonly generation: Generation }
-  /** The task had forked: one generation had two successors. `generation` is the losing successor. */
+  /** A fork was detected: the task had moved to two different sets of electors. `generation` is the set that lost. */
   | { readonly type: 'fork-met'; readonly task: TaskId; readonly generation: Generation }
-  /** An old record that never reached a majority of its electors was deleted. No peer would accept it now. */
+  /**
+   * A task was deleted because it never reached a majority of its electors and is now too old for any peer to accept.
+   */
   | { readonly type: 'never-begun'; readonly task: TaskId; readonly key: TaskKey; readonly title: string }
   /** The watches or their pollers changed. */
   | { readonly type: 'watches' }
@@ -235,6 +251,7 @@ export type PeerEvent =
       readonly type: 'attempt-ended';
       readonly task: TaskId;
       readonly attempt: number;
+      /** The type of the attempt's outcome, or the reason why the attempt was stopped. */
       readonly how: string;
       /** The agent's question to the user, if any. */
       readonly question?: string;
@@ -251,6 +268,7 @@ export interface Agent {
 /** The core's configuration. It is fixed when the peer starts. */
 export interface CoreConfig {
   readonly self: PeerId;
+  /** The number of times this peer has started. */
   readonly incarnation: number;
   readonly role: 'peer' | 'client';
   readonly name: string;
@@ -258,7 +276,7 @@ export interface CoreConfig {
   readonly version: string;
   readonly specialties: readonly string[];
   readonly capacity: number;
-  /** Whether this peer works only on tasks that a local command requested since it started. */
+  /** Whether this peer works only on tasks that local commands have requested since the peer started. */
   readonly onlyAsked?: boolean;
   /** The agent that runs tasks here. If none is available, `fixes` tells the user how to set one up. */
   readonly executor:
@@ -270,14 +288,14 @@ export interface CoreConfig {
       })
     | { readonly fixes: readonly string[] };
   /**
-   * The daily limits on the cost of agents, in USD. The limit for this peer is strict. The limit for the mesh relies on
-   * what other peers report.
+   * Daily limits on the cost of agents, in USD. `dailyUsd` applies to this peer and is strict. `meshDailyUsd` applies
+   * to the whole mesh and relies on what other peers report.
    */
   readonly budgets: { readonly dailyUsd: number | null; readonly meshDailyUsd: number | null };
   /** The name of the sandbox that confines agents here, or null if there is none. */
   readonly sandbox?: string | null;
   readonly timing: Timing;
-  /** How many ended tasks to keep in full. The default is in `Limits`. */
+  /** Number of ended tasks to keep before older ones are pruned. Defaults to `Limits.endedTasks`. */
   readonly endedKept?: number;
   /** Maximum number of open tasks per submitting PC. Defaults to `Limits.openTasks`. Tests lower it. */
   readonly openTasks?: number | undefined;
@@ -285,13 +303,14 @@ export interface CoreConfig {
   readonly sign: Sign;
   /** Returns a number from 0 up to, but not including, 1. Seeded when runs must be reproducible. */
   readonly random: () => number;
+  /** Returns whether this PC can access the repository, and whether it already has a clone. */
   readonly aptitude: (repository: Repository) => RepositoryFitness;
   /**
-   * The last persisted mesh key and member list. Absent in the simulator's first run, which has no members and the
-   * original key.
+   * The last persisted mesh key and member list. Absent when a simulated peer first starts: the peer then uses the
+   * original key and has no members.
    */
   readonly mesh?: { readonly key: MeshKey; readonly members: readonly Member[] } | undefined;
-  /** Set only for a client: a voucher signed with the identity of its PC. */
+  /** Set only for a client. The voucher is signed with the identity key of the client's PC. */
   readonly voucher?: Voucher | undefined;
   /** Returns why this PC currently cannot work on GitHub tasks, or null if it can. */
   readonly noGitHub?: (() => Cause | null) | undefined;
@@ -307,16 +326,17 @@ export interface PeerView {
   readonly spentTodayUsd: number | null;
 }
 
-/** The offset of another peer's clock from the local clock. */
+/** The offset of a peer's clock from the local clock. */
 export interface PeerClock {
   readonly name: string;
+  /** Whether this entry describes the local PC. */
   readonly isHere: boolean;
   readonly aheadMs: number;
 }
 
 /**
- * A member for display. `by` and `at` say who added or removed the peer, and when. Both are null if there is no such
- * record: an open mesh requires only the key.
+ * A current or removed member, for display. `by` and `at` say who added or removed the peer, and when. Both are null
+ * for a peer that joined with the mesh key alone.
  */
 export interface MemberView {
   readonly peer: PeerId;
@@ -326,7 +346,7 @@ export interface MemberView {
   readonly at: WallMs | null;
 }
 
-/** A peer whose connection ended without a goodbye. */
+/** A peer that disconnected without announcing its shutdown. */
 export interface LostPeerView {
   readonly peer: PeerId;
   readonly name: string;
@@ -348,20 +368,25 @@ export interface WatchView {
   readonly poller: { readonly peer: PeerId; readonly name: string } | null;
   /** Whether this peer is the poller. */
   readonly isOurs: boolean;
-  /** Polling is left to a peer on a newer release that shares no protocol version with this peer. */
+  /** Set if the poller is a peer with an incompatible protocol version, to which this peer has left the repository. */
   readonly isLeft?: true;
 }
 
-/** Why a task waits: too few electors are reachable, or no peer can do it. */
+/**
+ * Why a task is stalled: too few electors are reachable, or every peer has declined it. `unreachable` and `electors`
+ * are counts.
+ */
 export type Stall =
   | { readonly type: 'unreachable'; readonly unreachable: number; readonly electors: number }
   | { readonly type: 'declined'; readonly declined: readonly DeclineGroup[] };
 
 /** The saved work of a failed task. */
 export interface RetainedWork {
-  /** Whether only publishing is left. */
+  /** Whether the work is complete and only needs publishing. */
   readonly finished: boolean;
+  /** When the copies of the work expire. */
   readonly until: WallMs;
+  /** The peers that should hold a copy. */
   readonly peers: TaskView['electors'];
 }
 
@@ -373,16 +398,17 @@ export interface TaskView {
   readonly generation: Generation;
   readonly electors: readonly { readonly peer: PeerId; readonly name: string; readonly reachable: boolean }[];
   readonly stalled: Stall | null;
-  /** A cancel requested here waits for a majority of the electors. */
+  /** Whether a cancel requested on this peer is waiting for a majority of the electors. */
   readonly cancelPending: boolean;
   /** The work that a retry would continue from. Null if the task has not failed or saved nothing. */
   readonly keptWork: RetainedWork | null;
-  /** Each peer's answer to the last call for bids. */
+  /** Each peer's bid or decline from the last call for bids. */
   readonly answers: readonly RankedAnswer[];
   readonly progress: Progress | null;
   /** The state of the task's pull request. Null if there is none, or if no peer has reported it. */
   readonly pull: PullRequestStatus | null;
   /** How a user resolved the task after it ended. */
   readonly resolution: Resolution | null;
-  readonly story: readonly StoryEvent[];
+  /** The task's event history, for display. */
+  readonly story: readonly TaskHistoryEvent[];
 }

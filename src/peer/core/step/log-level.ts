@@ -4,8 +4,8 @@ import type { PeerEvent } from './io.ts';
 export function logLevelOf(event: PeerEvent, startedAtMs: number): 'debug' | 'info' | 'warn' {
   switch (event.type) {
     case 'story':
-      // Events from before this peer started are resent by other peers and would be duplicates in the log. Leader
-      // changes matter only for debugging.
+      // A `story` event is an entry of a task's history. Other peers resend entries from before this peer started,
+      // which would be duplicates in the log. Leader changes matter only for debugging.
       return event.story.at >= startedAtMs && event.story.event !== 'leader' ? 'info' : 'debug';
     case 'lease':
     case 'generation':

@@ -12,19 +12,22 @@ interface PeerLookup {
   directRecipients(type: Gossip['type']): readonly PeerId[] | null;
 }
 
-/** The context of one core step. Holds a single clock reading for the whole step and collects the effects in order. */
+/**
+ * The context for processing one input of the core. Holds a single clock reading and collects the resulting effects in
+ * order.
+ */
 export class Step {
   readonly now: Now;
   readonly #effects: Effect[] = [];
   readonly #peers: PeerLookup | null;
 
-  /** For tasks created before this time, this peer may have deleted even the tombstone. */
-  readonly forgottenBefore: number;
+  /** Tasks created before this time may have left no trace on this peer, because old tombstones are evicted. */
+  readonly tombstoneHorizon: number;
 
-  constructor(now: Now, peers: PeerLookup | null = null, forgottenBefore = 0) {
+  constructor(now: Now, peers: PeerLookup | null = null, tombstoneHorizon = 0) {
     this.now = now;
     this.#peers = peers;
-    this.forgottenBefore = forgottenBefore;
+    this.tombstoneHorizon = tombstoneHorizon;
   }
 
   get effects(): readonly Effect[] {
@@ -40,7 +43,7 @@ export class Step {
   }
 
   /** Returns the current time on another peer's clock. Falls back to the local clock if the offset is unknown. */
-  wallMsAt(peer: PeerId): number {
+  wallMsOfPeer(peer: PeerId): number {
     return this.wallMs + (this.#peers?.clockAheadMs(peer, this.now) ?? 0);
   }
 
@@ -62,15 +65,15 @@ export class Step {
   }
 
   /**
-   * Sends to all other peers. Prefers direct messages, which cost a tenth of a signed gossip hop. Direct sends skip the
-   * peers in `alreadySent`.
+   * Sends a message to all other peers. Prefers direct messages, which cost a tenth as much as one hop of signed
+   * gossip. Direct messages skip the peers in `alreadySent`.
    */
   broadcast(gossip: Gossip, alreadySent: readonly PeerId[] = []): void {
-    const audience = this.#peers?.directRecipients(gossip.type) ?? null;
-    if (audience === null) this.#effects.push({ type: 'broadcast', gossip });
+    const recipients = this.#peers?.directRecipients(gossip.type) ?? null;
+    if (recipients === null) this.#effects.push({ type: 'broadcast', gossip });
     else
       this.sendAll(
-        audience.filter((peer) => !alreadySent.includes(peer)),
+        recipients.filter((peer) => !alreadySent.includes(peer)),
         gossip,
       );
   }
@@ -83,8 +86,8 @@ export class Step {
     this.#effects.push({ type: 'start-agent', job });
   }
 
-  publish(run: RunId, step: PublishStep, validMs: number): void {
-    this.#effects.push({ type: 'publish', run, step, validMs });
+  publish(run: RunId, publishStep: PublishStep, validMs: number): void {
+    this.#effects.push({ type: 'publish', run, step: publishStep, validMs });
   }
 
   sendNoteToAgent(run: RunId, note: Note): void {

@@ -4,30 +4,37 @@ import type { DaySpend } from '../../../protocol/mesh/hello.ts';
 import type { SignedRecord } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
-import type { RankedAnswer, StoryEvent } from '../../../protocol/summary.ts';
+import type { RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { GenerationId, PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { WatchEntry, WatchKey } from '../../../protocol/watch.ts';
 
 /**
- * An elector's durable state for one generation of a task. Rules A1, A2, A4 and M3 of docs/protocol.md need it after a
- * restart.
+ * An elector's durable voting state for one generation (set of electors) of a task. Rules A1, A2, A4 and M3 of
+ * docs/protocol.md need this state after a restart.
  */
 export interface StoredRegister {
-  /** The value that the register was installed with, which names its generation. Null for the first generation. */
+  /**
+   * The task state that this generation started with. `initial.generation` identifies the generation. Null for the
+   * first generation.
+   */
   readonly initial: TaskState | null;
+  /** The highest ballot that this elector has promised. */
   readonly promised: Ballot | null;
   readonly accepted: { readonly version: Version; readonly valueVersion: Version; readonly value: TaskState } | null;
 }
 
-/** The latest known state of a task, and its version. Every peer stores this, not only the electors. */
-export interface StoredKnowledge {
+/** The latest known state of a task, and its version. Every peer stores this record, not only the electors. */
+export interface StoredTaskState {
   readonly version: Version;
   readonly state: TaskState;
+  /** When this record was written. */
   readonly heardAt: WallMs;
-  readonly story: readonly StoryEvent[];
+  /** The task's event history, for display. */
+  readonly story: readonly TaskHistoryEvent[];
+  /** Each peer's bid or decline from the last call for bids. */
   readonly answers: readonly RankedAnswer[];
-  /** Older releases ignore this field, so a downgrade is safe. */
+  /** How a user resolved the ended task. Older releases ignore this field, so a downgrade is safe. */
   readonly resolution?: Resolution | undefined;
 }
 
@@ -37,7 +44,10 @@ export interface StoredQuota {
   readonly why: Cause;
 }
 
-/** A peer that this peer has connected to. The first release did not store `version` and `heardAt`. */
+/**
+ * A peer that this peer has connected to. `version` and `heardAt` are missing in records written by the first release
+ * of issue-mesh.
+ */
 export interface StoredPeer {
   readonly peer: PeerId;
   readonly name: string;
@@ -49,17 +59,18 @@ export interface StoredPeer {
 
 /** A record in the store, identified by kind and key. A later write replaces the earlier record. */
 export type DurableRecord =
+  /** The latest known state of a task. */
   | { readonly kind: 'task'; readonly task: TaskId; readonly record: SignedRecord }
   | { readonly kind: 'register'; readonly task: TaskId; readonly register: StoredRegister }
-  | { readonly kind: 'knowledge'; readonly task: TaskId; readonly knowledge: StoredKnowledge }
-  /** `pending`: a majority of the electors has not yet stored this submission. */
+  | { readonly kind: 'knowledge'; readonly task: TaskId; readonly knowledge: StoredTaskState }
+  /** `pending` is true until a majority of the electors has stored the submitted task. */
   | { readonly kind: 'submission'; readonly task: TaskId; readonly pending: boolean }
   | ({ readonly kind: 'peer' } & StoredPeer)
   | { readonly kind: 'forget-peer'; readonly peer: PeerId }
   /** The cost of local agents on one day. A cost of 0 deletes the day's record. */
   | ({ readonly kind: 'spend' } & DaySpend)
   | { readonly kind: 'quota'; readonly executor: string; readonly quota: StoredQuota | null }
-  /** Removes everything stored about a task, including the registers of these generations. */
+  /** Deletes everything stored about a task, including its registers for the listed `generations`. */
   | { readonly kind: 'forget'; readonly task: TaskId; readonly generations: readonly GenerationId[] }
   | { readonly kind: 'tombstone'; readonly tombstone: Tombstone }
   | { readonly kind: 'forget-tombstone'; readonly task: TaskId }
@@ -70,7 +81,8 @@ export type DurableRecord =
 export interface StoredState {
   readonly tasks: readonly { readonly task: TaskId; readonly record: SignedRecord }[];
   readonly registers: readonly { readonly task: TaskId; readonly register: StoredRegister }[];
-  readonly knowledge: readonly { readonly task: TaskId; readonly knowledge: StoredKnowledge }[];
+  /** The latest known state of each task. */
+  readonly knowledge: readonly { readonly task: TaskId; readonly knowledge: StoredTaskState }[];
   readonly submissions: readonly TaskId[];
   readonly peers: readonly StoredPeer[];
   readonly spend: readonly DaySpend[];

@@ -5,7 +5,7 @@ import type { Timing } from '../../../protocol/timing.ts';
 import type { Step } from '../step/step.ts';
 
 type Now = Pick<Step, 'wallMs'>;
-type Clocks = Pick<Step, 'wallMs' | 'wallMsAt' | 'forgottenBefore'>;
+type Clocks = Pick<Step, 'wallMs' | 'wallMsOfPeer' | 'tombstoneHorizon'>;
 
 interface TaskWithState {
   readonly task: Task;
@@ -13,24 +13,26 @@ interface TaskWithState {
 }
 
 /**
- * Whether the task is so old that it may have ended and been pruned, tombstone included. Its record alone must not
- * restart it, so peers neither send the record to peers that lack it nor accept it. The task must also be old by the
- * clock of its submitter, which set the date. Otherwise a PC whose clock is ahead would refuse even new tasks.
+ * Whether the task is so old that it may have ended and even its tombstone may be gone. Peers neither send nor accept
+ * such a task as new, because that could run it again.
+ *
+ * The task must be old by both the local clock and the submitter's clock. Otherwise a PC whose clock is ahead would
+ * refuse even new tasks.
  */
-export function isOld({ body }: Task, step: Clocks, { keepFinishedMs }: Timing): boolean {
-  const ageMs = Math.min(step.wallMs, step.wallMsAt(body.submitter)) - body.createdAt;
-  return ageMs >= keepFinishedMs || ageMs > step.wallMs - step.forgottenBefore;
+export function isOld({ body }: Task, step: Clocks, { endedTaskRetentionMs }: Timing): boolean {
+  const ageMs = Math.min(step.wallMs, step.wallMsOfPeer(body.submitter)) - body.createdAt;
+  return ageMs >= endedTaskRetentionMs || ageMs > step.wallMs - step.tombstoneHorizon;
 }
 
 /** Whether the task ended long enough ago to be pruned. The leader sets the end time, so all peers agree. */
-export function isPrunable({ task, state }: TaskWithState, { wallMs }: Now, { keepFinishedMs }: Timing): boolean {
+export function isPrunable({ task, state }: TaskWithState, { wallMs }: Now, { endedTaskRetentionMs }: Timing): boolean {
   const endedAt = endTimeOf(task.body, state);
-  return endedAt !== null && wallMs - endedAt >= keepFinishedMs;
+  return endedAt !== null && wallMs - endedAt >= endedTaskRetentionMs;
 }
 
 /**
- * Whether the task is old and never had a leader, as far as this peer knows. Peers that lack its record now reject it,
- * so it must not block other tasks.
+ * Whether the task is old and never had a leader (`stamp` is null). An abandoned task must not block other tasks,
+ * because peers that do not have it yet reject it.
  */
 export const isAbandoned = (
   { task, stamp }: { readonly task: Task; readonly stamp: Stamp | null },

@@ -4,14 +4,14 @@ import { handoverOf, type Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import { initialState, isTerminal, ProgressRank, type TaskState } from '../../../protocol/state.ts';
 import {
-  compareMaybeStamps,
+  compareNullableStamps,
   initialVersion,
   type Progress,
   type RankedAnswer,
   type Stamp,
-  type StoryEvent,
   type Summary,
   stampOf,
+  type TaskHistoryEvent,
 } from '../../../protocol/summary.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { tombstoneOf } from '../../../protocol/tombstone.ts';
@@ -27,38 +27,45 @@ import { Tombstones } from './tombstones.ts';
 /** What this peer knows about one task from its leader's summaries. Elector state and leases are stored elsewhere. */
 export interface CatalogueEntry {
   readonly task: Task;
-  /** The stamp of `state`. Null until the first summary arrives. */
+  /** Orders `state` relative to other states of the task. Null until the first summary arrives. */
   readonly stamp: Stamp | null;
   readonly state: TaskState;
   readonly leader: PeerId | null;
+  /** Why the peers declined the task, or null if the task is not stalled. */
   readonly stalled: Summary['stalled'];
+  /** Each peer's bid or decline from the last call for bids. */
   readonly answers: readonly RankedAnswer[];
-  readonly story: readonly StoryEvent[];
+  /** The task's event history, for display. */
+  readonly story: readonly TaskHistoryEvent[];
   readonly progress: Progress | null;
-  /** The persisted resolution. `Resolutions` may have a newer value. */
+  /** How a user resolved the ended task, as last persisted. The `Resolutions` class may hold a newer value. */
   readonly resolution: Resolution | null;
 }
 
 /** A task's id and the stamp of its state. The stamp is null if only the record is known. */
 export type TaskStamp = Pick<CatalogueEntry, 'stamp'> & { readonly task: TaskId };
 
-const maxStoryEvents = 200;
+const maxHistoryEvents = 200;
 
 /**
  * All tasks that this peer knows, each with its newest known committed state.
  *
- * If two tasks have the same key (submitted during a network partition), one must end as a duplicate of the other. The
- * task that *ever* got further wins (open < assigned < publishing < done), then the smaller (created, id). This rank
- * never decreases, so two leaders with stale information cannot cancel both tasks.
+ * If two tasks have the same task key (submitted during a network partition), one must end as a duplicate of the other.
+ * The winner is the task that has reached the later phase at any time (open < assigned < publishing < done). Ties go to
+ * the older task, then the smaller id. The furthest phase never decreases, so two leaders with stale information cannot
+ * cancel both tasks.
  */
 export class Catalogue {
   readonly tombstones: Tombstones;
-  readonly open: OpenTasks;
+  readonly openTasks: OpenTasks;
   readonly #membership: Pick<Membership, 'downgradeForOldPeers'>;
   readonly #entries = new Map<TaskId, CatalogueEntry>();
   readonly #byKey = new Map<string, TaskId[]>();
-  /** Index of the tasks in phase `open`, so that searching for work stays fast as ended tasks accumulate. */
-  readonly #waiting = new Set<TaskId>();
+  /**
+   * The tasks that wait for a worker (phase `open`). This index keeps the search for work fast as ended tasks
+   * accumulate.
+   */
+  readonly #waitingTaskIds = new Set<TaskId>();
   #revision = 0;
 
   constructor(
@@ -68,32 +75,32 @@ export class Catalogue {
     maxOpenTasks?: number,
   ) {
     this.#membership = membership;
-    this.open = new OpenTasks(maxOpenTasks);
+    this.openTasks = new OpenTasks(maxOpenTasks);
     this.tombstones = new Tombstones(stored);
     for (const task of tasks) this.#insert(task);
     for (const { task, knowledge } of stored.knowledge) {
       const entry = this.#entries.get(task);
       if (entry === undefined) continue;
       const { version, state, story, answers, resolution = null } = knowledge;
-      const restored = { ...entry, stamp: stampOf(state, version), state, story, answers, resolution };
-      this.#entries.set(task, restored);
-      this.#indexPhase(restored);
+      const restoredEntry = { ...entry, stamp: stampOf(state, version), state, story, answers, resolution };
+      this.#entries.set(task, restoredEntry);
+      this.#indexPhase(restoredEntry);
     }
-    // A register of a later generation also carries newer state. Peers that still use an earlier generation must
-    // receive it.
+    // After a task has moved to new electors, their register may hold a newer state than the one restored above.
+    // Restore that state too, so that it reaches peers that missed the move.
     for (const { task, register } of stored.registers) {
       const entry = this.#entries.get(task);
       const state = register.initial;
       if (entry === undefined || state === null || state.generation === null) continue;
       const stamp = stampOf(state, initialVersion(state.generation));
-      if (compareMaybeStamps(stamp, entry.stamp) <= 0) continue;
-      const restored = { ...entry, stamp, state };
-      this.#entries.set(task, restored);
-      this.#indexPhase(restored);
+      if (compareNullableStamps(stamp, entry.stamp) <= 0) continue;
+      const restoredEntry = { ...entry, stamp, state };
+      this.#entries.set(task, restoredEntry);
+      this.#indexPhase(restoredEntry);
     }
   }
 
-  /** Increases with every change that sync compares. */
+  /** A counter that increases whenever a task or a tombstone changes in a way that matters to sync. */
   get revision(): number {
     return this.#revision + this.tombstones.revision;
   }
@@ -109,13 +116,13 @@ export class Catalogue {
     );
   }
 
-  get hasWaiting(): boolean {
-    return this.#waiting.size > 0;
+  get hasWaitingTasks(): boolean {
+    return this.#waitingTaskIds.size > 0;
   }
 
-  /** Returns the tasks in phase `open`, unsorted. */
-  waiting(): readonly CatalogueEntry[] {
-    return [...this.#waiting].flatMap((id) => this.#entries.get(id) ?? []);
+  /** Returns the tasks that wait for a worker, unsorted. */
+  waitingTasks(): readonly CatalogueEntry[] {
+    return [...this.#waitingTaskIds].flatMap((id) => this.#entries.get(id) ?? []);
   }
 
   /** The electors of the task's latest known generation. */
@@ -152,9 +159,9 @@ export class Catalogue {
    * Returns the (task, stamp) pairs that sync compares, sorted by id. A pruned task keeps its last stamp, so that
    * pruning does not look like a change.
    */
-  listStamps(withPruned: boolean): readonly TaskStamp[] {
+  listStamps(includePruned: boolean): readonly TaskStamp[] {
     const unpruned = [...this.#entries.values()].map(({ task, stamp }): TaskStamp => ({ task: task.id, stamp }));
-    const pruned = withPruned ? this.tombstones.all().filter(({ task }) => !this.#entries.has(task)) : [];
+    const pruned = includePruned ? this.tombstones.all().filter(({ task }) => !this.#entries.has(task)) : [];
     return [...unpruned, ...pruned].sort((a, b) => compareStrings(a.task, b.task));
   }
 
@@ -162,10 +169,10 @@ export class Catalogue {
   add(task: Task, step: Step): boolean {
     if (this.#entries.has(task.id)) return false;
     this.#insert(task);
-    // A lazy write is safe even for an elector: its register is written durably, which flushes this record too.
+    // A lazy write is safe even for an elector: the durable write of its register flushes this record too.
     step.persistLazily({ kind: 'task', task: task.id, record: task.signed });
-    // Earlier rounds are now displayed as retried, so emit an event for them too.
-    for (const round of this.withKey(task.body.key)) step.emit({ type: 'task', task: round.task.id });
+    // Emit an event for earlier rounds too, because they are now displayed as retried.
+    for (const entry of this.withKey(task.body.key)) step.emit({ type: 'task', task: entry.task.id });
     return true;
   }
 
@@ -173,32 +180,33 @@ export class Catalogue {
   applySummary(summary: Summary, step: Step): boolean {
     const entry = this.#entries.get(summary.task);
     if (entry === undefined) return false;
-    const order = compareMaybeStamps(stampOf(summary.state, summary.version), entry.stamp);
+    const stampComparison = compareNullableStamps(stampOf(summary.state, summary.version), entry.stamp);
     const newEvents = summary.story.filter(
-      (event) => !entry.story.some((existing) => isSameStoryEvent(existing, event)),
+      (event) => !entry.story.some((existing) => isSameHistoryEvent(existing, event)),
     );
-    if (order < 0 && newEvents.length === 0) return false;
-    const story = [...entry.story, ...newEvents].sort((a, b) => a.at - b.at).slice(-maxStoryEvents);
-    const next: CatalogueEntry = order < 0 ? { ...entry, story } : this.#withSummary(entry, summary, story);
-    this.#entries.set(summary.task, next);
-    this.#indexPhase(next);
+    if (stampComparison < 0 && newEvents.length === 0) return false;
+    const story = [...entry.story, ...newEvents].sort((a, b) => a.at - b.at).slice(-maxHistoryEvents);
+    const updatedEntry: CatalogueEntry =
+      stampComparison < 0 ? { ...entry, story } : this.#withSummary(entry, summary, story);
+    this.#entries.set(summary.task, updatedEntry);
+    this.#indexPhase(updatedEntry);
     this.#revision += 1;
-    const hasMoved = summary.state.generation?.id !== entry.state.generation?.id;
-    if (order > 0 && (hasMoved || isTerminal(next.state)))
-      step.persistLazily(toKnowledgeRecord(next, summary.version, step));
-    if (order > 0) this.#updateCheckpoints(entry, next, step);
+    const hasNewElectors = summary.state.generation?.id !== entry.state.generation?.id;
+    if (stampComparison > 0 && (hasNewElectors || isTerminal(updatedEntry.state)))
+      step.persistLazily(toTaskStateRecord(updatedEntry, summary.version, step));
+    if (stampComparison > 0) this.#updateCheckpoints(entry, updatedEntry, step);
     for (const event of newEvents) step.emit({ type: 'story', task: summary.task, story: event });
     step.emit({ type: 'task', task: summary.task });
-    return order > 0;
+    return stampComparison > 0;
   }
 
-  /** Sets a task's resolution. The write is durable, because no other peer may have a copy. */
+  /** Sets a task's resolution. The write is durable, because this peer may hold the only copy. */
   setResolution(id: TaskId, resolution: Resolution | null, step: Step): void {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.stamp === null) return;
-    const next = { ...entry, resolution };
-    this.#entries.set(id, next);
-    step.persist(toKnowledgeRecord(next, entry.stamp.version, step));
+    const updatedEntry = { ...entry, resolution };
+    this.#entries.set(id, updatedEntry);
+    step.persist(toTaskStateRecord(updatedEntry, entry.stamp.version, step));
     step.emit({ type: 'task', task: id });
   }
 
@@ -210,7 +218,7 @@ export class Catalogue {
     step.emit({ type: 'task', task: id });
   }
 
-  /** Returns the summary to send to other peers: the newest known state and the latest story events. */
+  /** Returns the summary to send to other peers: the newest known state and the latest history events. */
   summaryOf(id: TaskId): Summary | null {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.stamp === null) return null;
@@ -222,22 +230,24 @@ export class Catalogue {
       leader,
       stalled,
       answers: [...answers],
-      story: story.slice(-Limits.storyEventsPerSummary),
+      story: story.slice(-Limits.historyEventsPerSummary),
     };
   }
 
-  /** Returns the task with the same key that takes precedence over `id`, or null if there is none. */
+  /**
+   * Returns the task that makes `id` a duplicate, or null. The winner has the same key and round, and takes precedence.
+   */
   findWinnerOver(id: TaskId, step: Step, timing: Timing): TaskId | null {
     const entry = this.#entries.get(id);
     if (entry === undefined) return null;
     const { key, round } = entry.task.body;
     const prunedWinner = this.tombstones.findDoneTask(key, round);
     if (prunedWinner !== null && entry.state.furthest < ProgressRank.done) return prunedWinner;
-    const [best] = this.#entriesWithKey(key)
+    const [bestRival] = this.#entriesWithKey(key)
       .filter(({ task, state }) => task.id !== id && task.body.round === round && !endedWithoutResult(state))
       .filter((rival) => !isAbandoned(rival, step, timing))
       .sort(byPrecedence);
-    return best !== undefined && byPrecedence(best, entry) < 0 ? best.task.id : null;
+    return bestRival !== undefined && byPrecedence(bestRival, entry) < 0 ? bestRival.task.id : null;
   }
 
   /** Returns every task with this key, newest round first, and by precedence within a round. */
@@ -258,8 +268,8 @@ export class Catalogue {
     const remainingIds = this.#entriesWithKey(key).map(({ task }) => task.id);
     if (remainingIds.length > 0) this.#byKey.set(key, remainingIds);
     else this.#byKey.delete(key);
-    this.#waiting.delete(id);
-    this.open.setOpen(entry.task, false);
+    this.#waitingTaskIds.delete(id);
+    this.openTasks.setOpen(entry.task, false);
     this.#revision += 1;
     step.persistLazily({ kind: 'forget', task: id, generations });
   }
@@ -284,16 +294,16 @@ export class Catalogue {
   }
 
   #indexPhase({ task, state }: CatalogueEntry): void {
-    if (state.phase.name === 'open') this.#waiting.add(task.id);
-    else this.#waiting.delete(task.id);
-    this.open.setOpen(task, !isTerminal(state));
+    if (state.phase.name === 'open') this.#waitingTaskIds.add(task.id);
+    else this.#waitingTaskIds.delete(task.id);
+    this.openTasks.setOpen(task, !isTerminal(state));
   }
 
   #entriesWithKey(key: string): CatalogueEntry[] {
     return (this.#byKey.get(key) ?? []).flatMap((id) => this.#entries.get(id) ?? []);
   }
 
-  #withSummary(entry: CatalogueEntry, summary: Summary, story: readonly StoryEvent[]): CatalogueEntry {
+  #withSummary(entry: CatalogueEntry, summary: Summary, story: readonly TaskHistoryEvent[]): CatalogueEntry {
     const { version, state, leader, stalled } = summary;
     const answers = summary.answers.length > 0 ? summary.answers : entry.answers;
     const progress = state.attemptsStarted > entry.state.attemptsStarted ? null : entry.progress;
@@ -305,19 +315,20 @@ export class Catalogue {
    * checkpoints of an ended task. Checkpoints that a retry or a follow-up may need are left for `Pruning` to delete
    * later.
    */
-  #updateCheckpoints(before: CatalogueEntry, { task, state }: CatalogueEntry, step: Step): void {
+  #updateCheckpoints(previousEntry: CatalogueEntry, { task, state }: CatalogueEntry, step: Step): void {
     if (state.phase.name === 'failed') return;
     const { checkpoint } = state;
-    const retained = hasPublishedSession(state) ? checkpoint : null;
-    if (isTerminal(state)) return step.deleteCheckpoints(task.id, retained?.blob);
-    const previousElectors = generationOf(task, before.state).electorate;
-    const added = generationOf(task, state).electorate.filter((peer) => !previousElectors.includes(peer));
-    const saved = checkpoint ?? handoverOf(task.body);
-    if (saved !== null && added.length > 0) step.replicate(runIdOf(task.id, saved.attempt), saved.blob, added);
+    const checkpointToKeep = hasResumableSession(state) ? checkpoint : null;
+    if (isTerminal(state)) return step.deleteCheckpoints(task.id, checkpointToKeep?.blob);
+    const previousElectors = generationOf(task, previousEntry.state).electorate;
+    const addedElectors = generationOf(task, state).electorate.filter((peer) => !previousElectors.includes(peer));
+    const latestCheckpoint = checkpoint ?? handoverOf(task.body);
+    if (latestCheckpoint !== null && addedElectors.length > 0)
+      step.replicate(runIdOf(task.id, latestCheckpoint.attempt), latestCheckpoint.blob, addedElectors);
   }
 }
 
-const toKnowledgeRecord = (
+const toTaskStateRecord = (
   { task, state, story, answers, resolution }: CatalogueEntry,
   version: Version,
   step: Step,
@@ -332,13 +343,16 @@ const byPrecedence = (a: CatalogueEntry, b: CatalogueEntry): number =>
   a.task.body.createdAt - b.task.body.createdAt ||
   compareStrings(a.task.id, b.task.id);
 
-/** Whether the task failed or was cancelled. It then does not block other tasks with its key. */
+/** Whether the task failed or was cancelled. Such a task does not block other tasks with the same key. */
 export const endedWithoutResult = ({ phase }: TaskState): boolean =>
   phase.name === 'cancelled' || phase.name === 'failed';
 
-const isSameStoryEvent = (a: StoryEvent, b: StoryEvent): boolean =>
+const isSameHistoryEvent = (a: TaskHistoryEvent, b: TaskHistoryEvent): boolean =>
   a.at === b.at && a.by === b.by && a.event === b.event && a.detail === b.detail;
 
-/** Whether a follow-up on the task's pull request could continue the agent's session. */
-export const hasPublishedSession = ({ phase, checkpoint }: TaskState): boolean =>
+/**
+ * Whether the task opened a pull request and saved its agent session, so that a follow-up task could continue the
+ * session.
+ */
+export const hasResumableSession = ({ phase, checkpoint }: TaskState): boolean =>
   phase.name === 'done' && phase.result.pullRequest !== null && (checkpoint?.session ?? null) !== null;

@@ -7,8 +7,8 @@ import type { TaskId } from '../../../protocol/values/ids.ts';
 export interface Digest {
   readonly root: string;
   readonly buckets: readonly string[];
-  /** The text behind each bucket hash. Cached, so that unchanged buckets are not hashed again. */
-  readonly contents: readonly string[];
+  /** The hashed text of each bucket. Cached, so that unchanged buckets are not hashed again. */
+  readonly bucketTexts: readonly string[];
 }
 
 export const bucketCount = 256;
@@ -21,14 +21,14 @@ export function digestOf(
   stamps: readonly { readonly task: TaskId; readonly stamp: Stamp | null }[],
   previous?: Digest,
 ): Digest {
-  const contents: string[] = Array.from({ length: bucketCount }, () => '');
+  const bucketTexts: string[] = Array.from({ length: bucketCount }, () => '');
   for (const { task, stamp } of stamps)
-    contents[bucketOf(task)] += `${task}:${stamp === null ? '' : describeStamp(stamp)}\n`;
-  const buckets = contents.map((text, bucket) => {
-    const cached = previous?.contents[bucket] === text ? previous.buckets[bucket] : undefined;
+    bucketTexts[bucketOf(task)] += `${task}:${stamp === null ? '' : describeStamp(stamp)}\n`;
+  const buckets = bucketTexts.map((text, bucket) => {
+    const cached = previous?.bucketTexts[bucket] === text ? previous.buckets[bucket] : undefined;
     return cached ?? (text === '' ? '' : hash(text).slice(0, 16));
   });
-  return { root: hash(buckets.join(',')), buckets, contents };
+  return { root: hash(buckets.join(',')), buckets, bucketTexts };
 }
 
 const hash = (text: string): string => bytesToHex(sha256(utf8ToBytes(text)));

@@ -17,10 +17,10 @@ export class OpenTasks {
   }
 
   setOpen({ id, body: { submitter } }: Task, isOpen: boolean): void {
-    const open = this.#bySubmitter.get(submitter) ?? new Set();
-    if (isOpen) open.add(id);
-    else open.delete(id);
-    if (open.size > 0) this.#bySubmitter.set(submitter, open);
+    const openTaskIds = this.#bySubmitter.get(submitter) ?? new Set();
+    if (isOpen) openTaskIds.add(id);
+    else openTaskIds.delete(id);
+    if (openTaskIds.size > 0) this.#bySubmitter.set(submitter, openTaskIds);
     else this.#bySubmitter.delete(submitter);
   }
 
@@ -29,7 +29,7 @@ export class OpenTasks {
     return this.#countOf(submitter) + pendingCount < this.#maxOpen;
   }
 
-  /** Whether other peers refuse another task of this submitter. */
+  /** Whether the submitter has reached twice the limit. Peers then refuse its new tasks. */
   isOverLimit(submitter: PeerId): boolean {
     return this.#countOf(submitter) >= 2 * this.#maxOpen;
   }

@@ -5,12 +5,12 @@ import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Step } from '../step/step.ts';
-import { type Catalogue, type CatalogueEntry, hasPublishedSession } from './catalogue.ts';
-import { fateOf, roundOf } from './rounds.ts';
+import { type Catalogue, type CatalogueEntry, hasResumableSession } from './catalogue.ts';
+import { retentionStatusOf, roundOf } from './rounds.ts';
 
 /**
- * Returns the work that the next attempt continues from: the task's own checkpoint, else the previous round's, else the
- * work that a user handed over.
+ * Returns the work that the next attempt continues from. Prefers the task's own checkpoint, then the previous round's
+ * checkpoint, then the work that a user handed over.
  */
 export function savedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'state'>): SavedWork | null {
   const { checkpoint, attempts } = state;
@@ -27,8 +27,8 @@ function handedOverWork({ task, state }: Pick<CatalogueEntry, 'task' | 'state'>)
 }
 
 /**
- * Returns the work that the last failed attempt left in its folder because it could not be saved completely. Returns
- * null if a later attempt saved a checkpoint, or if only publishing remains.
+ * Returns the location of work that a failed attempt could not checkpoint and left in its workspace. Returns null if a
+ * later attempt saved a checkpoint, or if only publishing remains.
  */
 export function unsavedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'state'>): UnsavedWork | null {
   if (savedWorkOf({ task, state })?.checkpoint.finished) return null;
@@ -41,27 +41,28 @@ export function unsavedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'st
 }
 
 /**
- * Whether copies of the task's saved work may still exist. In all other states they are deleted as soon as the task
- * ends.
+ * Whether copies of the task's saved work may still exist: the task is open, has failed, or has an agent session that a
+ * follow-up can resume. The copies of any other task are deleted when it ends.
  */
 export const mayHaveSavedWork = (state: TaskState): boolean =>
-  !isTerminal(state) || state.phase.name === 'failed' || hasPublishedSession(state);
+  !isTerminal(state) || state.phase.name === 'failed' || hasResumableSession(state);
 
 /** Returns the time when the copies of an ended task's saved work expire. */
 export const workExpiryOf = (
   { state }: Pick<CatalogueEntry, 'state'>,
-  { keepWorkMs }: Pick<Timing, 'keepWorkMs'>,
-): WallMs => wallMs((state.attempts.at(-1)?.endedAt ?? 0) + keepWorkMs);
+  { savedWorkRetentionMs }: Pick<Timing, 'savedWorkRetentionMs'>,
+): WallMs => wallMs((state.attempts.at(-1)?.endedAt ?? 0) + savedWorkRetentionMs);
 
 /**
- * Whether a peer should keep its copies of the task's saved work. It keeps them while any round of the key is open, and
- * for `keepWorkMs` after the last round failed. Once the key has a result or is cancelled, they are no longer needed.
+ * Whether a peer should keep its copies of the task's saved work. The copies are kept while the task or a retry of it
+ * is open, and for `savedWorkRetentionMs` after the last failure. They are not needed once the task or a retry is done or
+ * cancelled.
  */
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);
   if (entry === undefined) return false;
-  const keyEntries = catalogue.withKey(entry.task.body.key);
-  const rounds = keyEntries.map(({ task, state }) => roundOf(task, state));
-  if (fateOf(roundOf(entry.task, entry.state), rounds) === 'settled') return false;
-  return keyEntries.some((other) => !isTerminal(other.state) || step.wallMs < workExpiryOf(other, timing));
+  const entriesWithSameKey = catalogue.withKey(entry.task.body.key);
+  const rounds = entriesWithSameKey.map(({ task, state }) => roundOf(task, state));
+  if (retentionStatusOf(roundOf(entry.task, entry.state), rounds) === 'settled') return false;
+  return entriesWithSameKey.some((other) => !isTerminal(other.state) || step.wallMs < workExpiryOf(other, timing));
 }

@@ -7,16 +7,18 @@ interface EndedTask {
 }
 
 /**
- * Returns the ended tasks to prune because there are too many. Keeps the newest `keepCount` tasks, plus up to
- * `Limits.endedTasks` older tasks that can still be continued.
+ * Returns the ended tasks that exceed the retention limit and should be pruned. Keeps the newest `keepCount` tasks,
+ * plus up to `Limits.endedTasks` older tasks that can still be continued.
  */
 export function findSurplusTasks<Task extends EndedTask>(
-  ended: readonly Task[],
+  endedTasks: readonly Task[],
   keepCount: number,
   isContinuable: (task: Task) => boolean,
 ): readonly Task[] {
-  if (ended.length <= keepCount) return [];
-  const older = ended.toSorted((a, b) => b.endedAt - a.endedAt || compareStrings(a.id, b.id)).slice(keepCount);
-  const retained = new Set(older.filter(isContinuable).slice(0, Limits.endedTasks));
-  return older.filter((task) => !retained.has(task));
+  if (endedTasks.length <= keepCount) return [];
+  const olderTasks = endedTasks
+    .toSorted((a, b) => b.endedAt - a.endedAt || compareStrings(a.id, b.id))
+    .slice(keepCount);
+  const retainedTasks = new Set(olderTasks.filter(isContinuable).slice(0, Limits.endedTasks));
+  return olderTasks.filter((task) => !retainedTasks.has(task));
 }

@@ -1,6 +1,6 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { isTerminal } from '../../../protocol/state.ts';
-import { compareMaybeStamps, type Stamp } from '../../../protocol/summary.ts';
+import { compareNullableStamps, type Stamp } from '../../../protocol/summary.ts';
 import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Members } from '../mesh/members.ts';
@@ -12,7 +12,7 @@ import { isOld } from './age.ts';
 import type { Catalogue, TaskStamp } from './catalogue.ts';
 import { bucketCount, bucketOf, type Digest, digestOf } from './digest.ts';
 
-/** Maximum size of one batch. A link with too much queued data is closed as too slow. */
+/** Maximum size of one batch of tasks. A larger batch could overfill the send queue, which closes the link. */
 const batchLimit = { bytes: 4 * 1024 * 1024, tasks: 500 } as const;
 /** The tasks known here and their digest, at one revision of the catalogue. */
 interface Inventory {
@@ -24,12 +24,12 @@ interface Inventory {
 /**
  * Anti-entropy sync: repairs what gossip lost and what a late joiner missed. Two peers compare a root hash. If it
  * differs, they compare the hashes of 256 buckets of tasks, and then the (task, stamp) pairs in the buckets that
- * differ. Each peer then sends what the other lacks.
+ * differ. A stamp is the version of a task's state. Each peer then sends what the other lacks.
  *
  *   A ─root→ B ─buckets→ A ─entries→ B ─records, and the entries where B is behind→ A ─records→ B
  *
- * Two peers also compare tombstones, so it makes no difference if only one of them has pruned a task. With a client,
- * pruned tasks are left out.
+ * Tombstones are compared like tasks, so a task that only one peer has pruned is not a difference. Sync with a client
+ * omits pruned tasks.
  *
  * If the data exceeds one batch, the remaining buckets are compared again afterwards. Each batch leaves fewer buckets,
  * so sync terminates even if two peers never agree.
@@ -51,7 +51,7 @@ export class Sync {
     this.#members = members;
   }
 
-  /** On a new link, the peer with the smaller id starts. A client always starts. */
+  /** Starts a sync on a new link if this peer has the smaller id or is a client. */
   onUp(peer: PeerId, step: Step): void {
     if (this.#config.role === 'client' || this.#config.self < peer) this.#startSync(peer, step);
   }
@@ -67,7 +67,7 @@ export class Sync {
     const { digest } = this.#inventoryFor(from);
     if (message.root !== digest.root) step.send(from, { type: 'sync-buckets', buckets: [...digest.buckets] });
     this.#watches.onRoot(from, message.watches, step);
-    this.#members.onRoot(from, message.members, step);
+    this.#members.onSyncRoot(from, message.members, step);
   }
 
   onBuckets(from: PeerId, message: MessageOf<'sync-buckets'>, step: Step): void {
@@ -94,8 +94,8 @@ export class Sync {
   }
 
   /**
-   * Whether the remote peer lacks this task or has an older state. For an old task it needs only the tombstone, because
-   * it would reject the record.
+   * Whether the remote peer lacks this task or has an older state. A missing old task is needed only if its tombstone
+   * can be sent, because the remote peer would reject the task record.
    */
   #isNeededBy(
     peer: PeerId,
@@ -104,7 +104,7 @@ export class Sync {
     step: Step,
   ): boolean {
     const remoteStamp = remoteStamps.get(task);
-    if (remoteStamp !== undefined) return compareMaybeStamps(stamp, remoteStamp) > 0;
+    if (remoteStamp !== undefined) return compareNullableStamps(stamp, remoteStamp) > 0;
     const entry = this.#catalogue.get(task);
     if (entry === undefined || !isOld(entry.task, step, this.#config.timing)) return true;
     return isTerminal(entry.state) && this.#membership.areBothPeers(peer);
@@ -113,32 +113,32 @@ export class Sync {
   /** Sends whole buckets until the batch is full. Returns the last bucket that was sent completely. */
   #sendBatch(
     to: PeerId,
-    needed: readonly TaskStamp[],
+    neededStamps: readonly TaskStamp[],
     remoteStamps: ReadonlyMap<TaskId, Stamp | null>,
     step: Step,
   ): number {
     let bytes = 0;
-    let tasks = 0;
+    let taskCount = 0;
     let bucket = 0;
-    for (const { task } of needed) {
+    for (const { task } of neededStamps) {
       const isNewBucket = bucketOf(task) > bucket;
-      if (isNewBucket && (bytes >= batchLimit.bytes || tasks >= batchLimit.tasks)) return bucket;
+      if (isNewBucket && (bytes >= batchLimit.bytes || taskCount >= batchLimit.tasks)) return bucket;
       bucket = bucketOf(task);
-      tasks += 1;
+      taskCount += 1;
       bytes += this.#sendTask(to, task, remoteStamps.has(task), step);
     }
     return bucketCount - 1;
   }
 
   /** Sends everything known about the task. Returns the size of the record in bytes, or 0 if it was not sent. */
-  #sendTask(to: PeerId, task: TaskId, isKnown: boolean, step: Step): number {
+  #sendTask(to: PeerId, task: TaskId, remoteHasTask: boolean, step: Step): number {
     const entry = this.#catalogue.get(task);
-    const needsTombstone = entry === undefined || (!isKnown && isOld(entry.task, step, this.#config.timing));
+    const needsTombstone = entry === undefined || (!remoteHasTask && isOld(entry.task, step, this.#config.timing));
     if (needsTombstone) {
       this.#catalogue.sendTombstone(to, task, step);
       return 0;
     }
-    const record = isKnown ? undefined : entry.task.signed;
+    const record = remoteHasTask ? undefined : entry.task.signed;
     if (record !== undefined) step.send(to, { type: 'task', record });
     const summary = this.#catalogue.summaryOf(task);
     if (summary !== null) step.send(to, { type: 'summary', summary });
@@ -150,25 +150,26 @@ export class Sync {
     step.send(peer, { type: 'sync-root', root, watches: this.#watches.digest, members: this.#members.digest });
   }
 
-  #sendEntries(to: PeerId, buckets: readonly number[], reply: boolean, step: Step): void {
+  #sendEntries(to: PeerId, buckets: readonly number[], wantsReply: boolean, step: Step): void {
     const bucketSet = new Set(buckets);
     const stamps = this.#inventoryFor(to).stamps.filter(({ task }) => bucketSet.has(bucketOf(task)));
-    // The list is sorted by id, and therefore by bucket. Omit any bucket that the limit truncates. Otherwise the remote
-    // peer would treat the truncated tasks as missing.
-    const firstOmitted = stamps[Limits.syncEntries]?.task;
-    const isComplete = (bucket: number): boolean => firstOmitted === undefined || bucket < bucketOf(firstOmitted);
+    // `Limits.syncEntries` may cut the sorted list in the middle of a bucket. Send only complete buckets, because the
+    // remote peer treats unlisted tasks of a bucket as missing.
+    const firstOmittedTask = stamps[Limits.syncEntries]?.task;
+    const isComplete = (bucket: number): boolean =>
+      firstOmittedTask === undefined || bucket < bucketOf(firstOmittedTask);
     const entries = stamps.filter(({ task }) => isComplete(bucketOf(task))).map(({ task, stamp }) => ({ task, stamp }));
-    step.send(to, { type: 'sync-entries', buckets: buckets.filter(isComplete), entries, reply });
+    step.send(to, { type: 'sync-entries', buckets: buckets.filter(isComplete), entries, reply: wantsReply });
   }
 
   #inventoryFor(peer: PeerId): Inventory {
-    const withPruned = this.#membership.areBothPeers(peer);
+    const includePruned = this.#membership.areBothPeers(peer);
     const { revision } = this.#catalogue;
-    const cached = this.#inventories.get(withPruned);
+    const cached = this.#inventories.get(includePruned);
     if (cached?.revision === revision) return cached;
-    const listed = this.#catalogue.listStamps(withPruned);
-    const inventory: Inventory = { revision, stamps: listed, digest: digestOf(listed, cached?.digest) };
-    this.#inventories.set(withPruned, inventory);
+    const stamps = this.#catalogue.listStamps(includePruned);
+    const inventory: Inventory = { revision, stamps: stamps, digest: digestOf(stamps, cached?.digest) };
+    this.#inventories.set(includePruned, inventory);
     return inventory;
   }
 }
@@ -182,6 +183,6 @@ function isBehind(
   const stampByTask = new Map(localStamps.map(({ task, stamp }) => [task, stamp]));
   return entries.some(({ task, stamp }) => {
     const localStamp = stampByTask.get(task);
-    return bucketOf(task) <= lastBucket && (localStamp === undefined || compareMaybeStamps(localStamp, stamp) < 0);
+    return bucketOf(task) <= lastBucket && (localStamp === undefined || compareNullableStamps(localStamp, stamp) < 0);
   });
 }

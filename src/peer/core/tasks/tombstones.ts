@@ -6,12 +6,12 @@ import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
 
-/** Size of the peer id intern table. It exceeds the size of any expected mesh. */
+/** Maximum size of the intern table for peer ids. The limit exceeds the size of any expected mesh. */
 const maxInternedPeers = 100;
 
 /**
- * Holds the newest tombstones, up to `Limits.tombstones`. All peers use the same order, so synced peers keep the same
- * set.
+ * Stores the tombstones of pruned tasks, up to `Limits.tombstones`. All peers evict the oldest tombstones in the same
+ * order, so synced peers keep the same set.
  */
 export class Tombstones {
   readonly #byTask = new Map<TaskId, Tombstone>();
@@ -31,7 +31,7 @@ export class Tombstones {
   }
 
   /** Tombstones of tasks created before this time may have been evicted. */
-  get forgottenBefore(): number {
+  get evictionHorizon(): number {
     return this.#isFull() ? this.#findOldest().createdAt : 0;
   }
 
@@ -49,13 +49,13 @@ export class Tombstones {
     return (this.#byKey.get(key) ?? []).flatMap((task) => this.#byTask.get(task) ?? []);
   }
 
-  /** Returns the tombstone of the key's last round. The newest stamp breaks ties. */
+  /** Returns the tombstone of the highest round with this task key. The newest stamp breaks ties. */
   latest(key: string): Tombstone | undefined {
-    const [best] = this.withKey(key).sort((a, b) => b.round - a.round || compareStamps(b.stamp, a.stamp));
-    return best;
+    const [latestTombstone] = this.withKey(key).sort((a, b) => b.round - a.round || compareStamps(b.stamp, a.stamp));
+    return latestTombstone;
   }
 
-  /** Returns the pruned task that completed this round of the key, or null. */
+  /** Returns the pruned task with this task key and round that finished successfully, or null. */
   findDoneTask(key: string, round: number): TaskId | null {
     return (
       this.withKey(key).find((tombstone) => tombstone.round === round && tombstone.end.name === 'done')?.task ?? null
@@ -68,7 +68,10 @@ export class Tombstones {
     if (tombstone !== undefined) step.send(to, { type: 'tombstone', tombstone });
   }
 
-  /** Stores a tombstone. Returns false if it is stale, or too old for a full store. */
+  /**
+   * Stores a tombstone. Returns false if an equal or newer one exists, or if the store is full and holds only younger
+   * tombstones.
+   */
   add(tombstone: Tombstone, step: Step): boolean {
     const existing = this.#byTask.get(tombstone.task);
     if (existing !== undefined && compareStamps(tombstone.stamp, existing.stamp) <= 0) return false;
@@ -93,14 +96,14 @@ export class Tombstones {
     const { task, key } = tombstone;
     const isOldest = this.#oldest !== null && compareTombstones(tombstone, this.#oldest) <= 0;
     if (isOldest) this.#oldest = tombstone;
-    this.#byTask.set(task, this.#compact(tombstone));
+    this.#byTask.set(task, this.#withInternedIds(tombstone));
     const otherIds = (this.#byKey.get(key) ?? []).filter((id) => id !== task);
     // Use `concat`: an array built with spread reserves 16 spare slots, which cost a tenth of a tombstone's memory.
     this.#byKey.set(key, otherIds.concat(task));
     this.#revision += 1;
   }
 
-  #compact(tombstone: Tombstone): Tombstone {
+  #withInternedIds(tombstone: Tombstone): Tombstone {
     const { submitter, stamp } = tombstone;
     const { version } = stamp;
     const ballot = { ...version.ballot, peer: this.#intern(version.ballot.peer) };

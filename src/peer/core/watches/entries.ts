@@ -10,18 +10,18 @@ import { type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/wa
 export type WatchEntries = ReadonlyMap<WatchKey, WatchEntry>;
 
 /**
- * Orders edits so that the later edit wins. The content hash breaks a tie, which requires one peer to have used an edit
- * count twice: a damaged disk or a hostile member.
+ * Orders edits so that the later edit wins. The content hash breaks ties. A tie occurs only if a peer reuses an edit
+ * number, because its disk is damaged or it is hostile.
  */
 const compareEntries = (a: WatchEntry, b: WatchEntry): number =>
   compareEdits(a.edit, b.edit) || compareStrings(hashOf(a), hashOf(b));
 
 /** Merges the newer entries of `incoming`. Returns the same map object if nothing is newer. */
 export function mergeWatchEntries(current: WatchEntries, incoming: readonly WatchEntry[]): WatchEntries {
-  const newer = incoming.filter((entry) => isConsistent(entry) && isNewer(entry, current.get(entry.key)));
-  if (newer.length === 0) return current;
+  const newerEntries = incoming.filter((entry) => isConsistent(entry) && isNewer(entry, current.get(entry.key)));
+  if (newerEntries.length === 0) return current;
   const entries = new Map(current);
-  for (const entry of newer) if (isNewer(entry, entries.get(entry.key))) entries.set(entry.key, entry);
+  for (const entry of newerEntries) if (isNewer(entry, entries.get(entry.key))) entries.set(entry.key, entry);
   return new Map(
     [...newestEntries(entries, true), ...newestEntries(entries, false)].map((entry) => [entry.key, entry]),
   );
@@ -34,8 +34,8 @@ const isNewer = (entry: WatchEntry, existing: WatchEntry | undefined): boolean =
   existing === undefined || compareEntries(entry, existing) > 0;
 
 /**
- * Returns the most recently edited watches (or removals, if `isWatched` is false), up to the limit. All peers select
- * the same entries. Removals are evicted too, so a PC that was offline during 200 removals can resurrect a removed
+ * Returns the `Limits.watches` most recently edited watches, or removals if `isWatched` is false. All peers select the
+ * same entries. Because old removals are evicted, a PC that was offline during 200 removals can bring back a removed
  * watch.
  */
 const newestEntries = (entries: WatchEntries, isWatched: boolean): readonly WatchEntry[] =>

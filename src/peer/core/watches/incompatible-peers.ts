@@ -4,11 +4,12 @@ import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Step } from '../step/step.ts';
 
+/** The message that describes an incompatible peer: its id, its name and the repositories that it can poll. */
 type Introduction = MessageOf<'incompatible-peer'>;
 
 interface IncompatiblePeer {
   readonly introduction: Introduction;
-  readonly polls: ReadonlySet<string>;
+  readonly pollableIds: ReadonlySet<string>;
   /** True if the peer contacted this peer directly. False if another peer relayed the introduction. */
   readonly isDirect: boolean;
   readonly firstSeenAt: MonoMs;
@@ -18,9 +19,11 @@ interface IncompatiblePeer {
 const maxTrackedPeers = 100;
 
 /**
- * Tracks members that share no protocol version with this peer. The two halves of such a mesh cannot see each other's
- * tasks, so both would work on each labelled issue. To prevent that, the older half stops polling the repositories that
- * the newer half can read. The first release lacks this logic, so newer releases yield to it instead.
+ * Tracks members that have no protocol version in common with this peer. Such a mesh is split into two halves that
+ * cannot see each other's tasks, so both halves would work on each labelled issue. To prevent that, the older half
+ * stops polling the repositories that the newer half can read.
+ *
+ * Exception: the first release of issue-mesh never stops polling, so in that case the newer half stops.
  */
 export class IncompatiblePeers {
   readonly #timing: Timing;
@@ -36,19 +39,22 @@ export class IncompatiblePeers {
     return this.#peers.size;
   }
 
-  /** Records a direct introduction and relays it to the neighbours, which may be unable to reach that peer. */
-  onGreeting(introduction: Introduction, step: Step): void {
+  /**
+   * Records an incompatible peer that contacted this peer directly. Relays the introduction to the neighbours, which
+   * may be unable to reach the incompatible peer.
+   */
+  onDirectIntroduction(introduction: Introduction, step: Step): void {
     this.#record(introduction, true, step.monoMs);
     step.sendAll(this.#membership.neighbours(), introduction);
   }
 
-  onRelayed(introduction: Introduction, step: Step): void {
+  onRelayedIntroduction(introduction: Introduction, step: Step): void {
     // Ignore a relay about a directly known peer. Otherwise two peers could keep refreshing each other's entry for a
     // peer that is gone.
     if (this.#peers.get(introduction.peer)?.isDirect !== true) this.#record(introduction, false, step.monoMs);
   }
 
-  /** Resends the direct introductions to a newly linked peer, which loses them when it restarts. */
+  /** Sends the direct introductions to a newly connected peer, which may have lost them in a restart. */
   onPeerUp(peer: PeerId, step: Step): void {
     this.#peers.delete(peer);
     for (const { introduction, isDirect } of this.#peers.values()) if (isDirect) step.send(peer, introduction);
@@ -58,23 +64,25 @@ export class IncompatiblePeers {
     const { peer, polls } = introduction;
     const firstSeenAt = this.#peers.get(peer)?.firstSeenAt ?? now;
     this.#peers.delete(peer);
-    this.#peers.set(peer, { introduction, polls: new Set(polls), isDirect, firstSeenAt, lastSeenAt: now });
+    this.#peers.set(peer, { introduction, pollableIds: new Set(polls), isDirect, firstSeenAt, lastSeenAt: now });
     for (const oldest of [...this.#peers.keys()].slice(0, -maxTrackedPeers)) this.#peers.delete(oldest);
   }
 
   prune(now: MonoMs): void {
     for (const [peer, { lastSeenAt }] of this.#peers)
-      if (now - lastSeenAt >= this.#timing.incompatibleGoneMs) this.#peers.delete(peer);
+      if (now - lastSeenAt >= this.#timing.incompatiblePeerTimeoutMs) this.#peers.delete(peer);
   }
 
   /**
-   * Returns the incompatible peer that polls the repository instead of this half of the mesh, or null. `id` comes from
-   * `pollIdOf`.
+   * Returns the incompatible peer that polls a repository instead of this half of the mesh, or null. `pollId` is the
+   * short hash that identifies the repository.
    */
-  readerOf(id: string, now: MonoMs): PeerId | null {
-    // A peer that has just started does not know yet what it can read, so assume that it reads everything.
-    const isNew = ({ firstSeenAt }: IncompatiblePeer): boolean => now - firstSeenAt < this.#timing.incompatibleSettleMs;
-    for (const [peer, tracked] of this.#peers) if (tracked.polls.has(id) || isNew(tracked)) return peer;
+  pollerOf(pollId: string, now: MonoMs): PeerId | null {
+    // A peer that has just started does not know yet which repositories it can read, so assume that it polls all of
+    // them.
+    const isNew = ({ firstSeenAt }: IncompatiblePeer): boolean =>
+      now - firstSeenAt < this.#timing.incompatiblePeerStartupMs;
+    for (const [peer, tracked] of this.#peers) if (tracked.pollableIds.has(pollId) || isNew(tracked)) return peer;
     return null;
   }
 

@@ -9,38 +9,41 @@ import type { WatchEntries } from './entries.ts';
 import type { IncompatiblePeers } from './incompatible-peers.ts';
 import type { Watches } from './watches.ts';
 
-/** The inputs that determine which peer polls. They are compared by identity to detect changes. */
+/** The inputs that determine which peer polls each repository. Each field is compared by identity to detect changes. */
 interface PollerInputs {
   readonly entries: WatchEntries;
-  readonly readable: ReadonlySet<WatchKey>;
-  readonly readers: readonly PollerCandidate[];
+  readonly readableKeys: ReadonlySet<WatchKey>;
+  readonly candidates: readonly PollerCandidate[];
   readonly isLeaving: boolean;
-  /** The incompatible peer that polls each repository, joined into one string for comparison. */
-  readonly left: string;
+  /** The ids of the incompatible peers that poll each repository, joined into one string for comparison. */
+  readonly incompatiblePollerIds: string;
 }
 
-const noReaders: readonly PollerCandidate[] = [];
+const noCandidates: readonly PollerCandidate[] = [];
 const noKeys: ReadonlySet<WatchKey> = new Set();
 
 /**
  * Chooses the poller of each watched repository by rendezvous hashing among the live peers that advertise read access.
- * Peers with the same adverts choose the same poller. Briefly there may be two pollers or none. That is harmless,
- * because submitting a known key returns the existing task. `IncompatiblePeers` take precedence over all other peers.
+ * Peers with the same information choose the same poller. A peer with an incompatible protocol version takes precedence
+ * over all other peers.
+ *
+ * A repository may briefly have two pollers or none. Two pollers are harmless, because submitting the same issue twice
+ * returns the existing task.
  */
 export class Pollers {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
   readonly #watches: Watches;
   readonly #incompatible: IncompatiblePeers;
-  #readable = noKeys;
+  #readableKeys = noKeys;
   /**
-   * When this peer last started or woke up. It may have missed tasks before then, so it waits `pollAfterMs` before it
-   * polls.
+   * When this peer last started or woke up. The peer may have missed tasks while it was down, so it waits `initialPollDelayMs`
+   * before it polls.
    */
   #resumedAt: MonoMs | null = null;
   #inputs: PollerInputs;
-  /** Poll ids for this peer's advert: the watched repositories that it can read and that no incompatible peer polls. */
-  #polls: readonly string[] = [];
+  /** Short hashes of the watched repositories that this peer can read and that no incompatible peer polls. */
+  #advertisedPollIds: readonly string[] = [];
   #pollers: ReadonlyMap<WatchKey, PeerId> = new Map();
 
   constructor(
@@ -58,13 +61,13 @@ export class Pollers {
     this.#inputs = this.#currentInputs(now);
   }
 
-  get polls(): readonly string[] {
-    return this.#polls;
+  get advertisedPollIds(): readonly string[] {
+    return this.#advertisedPollIds;
   }
 
   /** Replaces the set of watched repositories that this PC can read. */
   setReadable(keys: readonly WatchKey[]): void {
-    this.#readable = new Set(keys);
+    this.#readableKeys = new Set(keys);
   }
 
   /**
@@ -88,10 +91,10 @@ export class Pollers {
       pollers.size !== this.#pollers.size ||
       [...pollers].some(([key, peer]) => this.#pollers.get(key) !== peer);
     this.#pollers = pollers;
-    this.#polls = [...inputs.readable]
+    this.#advertisedPollIds = [...inputs.readableKeys]
       .filter((key) => this.#watches.get(key) !== null)
       .map(pollIdOf)
-      .filter((id) => this.#incompatible.readerOf(id, step.monoMs) === null)
+      .filter((id) => this.#incompatible.pollerOf(id, step.monoMs) === null)
       .sort();
     if (isChanged) step.emit({ type: 'watches' });
   }
@@ -107,15 +110,18 @@ export class Pollers {
     });
   }
 
-  #choosePollers({ readable, readers, isLeaving }: PollerInputs, now: MonoMs): ReadonlyMap<WatchKey, PeerId> {
+  #choosePollers({ readableKeys, candidates, isLeaving }: PollerInputs, now: MonoMs): ReadonlyMap<WatchKey, PeerId> {
     const { self } = this.#config;
     return new Map(
       this.#watches.all().flatMap(({ key }) => {
-        const id = pollIdOf(key);
-        const incompatiblePoller = this.#incompatible.readerOf(id, now);
+        const pollId = pollIdOf(key);
+        const incompatiblePoller = this.#incompatible.pollerOf(pollId, now);
         if (incompatiblePoller !== null) return [[key, incompatiblePoller] as const];
-        const remoteReaders = readers.flatMap(({ peer, polls }) => (polls.has(id) ? [peer] : []));
-        const [poller] = rankByHash(readable.has(key) && !isLeaving ? [self, ...remoteReaders] : remoteReaders, key);
+        const remoteCandidates = candidates.flatMap(({ peer, polls }) => (polls.has(pollId) ? [peer] : []));
+        const [poller] = rankByHash(
+          readableKeys.has(key) && !isLeaving ? [self, ...remoteCandidates] : remoteCandidates,
+          key,
+        );
         return poller === undefined ? [] : [[key, poller] as const];
       }),
     );
@@ -125,18 +131,18 @@ export class Pollers {
     const joinIncompatiblePollers = (): string =>
       this.#watches
         .all()
-        .map(({ key }) => this.#incompatible.readerOf(pollIdOf(key), now))
+        .map(({ key }) => this.#incompatible.pollerOf(pollIdOf(key), now))
         .join();
     return {
       entries: this.#watches.entries,
-      readable: this.#isUpToDate(now) ? this.#readable : noKeys,
-      readers: this.#watches.entries.size === 0 ? noReaders : this.#membership.pollerCandidates(),
+      readableKeys: this.#isUpToDate(now) ? this.#readableKeys : noKeys,
+      candidates: this.#watches.entries.size === 0 ? noCandidates : this.#membership.pollerCandidates(),
       isLeaving: this.#membership.isLeaving(this.#config.self),
-      left: this.#incompatible.size === 0 ? '' : joinIncompatiblePollers(),
+      incompatiblePollerIds: this.#incompatible.size === 0 ? '' : joinIncompatiblePollers(),
     };
   }
 
   #isUpToDate(now: MonoMs): boolean {
-    return this.#resumedAt === null || now - this.#resumedAt >= this.#config.timing.pollAfterMs;
+    return this.#resumedAt === null || now - this.#resumedAt >= this.#config.timing.initialPollDelayMs;
   }
 }

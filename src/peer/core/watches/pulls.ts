@@ -4,18 +4,18 @@ import type { Timing } from '../../../protocol/timing.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { type PullRequestStatus, pullIdOf, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Step } from '../step/step.ts';
-import { type Catalogue, type CatalogueEntry, hasPublishedSession } from '../tasks/catalogue.ts';
+import { type Catalogue, type CatalogueEntry, hasResumableSession } from '../tasks/catalogue.ts';
 import { savedWorkOf, workExpiryOf } from '../tasks/saved-work.ts';
 import type { Watches } from './watches.ts';
 
 type Now = Pick<Step, 'wallMs'>;
 
 /**
- * Caches the state of the mesh's pull requests. Pollers rebroadcast it periodically, so only a merge or a close is
- * persisted: see `Resolutions`. The state is shown to users, and determines how long a published task's session is kept
- * for follow-ups.
+ * Caches the state of the mesh's pull requests. The state is shown to users, and determines how long an agent session
+ * is kept for follow-ups. The cache is not persisted, because pollers rebroadcast the states periodically. Only merges
+ * and closes survive a restart, as task resolutions.
  */
-export class Pulls {
+export class PullRequestCache {
   readonly #timing: Timing;
   readonly #catalogue: Catalogue;
   readonly #watches: Watches;
@@ -33,11 +33,13 @@ export class Pulls {
     return [...this.#byId.values()];
   }
 
-  /** Merges newer pull request states. Returns the tasks whose pull request changed. */
-  merge(pulls: readonly PullRequestStatus[], step: Step): readonly CatalogueEntry[] {
-    const newer = pulls.filter((pull) => pull.at > (this.#byId.get(pullIdOf(pull))?.at ?? 0));
-    const changed = new Set(newer.filter((pull) => hasChanged(pull, this.#byId.get(pullIdOf(pull)))).map(pullIdOf));
-    for (const pull of newer) {
+  /** Stores the states that are newer than the cached ones. Returns the tasks whose pull request changed. */
+  applyUpdates(pulls: readonly PullRequestStatus[], step: Step): readonly CatalogueEntry[] {
+    const newerPulls = pulls.filter((pull) => pull.at > (this.#byId.get(pullIdOf(pull))?.at ?? 0));
+    const changedIds = new Set(
+      newerPulls.filter((pull) => hasChanged(pull, this.#byId.get(pullIdOf(pull)))).map(pullIdOf),
+    );
+    for (const pull of newerPulls) {
       this.#byId.delete(pullIdOf(pull));
       this.#byId.set(pullIdOf(pull), pull);
     }
@@ -45,8 +47,8 @@ export class Pulls {
       if (this.#byId.size <= Limits.pulls) break;
       this.#byId.delete(id);
     }
-    if (changed.size === 0) return [];
-    const entries = this.#catalogue.all().filter((entry) => changed.has(pullIdForTask(entry) ?? ''));
+    if (changedIds.size === 0) return [];
+    const entries = this.#catalogue.all().filter((entry) => changedIds.has(pullIdForTask(entry) ?? ''));
     for (const { task } of entries) step.emit({ type: 'task', task: task.id });
     return entries;
   }
@@ -64,13 +66,13 @@ export class Pulls {
   }
 
   /**
-   * Maps each pull request that may get a follow-up to the task whose session the follow-up would continue. Only
-   * watched repositories get follow-ups. A pull request counts as open until a poller reports otherwise.
+   * Maps each pull request that may get a follow-up task to the task whose agent session the follow-up would continue.
+   * Only watched repositories get follow-ups. A pull request counts as open until a poller reports otherwise.
    */
   continuableTasks(now: Now): ReadonlyMap<string, CatalogueEntry> {
     const tasksByPull = new Map<string, CatalogueEntry>();
     for (const entry of this.#catalogue.all()) {
-      if (!hasPublishedSession(entry.state) || now.wallMs >= workExpiryOf(entry, this.#timing)) continue;
+      if (!hasResumableSession(entry.state) || now.wallMs >= workExpiryOf(entry, this.#timing)) continue;
       const id = pullIdForTask(entry);
       const { repository } = entry.task.body;
       if (id === null || repository.type !== 'github' || this.#watches.get(watchKeyOf(repository)) === null) continue;

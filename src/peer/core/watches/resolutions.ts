@@ -5,22 +5,22 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import type { PullRequestStatus } from '../../../protocol/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
-import type { Pulls } from './pulls.ts';
+import type { PullRequestCache } from './pulls.ts';
 
 /**
  * Tracks how users resolved ended tasks, for example by merging or dismissing them. A resolution comes from a command,
- * from another peer, or from the state of the task's pull request. It is stored with the task, broadcast once, and sent
- * to every new neighbour.
+ * from another peer, or from the state of the task's pull request. Each resolution is stored with its task, broadcast
+ * once, and sent to every new neighbour.
  */
 export class Resolutions {
   readonly #catalogue: Catalogue;
-  readonly #pulls: Pulls;
-  /** Resolutions that arrived before sync delivered their ended task. Not yet persisted. Oldest first. */
+  readonly #pullRequests: PullRequestCache;
+  /** Resolutions of tasks that this peer does not yet know to have ended. Not persisted. Oldest first. */
   readonly #pending = new Map<TaskId, Resolution>();
 
-  constructor(catalogue: Catalogue, pulls: Pulls) {
+  constructor(catalogue: Catalogue, pulls: PullRequestCache) {
     this.#catalogue = catalogue;
-    this.#pulls = pulls;
+    this.#pullRequests = pulls;
   }
 
   resolve(id: CommandId, task: TaskId, resolution: Resolution, step: Step): void {
@@ -36,6 +36,7 @@ export class Resolutions {
     step.reply(id, { type: 'pulls-noted' });
   }
 
+  /** Applies the entries of a `pulls` message. Each entry is either a pull request state or an encoded resolution. */
   onPulls(updates: readonly PullRequestStatus[], step: Step): void {
     const pulls: PullRequestStatus[] = [];
     for (const update of updates) {
@@ -43,32 +44,38 @@ export class Resolutions {
       if (decoded === null) pulls.push(update);
       else this.#record(decoded.task, decoded.resolution, step);
     }
-    for (const entry of this.#pulls.merge(pulls, step)) this.persist(entry, step);
+    for (const entry of this.#pullRequests.applyUpdates(pulls, step)) this.persist(entry, step);
   }
 
   /**
-   * Sends the known resolutions to a new neighbour. Only a client also gets open pull requests: it exits after one
-   * command and cannot wait for the pollers' next broadcast.
+   * Sends the known resolutions to a new neighbour. A client also gets the open pull requests, because it exits after
+   * one command and cannot wait for the next broadcast.
    */
   sendToNewPeer(peer: PeerId, isClient: boolean, step: Step): void {
     const encodedResolutions = this.#catalogue.all().flatMap((entry) => {
-      const resolution = this.#pulls.stateOf(entry) === null ? this.resolutionOf(entry) : null;
+      const resolution = this.#pullRequests.stateOf(entry) === null ? this.resolutionOf(entry) : null;
       return resolution === null ? [] : [encodeResolution(entry.task.id, resolution)];
     });
-    const pulls = [...this.#pulls.all().filter(({ state }) => isClient || state !== 'open'), ...encodedResolutions];
+    const pulls = [
+      ...this.#pullRequests.all().filter(({ state }) => isClient || state !== 'open'),
+      ...encodedResolutions,
+    ];
     for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
       step.send(peer, { type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
   }
 
   resolutionOf(entry: CatalogueEntry): Resolution | null {
-    const { task, state, resolution: stored } = entry;
+    const { task, state, resolution: storedResolution } = entry;
     if (!isTerminal(state)) return null;
-    const pull = this.#pulls.stateOf(entry);
-    if (pull !== null) return resolutionFromPull(pull, stored);
-    const merged = mergeResolutions(stored ?? resolutionFromTakeover(state), this.#pending.get(task.id) ?? null);
+    const pull = this.#pullRequests.stateOf(entry);
+    if (pull !== null) return resolutionFromPull(pull, storedResolution);
+    const combinedResolution = mergeResolutions(
+      storedResolution ?? resolutionFromTakeover(state),
+      this.#pending.get(task.id) ?? null,
+    );
     const isBranchDeleted =
-      merged?.state === 'dismissed' && state.phase.name === 'done' && task.body.repository.type === 'path';
-    return isBranchDeleted ? { ...merged, state: 'closed' } : merged;
+      combinedResolution?.state === 'dismissed' && state.phase.name === 'done' && task.body.repository.type === 'path';
+    return isBranchDeleted ? { ...combinedResolution, state: 'closed' } : combinedResolution;
   }
 
   /** Persists the resolution of an ended task if it has changed. */
@@ -91,15 +98,15 @@ export class Resolutions {
 }
 
 /**
- * Derives a resolution from a merged or closed pull request. If GitHub's end time is unknown, uses the time of the
- * first poll that saw the end.
+ * Derives a resolution from a merged or closed pull request. If GitHub did not report when that happened, uses the time
+ * of the first poll that detected it.
  */
 function resolutionFromPull(
   { state, at, endedAt, endedBy }: PullRequestStatus,
-  stored: Resolution | null,
+  storedResolution: Resolution | null,
 ): Resolution | null {
   if (state === 'open') return null;
-  const previous = stored?.state === state ? stored : null;
+  const previous = storedResolution?.state === state ? storedResolution : null;
   return { state, at: endedAt ?? previous?.at ?? at, by: endedBy ?? previous?.by ?? null };
 }
 

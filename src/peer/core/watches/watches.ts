@@ -23,7 +23,7 @@ export class Watches {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
   #entries: WatchEntries;
-  /** Computed lazily. Null after a change. */
+  /** A hash of all entries. Computed lazily, and null after a change. */
   #digest: string | null = null;
 
   constructor(config: CoreConfig, membership: Membership, { watches }: Pick<StoredState, 'watches'>) {
@@ -67,17 +67,17 @@ export class Watches {
     step.reply(id, { type: 'unwatched' });
   }
 
-  /** Sends all entries if the remote digest `root` differs from the local digest. */
-  onRoot(from: PeerId, root: string, step: Step): void {
-    if (root === this.digest || this.#config.role === 'client') return;
+  /** Handles the start of a sync: sends all entries if the remote digest differs from the local digest. */
+  onRoot(from: PeerId, remoteDigest: string, step: Step): void {
+    if (remoteDigest === this.digest || this.#config.role === 'client') return;
     // Do not ask a client for a reply: it starts without watches and sends its edits unprompted.
-    const reply = this.#membership.areBothPeers(from);
-    step.send(from, { type: 'watches', entries: [...this.#entries.values()], reply });
+    const wantsReply = this.#membership.areBothPeers(from);
+    step.send(from, { type: 'watches', entries: [...this.#entries.values()], reply: wantsReply });
   }
 
-  onEntries(from: PeerId, { entries, reply }: MessageOf<'watches'>, step: Step): void {
-    const missing = reply ? entriesMissingFrom(entries, this.#entries) : [];
-    if (missing.length > 0) step.send(from, { type: 'watches', entries: [...missing], reply: false });
+  onEntries(from: PeerId, { entries, reply: wantsReply }: MessageOf<'watches'>, step: Step): void {
+    const missingEntries = wantsReply ? entriesMissingFrom(entries, this.#entries) : [];
+    if (missingEntries.length > 0) step.send(from, { type: 'watches', entries: [...missingEntries], reply: false });
     this.applyRemote(entries, step);
   }
 
@@ -91,21 +91,23 @@ export class Watches {
     this.#entries = mergeWatchEntries(previous, entries);
     if (this.#entries === previous) return [];
     this.#digest = null;
-    const changed = [...this.#entries.values()].filter((entry) => entry !== previous.get(entry.key));
-    const dropped = [...previous.keys()].filter((key) => !this.#entries.has(key));
+    const changedEntries = [...this.#entries.values()].filter((entry) => entry !== previous.get(entry.key));
+    const droppedKeys = [...previous.keys()].filter((key) => !this.#entries.has(key));
     return [
-      ...changed.map((entry) => ({ kind: 'watch', key: entry.key, entry }) as const),
-      ...dropped.map((key) => ({ kind: 'watch', key, entry: null }) as const),
+      ...changedEntries.map((entry) => ({ kind: 'watch', key: entry.key, entry }) as const),
+      ...droppedKeys.map((key) => ({ kind: 'watch', key, entry: null }) as const),
     ];
   }
 
-  /** Applies a local edit. Persists it before the broadcast, so that its count is never reused. */
+  /**
+   * Applies a local edit. Persists the edit before the broadcast, so that its Lamport counter value is never reused.
+   */
   #edit(key: WatchKey, watch: Watch | null, step: Step): void {
     const counts = [...this.#entries.values()].map(({ edit }) => edit.count);
     const entry: WatchEntry = { key, edit: { count: Math.max(0, ...counts) + 1, by: this.#config.self }, watch };
     for (const record of this.#merge([entry])) step.persist(record);
     step.broadcast({ type: 'watch', entry });
-    // A client exits right after its command. Its direct messages still arrive, but its gossip may not.
+    // Also send the edit directly: a client exits right after its command, and its gossip may then be lost.
     if (this.#config.role === 'client') {
       step.sendAll(this.#membership.neighbours(), { type: 'watches', entries: [entry], reply: false });
     }

@@ -4,8 +4,8 @@ import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
 /**
- * Number of distinct task keys that must fail in a row before the agent counts as broken. A single failure may be the
- * task's fault. Retries share a key and count once.
+ * Number of distinct tasks that must crash the agent in a row before it counts as broken. A single crash may be the
+ * task's fault. A task and its retries count once.
  */
 const failureThreshold = 2;
 
@@ -15,7 +15,10 @@ const failureThreshold = 2;
  */
 export class AgentHealth {
   readonly #crashedTasks = new Set<TaskKey>();
-  /** Tasks whose crashes are ignored, because a user resumed the peer and so confirmed that the agent works. */
+  /**
+   * Tasks that crashed the agent before the last reset. Their further crashes are ignored, because the user has
+   * confirmed that the agent works.
+   */
   readonly #ignoredTasks = new Set<TaskKey>();
   #lastError = '';
 

@@ -7,18 +7,18 @@ import type { Step } from '../step/step.ts';
 import type { StoredQuota, StoredState } from '../step/stored.ts';
 
 /**
- * Cap on the duration of a usage limit. The longest plan limits last a week, so a later end is a mistake and must not
- * block the agent forever.
+ * Maximum duration of a usage limit. Subscription limits last at most a week, so a longer limit is a mistake and must
+ * not block the agent forever.
  */
-const maxQuotaMs = 8 * 24 * 3_600_000;
+const maxLimitDurationMs = 8 * 24 * 3_600_000;
 
 /**
- * Delay for a limit whose end has already passed, as often happens while the agent saves its work. The limit may still
- * apply if this PC's clock is ahead.
+ * Retry delay for a reported limit whose end time has already passed, which often happens while the agent saves its
+ * work. The delay is needed because this PC's clock may be ahead.
  */
-const expiredQuotaRetryMs = 10_000;
+const expiredLimitRetryMs = 10_000;
 
-/** Why an agent may not work now. `until` is always set: if the end is unknown, it is the time of the next retry. */
+/** Why and until when an agent may not work. If the end time is unknown, `until` is the time of the next retry. */
 export type Unavailability = StoredQuota;
 
 type QuotaReport = Extract<AgentReport, { type: 'quota' }>;
@@ -30,7 +30,7 @@ export class AgentLimits {
   readonly #account: string | null;
   readonly #timing: CoreConfig['timing'];
   #localLimit: Unavailability | null;
-  /** Set while the remaining plan quota is reserved for its owner. */
+  /** Set while the rest of the subscription's quota is reserved for the account owner's personal use. */
   #reservation: Unavailability | null;
   /** Limits reported by other peers with the same account. */
   readonly #remoteLimits = new Map<PeerId, Unavailability>();
@@ -46,8 +46,8 @@ export class AgentLimits {
     this.isPrepaid = isPrepaid;
     this.#account = account;
     this.#timing = timing;
-    this.#localLimit = quotas.find(({ executor }) => executor === this.#key)?.quota ?? null;
-    this.#reservation = quotas.find(({ executor }) => executor === this.#reserveKey)?.quota ?? null;
+    this.#localLimit = quotas.find(({ executor }) => executor === this.#limitStorageKey)?.quota ?? null;
+    this.#reservation = quotas.find(({ executor }) => executor === this.#reservationStorageKey)?.quota ?? null;
   }
 
   /** Returns the active reservation, or null. A reservation blocks new work but lets running work continue. */
@@ -57,10 +57,10 @@ export class AgentLimits {
 
   reserve({ until, why }: Pick<QuotaReport, 'until' | 'why'>, step: Step): void {
     const now = step.wallMs;
-    const end = Math.min(Math.ceil(until ?? now + this.#timing.quotaRetryMs), now + maxQuotaMs);
-    if (end <= (this.#reservation?.until ?? now)) return;
-    this.#reservation = { until: wallMs(end), why };
-    step.persist({ kind: 'quota', executor: this.#reserveKey, quota: this.#reservation });
+    const endMs = Math.min(Math.ceil(until ?? now + this.#timing.quotaRetryMs), now + maxLimitDurationMs);
+    if (endMs <= (this.#reservation?.until ?? now)) return;
+    this.#reservation = { until: wallMs(endMs), why };
+    step.persist({ kind: 'quota', executor: this.#reservationStorageKey, quota: this.#reservation });
   }
 
   /** Returns the active limit that ends last, or null. */
@@ -71,7 +71,8 @@ export class AgentLimits {
   }
 
   /**
-   * Returns the account's limit for the advert. Omits limits from other peers, which advertise and withdraw their own.
+   * Returns the account and its limit, to advertise to other peers. Omits limits learned from other peers, because each
+   * peer advertises and withdraws only its own.
    */
   toAdvert(now: WallMs): Advert['account'] {
     if (this.#account === null) return undefined;
@@ -91,29 +92,31 @@ export class AgentLimits {
 
   /** Clears all limits at a user's request. */
   clear(step: Step): void {
-    const longest = [this.#localLimit, ...this.#remoteLimits.values()].reduce(longerLimit, null);
-    if (longest !== null && longest.until > this.#clearedUntil) this.#clearedUntil = longest.until;
+    const longestLimit = [this.#localLimit, ...this.#remoteLimits.values()].reduce(longerLimit, null);
+    if (longestLimit !== null && longestLimit.until > this.#clearedUntil) this.#clearedUntil = longestLimit.until;
     this.#remoteLimits.clear();
-    if (this.#reservation !== null) step.persist({ kind: 'quota', executor: this.#reserveKey, quota: null });
+    if (this.#reservation !== null) step.persist({ kind: 'quota', executor: this.#reservationStorageKey, quota: null });
     this.#reservation = null;
     if (this.#localLimit === null) return;
     this.#localLimit = null;
-    step.persist({ kind: 'quota', executor: this.#key, quota: null });
+    step.persist({ kind: 'quota', executor: this.#limitStorageKey, quota: null });
   }
 
   /**
-   * Records a usage limit and returns its end. Of several limits, the longest applies. A limit with a stated end is
-   * persisted, because it still applies after a restart. A limit without an end is probably a rejected key, which a
-   * user fixes with a restart.
+   * Records a usage limit and returns its end time. If several limits overlap, the longest applies.
+   *
+   * A limit with a known end time is persisted, because it still applies after a restart. Any other limit is kept only
+   * in memory: its likely cause is a rejected API key, which the user fixes before restarting the peer.
    */
   recordLimit({ until, why }: QuotaReport, step: Step): WallMs {
     const now = step.wallMs;
     const hasStatedEnd = until !== null && until > now;
-    const retryMs = until === null ? this.#timing.quotaRetryMs : expiredQuotaRetryMs;
-    const end = hasStatedEnd ? Math.min(Math.ceil(until), now + maxQuotaMs) : now + retryMs;
-    const limit: Unavailability = { until: wallMs(end), why };
+    const retryMs = until === null ? this.#timing.quotaRetryMs : expiredLimitRetryMs;
+    const endMs = hasStatedEnd ? Math.min(Math.ceil(until), now + maxLimitDurationMs) : now + retryMs;
+    const limit: Unavailability = { until: wallMs(endMs), why };
     this.#localLimit = longerLimit(this.#localLimit, limit);
-    if (hasStatedEnd && this.#localLimit === limit) step.persist({ kind: 'quota', executor: this.#key, quota: limit });
+    if (hasStatedEnd && this.#localLimit === limit)
+      step.persist({ kind: 'quota', executor: this.#limitStorageKey, quota: limit });
     return limit.until;
   }
 
@@ -122,25 +125,26 @@ export class AgentLimits {
     for (const [peer, { until }] of this.#remoteLimits) if (until <= step.wallMs) this.#remoteLimits.delete(peer);
     if (this.#localLimit === null || this.#localLimit.until > step.wallMs) return;
     this.#localLimit = null;
-    step.persistLazily({ kind: 'quota', executor: this.#key, quota: null });
+    step.persistLazily({ kind: 'quota', executor: this.#limitStorageKey, quota: null });
   }
 
-  get #reserveKey(): string {
-    return `${this.#key} reserve`;
+  get #reservationStorageKey(): string {
+    return `${this.#limitStorageKey} reserve`;
   }
 
-  /** The storage key. Limits are tracked per executor and account. */
-  get #key(): string {
+  /** Limits are stored per executor and account. */
+  get #limitStorageKey(): string {
     return this.#account === null ? this.name : `${this.name} ${this.#account}`;
   }
 }
 
 /**
- * Whether the cause affects every PC that uses the account. API outages and expired plan logins do not: each PC has its
- * own network path and its own login.
+ * Whether the cause affects every PC that uses the account. API outages and expired subscription logins do not: each PC
+ * has its own network path and its own login.
  */
-const isAccountWide = (why: Cause): boolean =>
-  why.code !== 'api-down' && !(why.code === 'login-rejected' && (why.login === 'plan' || why.login === 'codex-login'));
+const isAccountWide = (cause: Cause): boolean =>
+  cause.code !== 'api-down' &&
+  !(cause.code === 'login-rejected' && (cause.login === 'plan' || cause.login === 'codex-login'));
 
 export const longerLimit = (a: Unavailability | null, b: Unavailability | null): Unavailability | null =>
   a === null || (b !== null && b.until > a.until) ? b : a;

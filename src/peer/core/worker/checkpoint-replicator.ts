@@ -9,26 +9,26 @@ export interface Replication {
 }
 
 /**
- * Tracks the replication of one run's checkpoints to the electors. The caller starts each replication that a method
- * returns.
+ * Tracks the replication of one run's checkpoints to the electors. This class does no I/O: when a method returns a
+ * `Replication`, the caller must start it.
  *
- *   offered → copying → saved, once a majority of the electors has it
+ *   queued → in flight → saved, once a majority of the electors has the checkpoint
  *
- * Only one checkpoint is copied at a time. Only the newest waiting checkpoint is kept.
+ * Only one checkpoint is in flight at a time. A newer checkpoint replaces the queued one.
  */
 export class CheckpointReplicator {
   /** The newest checkpoint that a majority of the electors has. */
-  saved: Checkpoint | null = null;
+  savedCheckpoint: Checkpoint | null = null;
   #inFlight: Replication | null = null;
-  #waiting: Checkpoint | null = null;
+  #queuedCheckpoint: Checkpoint | null = null;
 
   /** Whether a checkpoint is still being copied. */
   get isBusy(): boolean {
     return this.#inFlight !== null;
   }
 
-  offer(checkpoint: Checkpoint, electorate: readonly PeerId[]): Replication | null {
-    this.#waiting = checkpoint;
+  enqueue(checkpoint: Checkpoint, electorate: readonly PeerId[]): Replication | null {
+    this.#queuedCheckpoint = checkpoint;
     return this.#inFlight === null ? this.#startNext(electorate) : null;
   }
 
@@ -45,16 +45,16 @@ export class CheckpointReplicator {
     const replication = this.#inFlight;
     if (replication?.checkpoint.blob !== blob) return null;
     const isSaved = holders.filter((peer) => electorate.includes(peer)).length >= majorityOf(electorate.length);
-    if (isSaved) this.saved = replication.checkpoint;
+    if (isSaved) this.savedCheckpoint = replication.checkpoint;
     else if (!isLast) return null;
-    else if (!isSameElectorate(replication.electorate, electorate)) this.#waiting ??= replication.checkpoint;
+    else if (!isSameElectorate(replication.electorate, electorate)) this.#queuedCheckpoint ??= replication.checkpoint;
     return this.#startNext(electorate);
   }
 
-  /** Starts the waiting checkpoint, if there is one. */
+  /** Moves the queued checkpoint, if there is one, into flight. */
   #startNext(electorate: readonly PeerId[]): Replication | null {
-    this.#inFlight = this.#waiting === null ? null : { checkpoint: this.#waiting, electorate };
-    this.#waiting = null;
+    this.#inFlight = this.#queuedCheckpoint === null ? null : { checkpoint: this.#queuedCheckpoint, electorate };
+    this.#queuedCheckpoint = null;
     return this.#inFlight;
   }
 }

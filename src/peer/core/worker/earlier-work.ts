@@ -10,13 +10,13 @@ export function adjustBidForEarlierWork(answer: BidAnswer, body: TaskBody, { sel
   if (body.unsavedWork?.peer === self) return { ...answer, score: 1 };
   const handover = handoverOf(body);
   if (handover === null) return answer;
-  const { session } = handover;
-  if (session !== null && ![executor, ...(executor.next ?? [])].some(({ name }) => name === session)) {
+  const { session: sessionExecutor } = handover;
+  if (sessionExecutor !== null && ![executor, ...(executor.next ?? [])].some(({ name }) => name === sessionExecutor)) {
     return decline({
       code: 'no-executor',
-      fixes: [`only ${session} continues this conversation: add it to --executor`],
+      fixes: [`only ${sessionExecutor} continues this conversation: add it to --executor`],
     });
   }
-  // Bid the minimum for work handed over from this PC: the user is about to shut it down.
+  // Bid the minimum for work that a user handed over from this PC, because the user is about to shut the PC down.
   return body.submitter === self && body.round === 1 ? { ...answer, score: 0 } : answer;
 }

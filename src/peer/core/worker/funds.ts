@@ -15,18 +15,19 @@ import { isFinalReport, Spending, sanitizeCost } from './spending.ts';
 export type RunFunding = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd'>;
 
 /**
- * Enforces the usage limits of this peer's agents, its daily budget, and the mesh's daily budget. The first two are
- * strict: when either is exhausted, the agent's running attempts are handed over. The mesh's budget relies on reports
- * from other peers, so it only prevents new attempts. New attempts go to the first available agent.
+ * Decides whether this peer can afford to run agents. New attempts go to the first available agent. Three limits apply:
+ * - An agent's usage limit and this peer's daily budget are strict: running attempts are handed over when either is
+ *   reached.
+ * - The mesh's daily budget relies on reports from other peers, so it only prevents new attempts.
  */
 export class Funds {
   readonly spending: Spending;
   readonly #config: CoreConfig;
-  /** In order of preference. */
+  /** The limits of each local agent, in order of preference. */
   readonly #agents: readonly AgentLimits[];
   readonly #agentByRun = new Map<RunId, AgentLimits>();
   /** Runs that are capped by the daily budget rather than the task's budget, with the cap in USD. */
-  readonly #dayLimits = new Map<RunId, number>();
+  readonly #dailyCapUsdByRun = new Map<RunId, number>();
   #wasUnavailable = false;
 
   constructor(config: CoreConfig, stored: Pick<StoredState, 'spend' | 'quotas'>) {
@@ -51,7 +52,7 @@ export class Funds {
     return agent === undefined ? null : this.#hardLimit(agent, now);
   }
 
-  /** Returns the advert's fields about agents and spending. */
+  /** Returns the information about agents and spending that this peer advertises to the mesh. */
   toAdvert(now: WallMs): Pick<Advert, 'executor' | 'agents' | 'account' | 'spentToday'> {
     const account = this.#agents[0]?.toAdvert(now);
     const agents = this.#agents.map((agent) => ({
@@ -85,32 +86,32 @@ export class Funds {
     if (agent !== undefined) this.#agentByRun.set(run, agent);
     const { budgetUsd } = body.limits;
     const taskLimitUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
-    const leftTodayUsd = this.#remainingTodayUsd(step.wallMs);
-    const dayLimitUsd = agent?.isPrepaid === true ? this.#config.budgets.dailyUsd : leftTodayUsd;
-    const funding = { agent: agent?.name, ...(leftTodayUsd !== null && { leftTodayUsd }) };
-    if (dayLimitUsd === null || (taskLimitUsd !== null && taskLimitUsd <= dayLimitUsd))
+    const remainingTodayUsd = this.#remainingTodayUsd(step.wallMs);
+    const dailyCapUsd = agent?.isPrepaid === true ? this.#config.budgets.dailyUsd : remainingTodayUsd;
+    const funding = { agent: agent?.name, ...(remainingTodayUsd !== null && { leftTodayUsd: remainingTodayUsd }) };
+    if (dailyCapUsd === null || (taskLimitUsd !== null && taskLimitUsd <= dailyCapUsd))
       return { ...funding, spendableUsd: taskLimitUsd };
-    this.#dayLimits.set(run, dayLimitUsd);
-    return { ...funding, spendableUsd: dayLimitUsd };
+    this.#dailyCapUsdByRun.set(run, dailyCapUsd);
+    return { ...funding, spendableUsd: dailyCapUsd };
   }
 
   /**
-   * Records the cost and any usage limit in an agent's report, and returns the report to forward. A usage limit without
-   * an end gets the time of the next retry. A run that failed only because the daily budget ran out is reported as
-   * `quota`.
+   * Records the cost and any usage limit in an agent's report, and returns the adjusted report. A usage limit without
+   * an end time gets the time of the next retry. A failure caused only by the exhausted daily budget becomes a `quota`
+   * report.
    */
   applyReport(run: RunId, rawReport: AgentReport, step: Step): AgentReport {
     const report = sanitizeCost(rawReport);
     const costUsd = this.spending.recordReport(run, report, step);
-    const dayLimit = this.#dayLimits.get(run);
+    const dailyCapUsd = this.#dailyCapUsdByRun.get(run);
     const agent = this.#agentByRun.get(run);
     if (isFinalReport(report)) {
-      this.#dayLimits.delete(run);
+      this.#dailyCapUsdByRun.delete(run);
       this.#agentByRun.delete(run);
     }
     if (report.type === 'reserve') agent?.reserve(report, step);
     if (report.type === 'quota') return { ...report, until: agent?.recordLimit(report, step) ?? report.until };
-    if (report.type !== 'failed' || report.final || dayLimit === undefined || costUsd < dayLimit) return report;
+    if (report.type !== 'failed' || report.final || dailyCapUsd === undefined || costUsd < dailyCapUsd) return report;
     const budgetUsd = this.#config.budgets.dailyUsd ?? 0;
     const limit = agent === undefined ? null : this.#hardLimit(agent, step.wallMs);
     const reason = limit ?? { until: null, why: { code: 'daily-budget', budgetUsd } as const };
@@ -142,7 +143,8 @@ export class Funds {
   }
 
   /**
-   * Returns why the agent cannot even continue running work, or null. Of several reasons, returns the longest-lasting.
+   * Returns the limit that stops even the agent's running attempts, or null. If several apply, returns the limit that
+   * ends last.
    */
   #hardLimit(agent: AgentLimits, now: WallMs): Unavailability | null {
     return longerLimit(agent.activeLimit(now), agent.isPrepaid ? null : this.#checkDailyBudget(now));
@@ -152,7 +154,7 @@ export class Funds {
     const { dailyUsd } = this.#config.budgets;
     const { day, usd } = this.spending.today(now);
     if (dailyUsd === null || usd < dailyUsd) return null;
-    return this.#untilTomorrow(day, { code: 'daily-budget', budgetUsd: dailyUsd });
+    return this.#unavailableUntilTomorrow(day, { code: 'daily-budget', budgetUsd: dailyUsd });
   }
 
   #checkMeshBudget(now: WallMs): Unavailability | null {
@@ -161,10 +163,10 @@ export class Funds {
     const spentUsd = this.spending.meshTotalUsd(now);
     if (spentUsd < meshDailyUsd) return null;
     const { day } = this.spending.today(now);
-    return this.#untilTomorrow(day, { code: 'mesh-budget', budgetUsd: meshDailyUsd, spentUsd });
+    return this.#unavailableUntilTomorrow(day, { code: 'mesh-budget', budgetUsd: meshDailyUsd, spentUsd });
   }
 
-  #untilTomorrow(day: number, why: Cause): Unavailability {
+  #unavailableUntilTomorrow(day: number, why: Cause): Unavailability {
     return { until: endOfDay(day, this.#config.timing.budgetDayMs), why };
   }
 

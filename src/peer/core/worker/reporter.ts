@@ -10,13 +10,13 @@ import type { PublishRequest, Run, RunEnd } from './run.ts';
 /** After this many unanswered heartbeats, the worker sends to all electors to find the new leader. */
 const maxMissedHeartbeats = 2.5;
 
-/** A granted publish step and its remaining validity. */
-export interface GrantedStep {
-  readonly step: PublishStep;
+/** The leader's permission for one publish operation (push, or open the pull request), and its remaining validity. */
+export interface PublishPermission {
+  readonly operation: PublishStep;
   readonly validMs: number;
 }
 
-/** Sends a worker's messages to the leaders of its runs. Resends them with every heartbeat until they are answered. */
+/** Sends a worker's messages to the leaders of its runs. Unanswered messages are resent with every heartbeat. */
 export class Reporter {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
@@ -36,7 +36,7 @@ export class Reporter {
   sendStatus(run: Run, step: Step): void {
     const { progress } = run;
     if (run.end !== null) return this.sendOutcome(run, run.end, step);
-    if (run.request !== null) return this.#sendRequest(run, run.request, step);
+    if (run.publishRequest !== null) return this.#sendPublishRequest(run, run.publishRequest, step);
     this.#sendToLeader(run, { type: 'heartbeat', ...this.#commonFields(run), progress }, step);
   }
 
@@ -47,27 +47,31 @@ export class Reporter {
     this.sendStatus(run, step);
   }
 
-  /** Requests a grant to publish. Replaces any earlier request. */
-  requestGrant(run: Run, { step: publishStep, fields }: Pick<PublishRequest, 'step' | 'fields'>, step: Step): void {
-    run.request = { step: publishStep, fields, sentAt: new Map() };
-    this.#sendRequest(run, run.request, step);
+  /** Asks the leader for a grant (permission) to publish. Replaces any earlier request. */
+  requestGrant(
+    run: Run,
+    { operation: publishOperation, fields }: Pick<PublishRequest, 'operation' | 'fields'>,
+    step: Step,
+  ): void {
+    run.publishRequest = { operation: publishOperation, fields, sentAtByNumber: new Map() };
+    this.#sendPublishRequest(run, run.publishRequest, step);
   }
 
   /**
-   * Validates a grant. Its validity counts from when the request was sent, less a margin for clock drift, and never
-   * exceeds `grantMs`. Returns null if the grant has expired or is no longer wanted.
+   * Validates a grant from the leader. Returns null if the grant has expired or is no longer wanted. The validity
+   * counts from when the request was sent. It is capped at `publishGrantMs` and shortened to allow for clock drift.
    */
-  acceptGrant(run: Run, message: MessageOf<'publish-grant'>, step: Step): GrantedStep | null {
-    const { request } = run;
-    const { grantMs } = this.#config.timing;
-    const sentAt = request?.sentAt.get(message.request);
-    if (request === null || sentAt === undefined || run.stopping !== null) return null;
+  acceptGrant(run: Run, message: MessageOf<'publish-grant'>, step: Step): PublishPermission | null {
+    const { publishRequest } = run;
+    const { publishGrantMs } = this.#config.timing;
+    const sentAt = publishRequest?.sentAtByNumber.get(message.request);
+    if (publishRequest === null || sentAt === undefined || run.stopReason !== null) return null;
     const validMs =
-      Math.min(message.validMs, grantMs) * this.#config.timing.grantUseShare - elapsedMs(sentAt, step.now);
+      Math.min(message.validMs, publishGrantMs) * this.#config.timing.usableGrantFraction - elapsedMs(sentAt, step.now);
     if (validMs <= 0) return null;
-    run.request = null;
+    run.publishRequest = null;
     run.ackedAt = step.monoMs;
-    return { step: request.step, validMs };
+    return { operation: publishRequest.operation, validMs };
   }
 
   sendOutcome(run: Run, { outcome, costUsd }: RunEnd, step: Step): void {
@@ -76,30 +80,40 @@ export class Reporter {
     this.#sendToLeader(run, { type: 'outcome', ...commonFields, ...run.details, outcome, costUsd }, step);
   }
 
-  #sendRequest(run: Run, { step: publishStep, fields, sentAt }: PublishRequest, step: Step): void {
+  #sendPublishRequest(
+    run: Run,
+    { operation: publishOperation, fields, sentAtByNumber }: PublishRequest,
+    step: Step,
+  ): void {
     this.#lastRequestNumber += 1;
-    const { grantMs } = this.#config.timing;
-    for (const [request, at] of sentAt) if (elapsedMs(at, step.now) > grantMs) sentAt.delete(request);
-    sentAt.set(this.#lastRequestNumber, step.now);
+    const { publishGrantMs } = this.#config.timing;
+    for (const [requestNumber, at] of sentAtByNumber)
+      if (elapsedMs(at, step.now) > publishGrantMs) sentAtByNumber.delete(requestNumber);
+    sentAtByNumber.set(this.#lastRequestNumber, step.now);
     const commonFields = { ...this.#commonFields(run), request: this.#lastRequestNumber };
-    this.#sendToLeader(run, { type: 'publish-request', ...commonFields, step: publishStep, ...fields }, step);
+    this.#sendToLeader(run, { type: 'publish-request', ...commonFields, step: publishOperation, ...fields }, step);
   }
 
   /** Returns the fields that all messages about a run share. */
   #commonFields(run: Run): Pick<MessageOf<'heartbeat'>, 'task' | 'attempt' | 'checkpoint' | 'heard'> {
-    const { task, attempt, heard } = run;
-    return { task: task.id, attempt, checkpoint: this.#uncommittedCheckpoint(run), ...(heard.length > 0 && { heard }) };
+    const { task, attempt, acknowledgedNoteKeys } = run;
+    return {
+      task: task.id,
+      attempt,
+      checkpoint: this.#uncommittedCheckpoint(run),
+      ...(acknowledgedNoteKeys.length > 0 && { heard: acknowledgedNoteKeys }),
+    };
   }
 
-  /** Returns the run's newest checkpoint, or null once the register is known to contain it. */
-  #uncommittedCheckpoint({ task, replicator: { saved } }: Run): Checkpoint | null {
-    const committed = this.#catalogue.get(task.id)?.state.checkpoint ?? null;
-    return saved !== null && isNewerCheckpoint(saved, committed) ? saved : null;
+  /** Returns the run's newest saved checkpoint, or null once the task's committed state contains it. */
+  #uncommittedCheckpoint({ task, replicator: { savedCheckpoint } }: Run): Checkpoint | null {
+    const committedCheckpoint = this.#catalogue.get(task.id)?.state.checkpoint ?? null;
+    return savedCheckpoint !== null && isNewerCheckpoint(savedCheckpoint, committedCheckpoint) ? savedCheckpoint : null;
   }
 
   /**
-   * Sends to the leader. If the leader has gone silent, also sends to every elector, because one of them will take
-   * over.
+   * Sends a message to the leader. If the leader has stopped answering, also sends the message to every elector,
+   * because an elector will become the next leader.
    */
   #sendToLeader(run: Run, message: Message, step: Step): void {
     const silentMs = step.monoMs - run.ackedAt;
@@ -112,8 +126,8 @@ export class Reporter {
 }
 
 /**
- * Returns the elapsed time by whichever clock advanced more. P4: the monotonic clock stops while the machine sleeps,
- * but the wall clock does not.
+ * Returns the elapsed time by whichever clock advanced more. The monotonic clock alone is not enough, because it stops
+ * while the machine sleeps (rule P4 in docs/protocol.md).
  */
 const elapsedMs = (from: Now, to: Now): number => Math.max(to.monoMs - from.monoMs, Math.abs(to.wallMs - from.wallMs));
 

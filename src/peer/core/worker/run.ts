@@ -10,15 +10,18 @@ import type { Note } from '../../../protocol/values/notes.ts';
 import type { Step } from '../step/step.ts';
 import { CheckpointReplicator } from './checkpoint-replicator.ts';
 
-/** A run's request for a grant to publish. It is repeated with every heartbeat until the leader answers. */
+/**
+ * A run's request for a grant (permission) to publish. The request is resent with every heartbeat until the leader
+ * answers.
+ */
 export interface PublishRequest {
-  readonly step: PublishStep;
+  readonly operation: PublishStep;
   readonly fields: Pick<MessageOf<'publish-request'>, 'commit' | 'expectedTip'>;
   /**
-   * The send time of each numbered request. A grant's validity counts from that time, not from its arrival. Older
-   * requests are kept because an answer may take longer than a heartbeat interval.
+   * The send time of each resend, by request number. A grant's validity counts from the send time of the request that
+   * it answers. Older entries are kept because an answer may take longer than a heartbeat interval.
    */
-  readonly sentAt: Map<number, Now>;
+  readonly sentAtByNumber: Map<number, Now>;
 }
 
 /** How a run ended. Resent until the leader confirms that it is committed. */
@@ -27,9 +30,12 @@ export interface RunEnd {
   readonly costUsd: number | null;
 }
 
-/** A message that is deferred until the run's checkpoint is replicated, or until a timeout. */
+/**
+ * A publish request (`ask`) or an outcome (`end`) that is held back until the run's checkpoint is replicated, or until
+ * a timeout.
+ */
 export type DeferredMessage =
-  | { readonly type: 'ask'; readonly step: PublishStep; readonly fields: PublishRequest['fields'] }
+  | { readonly type: 'ask'; readonly operation: PublishStep; readonly fields: PublishRequest['fields'] }
   | { readonly type: 'end'; readonly end: RunEnd };
 
 /** The worker's state for one attempt. */
@@ -45,16 +51,16 @@ export interface Run {
   /** When a leader last confirmed that this attempt is current. */
   ackedAt: MonoMs;
   progress: Progress | null;
-  /** The keys of the notes that were forwarded to the agent. */
-  readonly told: Set<string>;
-  /** The keys of the acknowledged notes: the agent has received them, or will before it ends. */
-  heard: readonly string[];
-  request: PublishRequest | null;
-  deferred: (DeferredMessage & { readonly since: MonoMs }) | null;
+  /** The keys of the user notes that were forwarded to the agent. */
+  readonly forwardedNoteKeys: Set<string>;
+  /** The keys of the user notes that the agent has received, or will receive before it ends. */
+  acknowledgedNoteKeys: readonly string[];
+  publishRequest: PublishRequest | null;
+  deferredMessage: (DeferredMessage & { readonly since: MonoMs }) | null;
   /** True once the work is committed and only publishing remains. The run then incurs no further cost. */
-  isReady: boolean;
-  /** Set while the agent is being stopped. After that, only its final report matters. */
-  stopping: StopReason | null;
+  isReadyToPublish: boolean;
+  /** Set once the agent has been told to stop. From then on, only its final report matters. */
+  stopReason: StopReason | null;
   /** The outcome to report if the run was stopped so that another peer can continue it. */
   handoverOutcome: Outcome | null;
   end: RunEnd | null;
@@ -70,18 +76,18 @@ export const createRun = (task: Task, attempt: number, notes: readonly Note[], l
   leader,
   ackedAt: step.monoMs,
   progress: null,
-  told: new Set(notes.map(({ key }) => key)),
-  heard: notes.map(({ key }) => key),
-  request: null,
-  deferred: null,
-  isReady: false,
-  stopping: null,
+  forwardedNoteKeys: new Set(notes.map(({ key }) => key)),
+  acknowledgedNoteKeys: notes.map(({ key }) => key),
+  publishRequest: null,
+  deferredMessage: null,
+  isReadyToPublish: false,
+  stopReason: null,
   handoverOutcome: null,
   end: null,
 });
 
 /** Whether the run's agent has ended, even if the leader does not know yet. */
-export const hasEnded = ({ end, deferred }: Run): boolean => end !== null || deferred?.type === 'end';
+export const hasEnded = ({ end, deferredMessage }: Run): boolean => end !== null || deferredMessage?.type === 'end';
 
 /** Returns the cost in the latest progress report. */
 export const lastCostOf = ({ progress }: Run): number | null => progress?.costUsd ?? null;
@@ -116,15 +122,15 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
 const truncateReason = (reason: string): string => reason.slice(0, Limits.reason);
 
 /**
- * Checks a run against the task's state. `isOver`: its attempt is no longer current. `isRecorded`: its end is
- * committed, so the run can be deleted.
+ * Compares a run with the task's state. `isOver` means that the run's attempt is no longer current. `isRecorded` means
+ * that the attempt's end is committed, so the run can be deleted.
  */
 export function checkRunStatus(
   { attempt }: Run,
   state: TaskState,
   self: PeerId,
 ): { readonly isOver: boolean; readonly isRecorded: boolean } {
-  // After a fork, another peer can have an attempt with the same number.
+  // If the task has forked during a network partition, another peer can have an attempt with the same number.
   const belongsToOtherPeer = state.attempts.some(({ number, worker }) => number === attempt && worker !== self);
   const isOver = isTerminal(state) || state.attemptsStarted > attempt || belongsToOtherPeer;
   return { isOver, isRecorded: isOver || (state.attemptsStarted === attempt && activePhase(state) === null) };

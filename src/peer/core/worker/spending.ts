@@ -11,18 +11,18 @@ import type { StoredState } from '../step/stored.ts';
 /**
  * Tracks the daily cost of agents on this peer, and on other peers as they report it.
  *
- * A report states the total cost of its run so far. Only the increase is added, so nothing counts twice. The sum is
- * persisted before any other effect of the report. A crash loses the cost since the last report, usually one model call
- * per run.
+ * An agent's report states the total cost of its run so far. Only the increase is added, so nothing counts twice. The
+ * daily sum is persisted before any other effect of the report. A crash loses the cost since the last report, usually
+ * one model call per run.
  */
 export class Spending {
   readonly #config: CoreConfig;
-  /** Yesterday is kept too, in case the clock is set back past midnight. */
+  /** This peer's spending by day. Yesterday is kept too, in case the clock is set back past midnight. */
   readonly #usdByDay: Map<number, number>;
   /** The last reported total of each open run. */
   readonly #reportedUsdByRun = new Map<RunId, number>();
-  /** The part of each open run's cost that another PC pays for reviewing the work. */
-  readonly #paidElsewhere = new Map<RunId, number>();
+  /** The cost of each open run's review, if another PC ran the review and paid for it. */
+  readonly #remoteReviewUsdByRun = new Map<RunId, number>();
   readonly #remoteSpend = new Map<PeerId, DaySpend>();
 
   constructor(config: CoreConfig, { spend }: Pick<StoredState, 'spend'>) {
@@ -36,7 +36,8 @@ export class Spending {
   }
 
   /**
-   * Returns today's total for the mesh, including peers that are now offline. Adverts lag, so the total is approximate.
+   * Returns today's total for the mesh, including peers that are now offline. The total is approximate, because other
+   * peers report with a delay.
    */
   meshTotalUsd(now: WallMs): number {
     const today = this.today(now);
@@ -50,8 +51,8 @@ export class Spending {
   peerTotalUsd(peer: PeerId, now: WallMs): number | null {
     const today = this.today(now);
     if (peer === this.#config.self) return today.usd;
-    const reported = this.#remoteSpend.get(peer);
-    return reported === undefined ? null : reported.day === today.day ? reported.usd : 0;
+    const reportedSpend = this.#remoteSpend.get(peer);
+    return reportedSpend === undefined ? null : reportedSpend.day === today.day ? reportedSpend.usd : 0;
   }
 
   /** Records a peer's advertised spending. A day's total never decreases, so adverts may arrive in any order. */
@@ -71,19 +72,19 @@ export class Spending {
 
   /** Adds the report's cost increase to today's sum. Returns the run's total cost on this PC. */
   recordReport(run: RunId, report: AgentReport, step: Step): number {
-    const previous = this.#reportedUsdByRun.get(run) ?? 0;
+    const previousUsd = this.#reportedUsdByRun.get(run) ?? 0;
     const review = report.type === 'details' ? report.details.review : undefined;
-    if (review?.peer !== undefined) this.#paidElsewhere.set(run, review.costUsd);
+    if (review?.peer !== undefined) this.#remoteReviewUsdByRun.set(run, review.costUsd);
     const reportedUsd = addUsd(
       ('costUsd' in report ? report.costUsd : null) ?? 0,
-      -(this.#paidElsewhere.get(run) ?? 0),
+      -(this.#remoteReviewUsdByRun.get(run) ?? 0),
     );
-    if (isFinalReport(report)) this.#paidElsewhere.delete(run);
-    const total = reportedUsd > previous ? reportedUsd : previous;
+    if (isFinalReport(report)) this.#remoteReviewUsdByRun.delete(run);
+    const totalUsd = reportedUsd > previousUsd ? reportedUsd : previousUsd;
     if (isFinalReport(report)) this.#reportedUsdByRun.delete(run);
-    else this.#reportedUsdByRun.set(run, total);
-    if (total > previous) this.add(total - previous, step);
-    return total;
+    else this.#reportedUsdByRun.set(run, totalUsd);
+    if (totalUsd > previousUsd) this.add(totalUsd - previousUsd, step);
+    return totalUsd;
   }
 
   add(usd: number, step: Step): void {

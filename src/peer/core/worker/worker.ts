@@ -25,15 +25,15 @@ import {
   toRunEnd,
 } from './run.ts';
 
-/** The conditions for an attempt that is assigned now. */
+/** Whether a newly assigned attempt may start, and whether it must be able to run the tests. */
 interface AssignmentTerms {
   readonly mayStart: boolean;
   readonly mustTest: Job['mustTest'];
 }
 
 /**
- * Manages the attempts that run on this peer. A run continues even while no leader answers. It stops when a leader or
- * the register shows that its attempt is no longer current.
+ * Manages the attempts that run on this peer. A run is the local state of one attempt. A run continues even while no
+ * leader answers, and stops when a leader or the task's state shows that its attempt is no longer current.
  *
  *   assigned → working → (publish request → grant → publishing)* → ended → reported, until the leader confirms it
  */
@@ -56,8 +56,8 @@ export class Worker {
     this.#reporter = new Reporter(config, catalogue);
   }
 
-  /** I7: the number of runs that have not ended. */
-  get running(): number {
+  /** The number of runs that have not ended. Must never exceed this peer's capacity (invariant I7). */
+  get runningCount(): number {
     return [...this.#runs.values()].filter((run) => run.end === null).length;
   }
 
@@ -76,18 +76,19 @@ export class Worker {
 
   onAssign(from: PeerId, message: MessageOf<'assign'>, { mayStart, mustTest }: AssignmentTerms, step: Step): void {
     const { task: id, attempt, publication, checkpoint, spentUsd: earlierCostUsd, failures, notes } = message;
-    const existing = this.#runs.get(runIdOf(id, attempt));
-    if (existing !== undefined) return this.#reporter.followLeader(existing, from, step);
+    const existingRun = this.#runs.get(runIdOf(id, attempt));
+    if (existingRun !== undefined) return this.#reporter.followLeader(existingRun, from, step);
     if ((this.#lastAcceptedAttempt.get(id) ?? 0) >= attempt) return;
     const entry = this.#catalogue.get(id);
-    if (entry === undefined || !mayStart || this.running >= this.#config.capacity) {
+    if (entry === undefined || !mayStart || this.runningCount >= this.#config.capacity) {
       const { capacity } = this.#config;
-      const why: Cause = entry === undefined ? { code: 'other' } : { code: 'busy', running: this.running, capacity };
+      const cause: Cause =
+        entry === undefined ? { code: 'other' } : { code: 'busy', running: this.runningCount, capacity };
       return step.send(from, {
         type: 'outcome',
         task: id,
         attempt,
-        outcome: { type: 'refused', why },
+        outcome: { type: 'refused', why: cause },
         costUsd: null,
         checkpoint: null,
       });
@@ -96,7 +97,7 @@ export class Worker {
     const { task, state } = entry;
     const run = createRun(task, attempt, notes ?? [], from, step);
     this.#runs.set(run.id, run);
-    const saved = savedWorkOf({ task, state: { ...state, checkpoint } });
+    const savedWork = savedWorkOf({ task, state: { ...state, checkpoint } });
     const funding = this.#funds.allocate(run.id, task, earlierCostUsd, step);
     run.agent = funding.agent;
     const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
@@ -105,7 +106,7 @@ export class Worker {
       task,
       attempt,
       publication,
-      saved,
+      saved: savedWork,
       ...funding,
       earlierCostUsd,
       mustTest,
@@ -118,7 +119,8 @@ export class Worker {
   }
 
   /**
-   * Answers a new leader's request for a report. If the attempt runs here, the run reports to that leader from now on.
+   * Answers a new leader that asks for the status of an attempt. If the attempt runs here, the run reports to that
+   * leader from now on.
    */
   onReportRequest(from: PeerId, message: MessageOf<'report'>, step: Step): void {
     const { task, attempt } = message;
@@ -146,16 +148,16 @@ export class Worker {
   onGrant(message: MessageOf<'publish-grant'>, step: Step): void {
     const run = this.#runs.get(runIdOf(message.task, message.attempt));
     const grant = run === undefined ? null : this.#reporter.acceptGrant(run, message, step);
-    if (run !== undefined && grant !== null) step.publish(run.id, grant.step, grant.validMs);
+    if (run !== undefined && grant !== null) step.publish(run.id, grant.operation, grant.validMs);
   }
 
   /**
-   * Saves and ends a run because a user takes over the work. The leader sees a final failure, so that every release
-   * ends the task and keeps its work. Finished work is still published as usual.
+   * Saves and ends a run because a user takes over the work. The takeover is reported as a final failure, which makes
+   * leaders of all releases end the task and keep its work. A run that only needs publishing is not interrupted.
    */
-  onTake({ task, attempt, by }: MessageOf<'take'>, step: Step): void {
+  onTakeover({ task, attempt, by }: MessageOf<'take'>, step: Step): void {
     const run = this.#runs.get(runIdOf(task, attempt));
-    if (run === undefined || run.isReady) return;
+    if (run === undefined || run.isReadyToPublish) return;
     this.#handOver(
       run,
       'draining',
@@ -166,7 +168,7 @@ export class Worker {
 
   onOutcomeAck(message: MessageOf<'outcome-ack'>, step: Step): void {
     const run = this.#runs.get(runIdOf(message.task, message.attempt));
-    if (run !== undefined && run.end !== null) this.#close(run, step);
+    if (run !== undefined && run.end !== null) this.#removeRun(run, step);
   }
 
   onAgentReport(id: RunId, report: AgentReport, step: Step): void {
@@ -188,24 +190,28 @@ export class Worker {
       case 'reserve':
         return;
       case 'heard':
-        run.heard = report.keys;
+        run.acknowledgedNoteKeys = report.keys;
         return this.#reporter.sendStatus(run, step);
       case 'checkpoint':
         return this.#replicate(
           run,
-          run.replicator.offer(report.checkpoint, this.#catalogue.electorate(run.task.id)),
+          run.replicator.enqueue(report.checkpoint, this.#catalogue.electorate(run.task.id)),
           step,
         );
       case 'ready': {
-        if (run.stopping !== null) return;
-        run.isReady = true;
+        if (run.stopReason !== null) return;
+        run.isReadyToPublish = true;
         const { commit, expectedTip } = report;
-        return this.#deferUntilSaved(run, { type: 'ask', step: report.step, fields: { commit, expectedTip } }, step);
+        return this.#deferUntilSaved(
+          run,
+          { type: 'ask', operation: report.step, fields: { commit, expectedTip } },
+          step,
+        );
       }
       case 'stopped':
         return this.#onStopped(run, report.costUsd ?? lastCostOf(run), step);
       case 'done':
-        return this.#end(run, toRunEnd(report, lastCostOf(run)), step);
+        return this.#endRun(run, toRunEnd(report, lastCostOf(run)), step);
       case 'failed':
       case 'refused':
       case 'quota':
@@ -217,7 +223,10 @@ export class Worker {
   onTimer(id: RunId, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
-    if (run.deferred !== null && step.monoMs - run.deferred.since >= this.#saveTimeoutMs(run.deferred))
+    if (
+      run.deferredMessage !== null &&
+      step.monoMs - run.deferredMessage.since >= this.#saveTimeoutMs(run.deferredMessage)
+    )
       this.#sendDeferred(run, step);
     this.#reporter.heartbeat(run, step);
   }
@@ -229,14 +238,14 @@ export class Worker {
   onReplicated({ run: id, blob, holders, isLast }: InputOf<'replicated'>, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
-    const { saved } = run.replicator;
+    const { savedCheckpoint: previousCheckpoint } = run.replicator;
     this.#replicate(
       run,
       run.replicator.onProgress(blob, holders, isLast, this.#catalogue.electorate(run.task.id)),
       step,
     );
-    if (run.deferred !== null && !run.replicator.isBusy) return this.#sendDeferred(run, step);
-    if (run.replicator.saved !== saved) this.#reporter.sendStatus(run, step);
+    if (run.deferredMessage !== null && !run.replicator.isBusy) return this.#sendDeferred(run, step);
+    if (run.replicator.savedCheckpoint !== previousCheckpoint) this.#reporter.sendStatus(run, step);
   }
 
   /** Handles a change of the task's state. Stops any run whose attempt is over. */
@@ -247,21 +256,24 @@ export class Worker {
     for (const run of this.#runs.values()) {
       if (run.task.id !== task) continue;
       const { isOver, isRecorded } = checkRunStatus(run, state, this.#config.self);
-      if (run.end !== null && isRecorded) this.#close(run, step);
+      if (run.end !== null && isRecorded) this.#removeRun(run, step);
       else if (isOver) this.#supersede(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
     }
   }
 
-  /** A sleep invalidates earlier grants, so the leader is asked again before anything is published. */
+  /**
+   * Reports every run to its leader after the machine has slept. Sleep invalidates earlier grants, so pending publish
+   * requests start over.
+   */
   onWake(step: Step): void {
     for (const run of this.#runs.values()) {
-      if (run.request !== null) this.#reporter.requestGrant(run, run.request, step);
+      if (run.publishRequest !== null) this.#reporter.requestGrant(run, run.publishRequest, step);
       else this.#reporter.sendStatus(run, step);
     }
   }
 
   /** Clears the state of a pruned task and stops its runs. */
-  forget(task: TaskId, step: Step): void {
+  removeTask(task: TaskId, step: Step): void {
     this.#lastAcceptedAttempt.delete(task);
     for (const run of this.#runs.values()) if (run.task.id === task) this.#supersede(run, 'superseded', step);
   }
@@ -276,24 +288,27 @@ export class Worker {
    * Saves and stops the attempts whose agent has hit a limit, so that another peer or agent can continue them. Attempts
    * that only need publishing continue.
    */
-  handOverExhausted(step: Step): void {
+  handOverRunsAtLimit(step: Step): void {
     for (const run of this.#runs.values()) {
-      const limit = run.isReady ? null : this.#funds.stopReason(run.id, step.wallMs);
+      const limit = run.isReadyToPublish ? null : this.#funds.stopReason(run.id, step.wallMs);
       if (limit !== null) this.#handOver(run, 'quota', { type: 'quota', ...limit }, step);
     }
   }
 
-  /** Returns how long to wait for a checkpoint's replication. A draining peer uses the shorter timeout. */
+  /**
+   * Returns how long a deferred message waits for the checkpoint's replication. Failed and refused runs wait longer,
+   * unless this peer is shutting down.
+   */
   #saveTimeoutMs(deferred: DeferredMessage): number {
-    const { replicateMs, replicateFailedMs } = this.#config.timing;
-    const isUnpublished = deferred.type === 'end' && ['failed', 'refused'].includes(deferred.end.outcome.type);
-    return isUnpublished && !this.#isDraining ? replicateFailedMs : replicateMs;
+    const { replicationTimeoutMs, failedReplicationTimeoutMs } = this.#config.timing;
+    const isFailure = deferred.type === 'end' && ['failed', 'refused'].includes(deferred.end.outcome.type);
+    return isFailure && !this.#isDraining ? failedReplicationTimeoutMs : replicationTimeoutMs;
   }
 
   #forwardNotes(run: Run, notes: readonly Note[], step: Step): void {
     for (const note of notes) {
-      if (run.told.has(note.key) || run.end !== null) continue;
-      run.told.add(note.key);
+      if (run.forwardedNoteKeys.has(note.key) || run.end !== null) continue;
+      run.forwardedNoteKeys.add(note.key);
       step.sendNoteToAgent(run.id, note);
     }
   }
@@ -303,20 +318,20 @@ export class Worker {
   }
 
   #deferUntilSaved(run: Run, deferred: DeferredMessage, step: Step): void {
-    run.deferred = { ...deferred, since: step.monoMs };
+    run.deferredMessage = { ...deferred, since: step.monoMs };
     if (!run.replicator.isBusy) this.#sendDeferred(run, step);
   }
 
   /** Sends the deferred publish request or outcome. */
   #sendDeferred(run: Run, step: Step): void {
-    const { deferred } = run;
-    run.deferred = null;
-    if (deferred?.type === 'ask') this.#reporter.requestGrant(run, deferred, step);
-    if (deferred?.type === 'end') this.#end(run, deferred.end, step);
+    const { deferredMessage } = run;
+    run.deferredMessage = null;
+    if (deferredMessage?.type === 'ask') this.#reporter.requestGrant(run, deferredMessage, step);
+    if (deferredMessage?.type === 'end') this.#endRun(run, deferredMessage.end, step);
   }
 
-  #end(run: Run, end: RunEnd, step: Step): void {
-    run.request = null;
+  #endRun(run: Run, end: RunEnd, step: Step): void {
+    run.publishRequest = null;
     const { outcome } = end;
     const { type } = outcome;
     const questionField = type === 'failed' && outcome.question !== undefined && { question: outcome.question };
@@ -328,36 +343,37 @@ export class Worker {
   }
 
   #handOver(run: Run, reason: StopReason, outcome: Outcome, step: Step): void {
-    if (hasEnded(run) || run.stopping !== null) return;
+    if (hasEnded(run) || run.stopReason !== null) return;
     run.handoverOutcome = outcome;
     this.#stop(run, reason, step);
   }
 
   /**
-   * A run that was handed over reports its outcome. A run that was stopped because its attempt is over reports nothing.
+   * Handles an agent that has stopped on request. A run that was handed over reports its outcome to the leader. A run
+   * whose attempt is over is closed without a report.
    */
   #onStopped(run: Run, costUsd: number | null, step: Step): void {
     const outcome = run.handoverOutcome;
     if (outcome !== null) return this.#deferUntilSaved(run, { type: 'end', end: { outcome, costUsd } }, step);
-    step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: run.stopping ?? 'stopped' });
-    this.#close(run, step);
+    step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: run.stopReason ?? 'stopped' });
+    this.#removeRun(run, step);
   }
 
   #supersede(run: Run, reason: StopReason, step: Step): void {
-    if (hasEnded(run)) return this.#close(run, step);
+    if (hasEnded(run)) return this.#removeRun(run, step);
     // The attempt is over, so there is nothing to hand over.
     run.handoverOutcome = null;
-    if (run.stopping === null) this.#stop(run, reason, step);
+    if (run.stopReason === null) this.#stop(run, reason, step);
   }
 
   #stop(run: Run, reason: StopReason, step: Step): void {
-    run.stopping = reason;
-    run.request = null;
-    run.deferred = null;
+    run.stopReason = reason;
+    run.publishRequest = null;
+    run.deferredMessage = null;
     step.stopAgent(run.id, reason);
   }
 
-  #close(run: Run, step: Step): void {
+  #removeRun(run: Run, step: Step): void {
     this.#runs.delete(run.id);
     step.emit({ type: 'task', task: run.task.id });
   }

@@ -3,7 +3,7 @@ export class Backoff {
   private readonly initialMs: number;
   private readonly maxMs: number;
   private readonly random: () => number;
-  private failures = 0;
+  private failureCount = 0;
 
   constructor(initialMs: number, maxMs: number, random: () => number = Math.random) {
     this.initialMs = initialMs;
@@ -12,17 +12,17 @@ export class Backoff {
   }
 
   /** Returns the delay before the next retry. Each call counts as a failure. */
-  nextMs(): number {
-    const baseMs = Math.min(this.maxMs, this.initialMs * 2 ** Math.min(this.failures, 30));
-    this.failures += 1;
+  nextDelayMs(): number {
+    const baseMs = Math.min(this.maxMs, this.initialMs * 2 ** Math.min(this.failureCount, 30));
+    this.failureCount += 1;
     return baseMs * (0.75 + this.random() / 2);
   }
 
   hasFailed(): boolean {
-    return this.failures > 0;
+    return this.failureCount > 0;
   }
 
   reset(): void {
-    this.failures = 0;
+    this.failureCount = 0;
   }
 }

@@ -15,30 +15,34 @@ const closeTimeoutMs = 300;
  * dead.
  */
 export function connectionsTo(node: MeshNode, peer: PeerId): readonly Connection[] {
-  const open = node
+  const openConnections = node
     .getConnections(peerIdFromString(peer))
     .filter(({ status }) => status === 'open')
     .reverse();
-  return [...open.filter(({ direct }) => direct), ...open.filter(({ direct }) => !direct)];
+  return [...openConnections.filter(({ direct }) => direct), ...openConnections.filter(({ direct }) => !direct)];
 }
 
 export const hasDirectConnection = (node: MeshNode, peer: PeerId): boolean =>
   connectionsTo(node, peer)[0]?.direct ?? false;
 
+/**
+ * Opens a message stream on the best connection to the peer. The returned route also says whether that connection is
+ * direct.
+ */
 export async function openRoute(node: MeshNode, peer: PeerId): Promise<Route> {
   const [, ...alternatives] = connectionsTo(node, peer);
-  const best = bestConnectionTo(node, peer);
+  const connection = bestConnectionTo(node, peer);
   try {
-    const stream = await best.newStream(protocol, { runOnLimitedConnection: true });
-    return { stream, direct: best.direct };
+    const stream = await connection.newStream(protocol, { runOnLimitedConnection: true });
+    return { stream, isDirect: connection.direct };
   } catch (error) {
-    // Abort a connection that accepts no stream. Otherwise it would be chosen again instead of the alternatives.
-    if (alternatives.length > 0) best.abort(new Error(`takes no stream: ${messageOf(error)}`));
+    // Abort a connection on which no stream can be opened, so that the next call uses one of the alternatives.
+    if (alternatives.length > 0) connection.abort(new Error(`takes no stream: ${messageOf(error)}`));
     throw error;
   }
 }
 
-export const openTransfer = async (node: MeshNode, peer: PeerId): Promise<Stream> =>
+export const openTransferStream = async (node: MeshNode, peer: PeerId): Promise<Stream> =>
   bestConnectionTo(node, peer).newStream(transferProtocol, { runOnLimitedConnection: true });
 
 function bestConnectionTo(node: MeshNode, peer: PeerId): Connection {
@@ -47,7 +51,7 @@ function bestConnectionTo(node: MeshNode, peer: PeerId): Connection {
   return best;
 }
 
-export const toRoute = (stream: Stream, { direct }: Connection): Route => ({ stream, direct });
+export const toRoute = (stream: Stream, { direct }: Connection): Route => ({ stream, isDirect: direct });
 
 /** Closes gracefully, because data may still be in transit. Aborts if the peer does not respond in time. */
 export const closeConnection = (connection: Connection): Promise<void> =>
@@ -57,7 +61,7 @@ export function abortConnections(node: MeshNode, peer: PeerId): void {
   for (const connection of connectionsTo(node, peer)) connection.abort(new Error('dismissed'));
 }
 
-export function closeRelayed(node: MeshNode, peer: PeerId): void {
+export function closeRelayedConnections(node: MeshNode, peer: PeerId): void {
   for (const connection of connectionsTo(node, peer)) if (!connection.direct) closeInBackground(connection);
 }
 

@@ -8,7 +8,7 @@ import { describeDialError, isKeyMismatch } from '../failures.ts';
 import type { MeshNode } from '../node.ts';
 import { diagnosisDelayMs } from '../obstacles.ts';
 import type { PeerProbeResult } from '../streams/neighbour.ts';
-import { closeInBackground, closeRelayed, connectionsTo, hasDirectConnection } from './connections.ts';
+import { closeInBackground, closeRelayedConnections, connectionsTo, hasDirectConnection } from './connections.ts';
 import { sortForDialing } from './order.ts';
 import { acceptsConnection } from './probe.ts';
 import { raceDials } from './race.ts';
@@ -22,10 +22,10 @@ import type { DialOptions } from './transports.ts';
  */
 const tieBreakDelayMs = 500;
 /** If a direct dial takes longer than this, a relay is tried in parallel. */
-const relayAfterMs = 1_000;
-const maxVouchedPeers = 500;
+const relayFallbackDelayMs = 1_000;
+const maxTrustedPeers = 500;
 
-export interface DialerHost {
+export interface DialerDeps {
   readonly self: PeerId;
   readonly log: NetworkLog;
   readonly lookup: ResolveName;
@@ -36,88 +36,104 @@ export interface DialerHost {
 }
 
 /**
- * Connects to peers. Dials directly and retries forever with backoff. Until that succeeds, relays through a neighbour.
+ * Connects to peers. Dials each peer directly and retries forever with backoff. Until a direct dial succeeds, a
+ * connected neighbour serves as a relay.
  */
 export class Dialer {
-  private readonly host: DialerHost;
-  private readonly redial = new Redialer((target, addresses) => this.dial(target, addresses));
+  private readonly deps: DialerDeps;
+  private readonly redialer = new Redialer((target, addresses) => this.dial(target, addresses));
   /**
-   * Peers that a mesh member has mentioned. Only these are dialled through a relay, because mDNS alone is not trusted.
+   * Peers that a mesh member or the user's configuration has named. Only these peers are dialled through a relay,
+   * because an mDNS announcement alone is not trusted.
    */
-  private readonly vouchedFor = new Set<PeerId>();
-  /** The peer that answered at each address that was configured without a peer id. It may be this peer. */
+  private readonly trustedPeers = new Set<PeerId>();
+  /**
+   * Maps each address that was configured without a peer id to the peer that answered there, which may be this peer
+   * itself.
+   */
   private readonly peerByAddress = new Map<string, PeerId>();
   /** User-configured addresses where no peer has answered yet, with the time when dialling began. */
   private readonly unansweredSince = new Map<string, number>();
   /** The failure reasons logged for each target since it was last reached. */
   private readonly loggedReasons = new Map<string, Set<string>>();
   /** This PC's addresses at the last check, joined for comparison. */
-  private ownAddresses = '';
-  private running: { readonly node: MeshNode; readonly relays: Relays } | null = null;
+  private lastLocalAddresses = '';
+  /** The libp2p node and its relay manager. Null before `attach` and after `stop`. */
+  private attachment: { readonly node: MeshNode; readonly relays: Relays } | null = null;
 
-  constructor(host: DialerHost) {
-    this.host = host;
+  constructor(deps: DialerDeps) {
+    this.deps = deps;
   }
 
-  /** Must be called before the node starts, so that no connection is missed. */
+  /** Attaches the dialer to a libp2p node. Call it before the node starts, so that no connection is missed. */
   attach(node: MeshNode): void {
     const { relay, transports } = node.services;
     const candidates = (target: PeerId): readonly PeerId[] =>
-      this.host.responsivePeers().filter((peer) => peer !== target && hasDirectConnection(node, peer));
-    const relays = new Relays({ reservations: relay.reservations, dialer: transports, candidates });
-    this.running = { node, relays };
+      this.deps.responsivePeers().filter((peer) => peer !== target && hasDirectConnection(node, peer));
+    const relays = new Relays({
+      reservations: relay.reservations,
+      dialer: transports,
+      findRelayCandidates: candidates,
+    });
+    this.attachment = { node, relays };
   }
 
   /** Starts dialling. Call it after the node has started. */
   start(): void {
-    this.redial.start();
+    this.redialer.start();
   }
 
   stop(): void {
-    this.running = null;
-    this.redial.stop();
+    this.attachment = null;
+    this.redialer.stop();
   }
 
-  /** Redials the missing peers if this PC's addresses have changed. Call it about once per second. */
+  /** Redials the unreachable peers if this PC's addresses have changed. Call it about once per second. */
   checkNetworkChange(addresses: ReadonlySet<string>): void {
-    const current = [...addresses].sort().join();
-    if (current !== this.ownAddresses) this.redial.retryMissing();
-    this.ownAddresses = current;
+    const currentAddresses = [...addresses].sort().join();
+    if (currentAddresses !== this.lastLocalAddresses) this.redialer.retryMissing();
+    this.lastLocalAddresses = currentAddresses;
   }
 
-  /** Registers the addresses of a peer that a mesh member has mentioned. */
-  onMentioned(peer: PeerId, addresses: readonly string[]): void {
-    if (peer === this.host.self || !isPeerId(peer)) return;
-    if (this.vouchedFor.size < maxVouchedPeers) this.vouchedFor.add(peer);
+  /**
+   * Registers the addresses of a peer that a mesh member or the user's configuration has named. Dials the peer if an
+   * address is new.
+   */
+  addTrustedPeer(peer: PeerId, addresses: readonly string[]): void {
+    if (peer === this.deps.self || !isPeerId(peer)) return;
+    if (this.trustedPeers.size < maxTrustedPeers) this.trustedPeers.add(peer);
     const isNew = this.addAddresses(peer, addresses);
-    if (isNew && !this.isDirectlyConnected(peer)) this.redial.requestDial(peer);
+    if (isNew && !this.isDirectlyConnected(peer)) this.redialer.requestDial(peer);
   }
 
-  /** Handles every mDNS answer, not only the first, which may have arrived while the peer was unreachable. */
+  /**
+   * Handles an mDNS announcement. Repeated announcements also trigger a dial, because the peer may have been
+   * unreachable before.
+   */
   onAnnounced(peer: PeerId, addresses: readonly string[]): void {
-    if (peer === this.host.self || this.running === null) return;
+    if (peer === this.deps.self || this.attachment === null) return;
     this.addAddresses(peer, addresses);
     if (!this.isDirectlyConnected(peer))
-      this.redial.requestDial(peer, compareStrings(this.host.self, peer) < 0 ? 0 : tieBreakDelayMs);
+      this.redialer.requestDial(peer, compareStrings(this.deps.self, peer) < 0 ? 0 : tieBreakDelayMs);
   }
 
   /** Registers a user-configured address, with or without a peer id. */
   addConfiguredAddress(address: string): void {
     this.unansweredSince.set(address, performance.now());
     const peer = peerIdInAddress(address);
-    if (peer !== null) return this.onMentioned(peer, [address]);
-    this.redial.addAddresses(address, [address]);
-    this.redial.requestDial(address);
+    if (peer !== null) return this.addTrustedPeer(peer, [address]);
+    this.redialer.addAddresses(address, [address]);
+    this.redialer.requestDial(address);
   }
 
   /** Returns the user-configured addresses where no mesh peer has answered. */
   unansweredAddresses(): readonly string[] {
-    const node = this.running?.node;
+    const node = this.attachment?.node;
     if (node === undefined) return [];
     // Leave out this PC's own address, which appears when all PCs share one peer list.
     return this.sortAddresses(node, [...this.unansweredSince.keys()]).filter((address) => {
       if (performance.now() - (this.unansweredSince.get(address) ?? 0) < diagnosisDelayMs) return false;
-      return peerIdInAddress(address) !== this.host.self;
+      return peerIdInAddress(address) !== this.deps.self;
     });
   }
 
@@ -125,17 +141,17 @@ export class Dialer {
     const peer = remotePeer.toString() as PeerId;
     this.updateRelayReservation(peer);
     if (!direct) return;
-    this.redial.onConnected(peer);
+    this.redialer.onConnected(peer);
     // The address has worked once, so never report it as unanswered, even if its peer stops later.
     for (const address of this.unansweredSince.keys())
       if (peerIdInAddress(address) === peer) this.unansweredSince.delete(address);
-    // This PC's network may have come back, so retry the other missing peers too.
-    this.redial.retryMissing();
+    // This PC's network may have come back, so retry the other unreachable peers too.
+    this.redialer.retryMissing();
   }
 
-  /** Retries the missing peers. Called after a key change, which may have made them reachable. */
+  /** Retries the unreachable peers. Called after a rotation of the mesh key, which may have made them reachable. */
   retryMissing(): void {
-    this.redial.retryMissing();
+    this.redialer.retryMissing();
   }
 
   onDisconnected({ remotePeer }: Connection): void {
@@ -143,44 +159,44 @@ export class Dialer {
     this.updateRelayReservation(peer);
     if (this.isDirectlyConnected(peer)) return;
     for (const [address, peerAtAddress] of this.peerByAddress)
-      if (peerAtAddress === peer) this.redial.requestDial(address);
+      if (peerAtAddress === peer) this.redialer.requestDial(address);
   }
 
   requestDial(peer: PeerId): void {
-    this.redial.requestDial(peer);
+    this.redialer.requestDial(peer);
   }
 
   /** Records that the peer's process has exited. */
   onPeerExited(peer: PeerId): void {
-    this.redial.onExited(peer);
+    this.redialer.onExited(peer);
     for (const [address, peerAtAddress] of this.peerByAddress)
-      if (peerAtAddress === peer) this.redial.onExited(address);
+      if (peerAtAddress === peer) this.redialer.onExited(address);
   }
 
   /** Suspends dialling the peer, both by id and at any address where it has answered. */
   suspend(peer: PeerId, durationMs: number): void {
-    this.redial.suspend(peer, durationMs);
+    this.redialer.suspend(peer, durationMs);
     for (const [address, peerAtAddress] of this.peerByAddress)
-      if (peerAtAddress === peer) this.redial.suspend(address, durationMs);
+      if (peerAtAddress === peer) this.redialer.suspend(address, durationMs);
   }
 
   remove(peer: PeerId): void {
-    this.redial.remove(peer);
-    this.vouchedFor.delete(peer);
+    this.redialer.remove(peer);
+    this.trustedPeers.delete(peer);
     this.loggedReasons.delete(peer);
   }
 
   addresses(peer: PeerId): readonly string[] {
-    return this.redial.addresses(peer);
+    return this.redialer.addresses(peer);
   }
 
-  /** Whether there is a direct connection. */
   isDirectlyConnected(peer: PeerId): boolean {
-    return this.running !== null && hasDirectConnection(this.running.node, peer);
+    return this.attachment !== null && hasDirectConnection(this.attachment.node, peer);
   }
 
   private updateRelayReservation(peer: PeerId): void {
-    if (this.running !== null) this.running.relays.updateReservation(peer, connectionsTo(this.running.node, peer));
+    if (this.attachment !== null)
+      this.attachment.relays.updateReservation(peer, connectionsTo(this.attachment.node, peer));
   }
 
   /** Stores a peer's dialable addresses. Returns true if any address is new. */
@@ -188,7 +204,7 @@ export class Dialer {
     const dialable = addresses
       .filter(isDialable)
       .map((address) => (peerIdInAddress(address) === null ? `${address}/p2p/${peer}` : address));
-    return this.redial.addAddresses(
+    return this.redialer.addAddresses(
       peer,
       dialable.filter((address) => peerIdInAddress(address) === peer),
     );
@@ -196,7 +212,7 @@ export class Dialer {
 
   /** Makes one dial attempt for `Redialer`. `target` is a peer id, or an address that was configured without an id. */
   private async dial(target: string, addresses: readonly string[]): Promise<void> {
-    const node = this.running?.node;
+    const node = this.attachment?.node;
     if (node === undefined) return;
     try {
       if (isPeerId(target)) await this.dialPeer(node, target as PeerId, addresses);
@@ -207,7 +223,7 @@ export class Dialer {
       this.loggedReasons.delete(target);
     } catch (error) {
       this.reportFailure(target, describeDialError(error));
-      if (isKeyMismatch(error)) this.host.onKeyMismatch(isPeerId(target) ? addresses : [target]);
+      if (isKeyMismatch(error)) this.deps.onKeyMismatch(isPeerId(target) ? addresses : [target]);
       throw error;
     }
   }
@@ -215,7 +231,7 @@ export class Dialer {
   private async dialPeer(node: MeshNode, peer: PeerId, addresses: readonly string[]): Promise<void> {
     const relayFallback = new DelayedAction(
       () => spawn('connecting through a relay', () => this.dialViaRelay(peer)),
-      relayAfterMs,
+      relayFallbackDelayMs,
     );
     try {
       const [existing] = connectionsTo(node, peer);
@@ -223,7 +239,7 @@ export class Dialer {
         ? existing
         : await openNewConnection(node, this.sortAddresses(node, addresses));
       relayFallback.cancel();
-      this.redial.confirm(peer, connection.remoteAddr.toString());
+      this.redialer.confirmAddress(peer, connection.remoteAddr.toString());
     } catch (error) {
       relayFallback.runNow();
       throw error;
@@ -231,34 +247,35 @@ export class Dialer {
   }
 
   /**
-   * Connects to every peer that an address resolves to, and returns the first. With only one connection, two containers
-   * of the same service might never find each other. Returns this peer's id if the address leads to no other peer.
+   * Connects to every peer that an address resolves to, and returns the id of the first. If only one were dialled, two
+   * containers behind the same DNS name might never find each other. Returns this peer's own id if the address leads to
+   * no other peer.
    */
   private async dialAddress(node: MeshNode, address: string): Promise<PeerId> {
-    const addresses = this.sortAddresses(node, await resolveAddress(address, this.host.lookup));
+    const addresses = this.sortAddresses(node, await resolveAddress(address, this.deps.lookup));
     const dials = await Promise.allSettled(addresses.map((resolved) => openNewConnection(node, [resolved])));
     const connectedPeers = new Set<PeerId>();
     for (const dial of dials) {
       if (dial.status === 'rejected') continue;
       const peer = dial.value.remotePeer.toString() as PeerId;
-      this.redial.confirm(peer, dial.value.remoteAddr.toString());
-      // Close the duplicate: a PC can have several addresses.
+      this.redialer.confirmAddress(peer, dial.value.remoteAddr.toString());
+      // Close a second connection to the same peer. A PC can have several addresses.
       if (connectedPeers.has(peer)) closeInBackground(dial.value);
       connectedPeers.add(peer);
     }
     const [firstPeer] = connectedPeers;
     if (firstPeer !== undefined) return firstPeer;
     const errors = dials.flatMap((dial) => (dial.status === 'rejected' ? [dial.reason] : []));
-    if (errors.every(isFromSelf)) return this.host.self;
+    if (errors.every(isSelfDialError)) return this.deps.self;
     throw new AggregateError(errors);
   }
 
   /** Tests whether a new connection to the peer works, regardless of existing connections. */
   async probe(peer: PeerId): Promise<PeerProbeResult> {
-    const node = this.running?.node;
+    const node = this.attachment?.node;
     if (node === undefined) return 'unknown';
     const addresses = this.sortAddresses(node, this.addresses(peer));
-    const connecting = openNewConnection(node, addresses).then(
+    const canConnect = openNewConnection(node, addresses).then(
       (connection) => {
         connection.abort(new Error('it was only a probe'));
         return true;
@@ -268,18 +285,18 @@ export class Dialer {
     const isAccepted = await acceptsConnection(addresses);
     if (isAccepted === null) return 'unknown';
     if (!isAccepted) return 'gone';
-    return (await connecting) ? 'answers' : 'stopped';
+    return (await canConnect) ? 'answers' : 'stopped';
   }
 
   /** Whether a process at one of these addresses has this peer's private key. */
-  async isSelfAt(addresses: readonly string[]): Promise<boolean> {
-    const node = this.running?.node;
+  async hasSameIdentityAt(addresses: readonly string[]): Promise<boolean> {
+    const node = this.attachment?.node;
     if (node === undefined) return false;
     try {
       closeInBackground(await openNewConnection(node, this.sortAddresses(node, addresses)));
       return false;
     } catch (error) {
-      return isFromSelf(error);
+      return isSelfDialError(error);
     }
   }
 
@@ -290,32 +307,35 @@ export class Dialer {
   /** Connects through a neighbour while direct dials continue. */
   private async dialViaRelay(target: string): Promise<void> {
     const peer = target as PeerId;
-    if (this.running === null || !this.vouchedFor.has(peer)) return;
-    const { node, relays } = this.running;
+    if (this.attachment === null || !this.trustedPeers.has(peer)) return;
+    const { node, relays } = this.attachment;
     if (connectionsTo(node, peer).length > 0) return;
-    const through = await relays.connect(peer);
-    if (through === null) return;
-    if (hasDirectConnection(node, peer)) closeRelayed(node, peer);
-    else this.host.log({ event: 'relayed', peer, through });
+    const relayPeer = await relays.connect(peer);
+    if (relayPeer === null) return;
+    if (hasDirectConnection(node, peer)) closeRelayedConnections(node, peer);
+    else this.deps.log({ event: 'relayed', peer, through: relayPeer });
   }
 
   /** Logs each reason only once, so that a PC that is off for a week does not fill the log. */
   private reportFailure(target: string, reason: string): void {
-    const logged = this.loggedReasons.get(target) ?? new Set();
-    if (this.running === null || logged.has(reason)) return;
-    this.loggedReasons.set(target, logged.add(reason));
-    this.host.log({ event: 'dial-failed', target, reason });
+    const reasons = this.loggedReasons.get(target) ?? new Set();
+    if (this.attachment === null || reasons.has(reason)) return;
+    this.loggedReasons.set(target, reasons.add(reason));
+    this.deps.log({ event: 'dial-failed', target, reason });
   }
 }
 
-/** libp2p throws `InvalidPeerIdError` after the remote side has proved that it has this peer's private key. */
-const isFromSelf = (error: unknown): boolean =>
+/**
+ * Whether a dial reached a process with this peer's own identity. libp2p throws `InvalidPeerIdError` in that case,
+ * after the remote side has proved that it has the private key.
+ */
+const isSelfDialError = (error: unknown): boolean =>
   error instanceof AggregateError && error.errors.some(({ name }: Error) => name === 'InvalidPeerIdError');
 
 function openNewConnection({ services }: MeshNode, addresses: readonly string[]): Promise<Connection> {
-  const attempt = (address: string, options: DialOptions): Promise<Connection> =>
+  const dial = (address: string, options: DialOptions): Promise<Connection> =>
     services.transports.dial(multiaddr(address), options);
-  return raceDials(addresses, attempt, closeInBackground);
+  return raceDials(addresses, dial, closeInBackground);
 }
 
 /** Runs an action at most once: after a delay, or earlier on `runNow`. `cancel` prevents it. */

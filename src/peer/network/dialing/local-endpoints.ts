@@ -8,29 +8,30 @@ import { toSocketAddress } from '../address.ts';
  * side gets an error, because the OS keeps sending from the old address.
  */
 export class LocalEndpoints {
-  private readonly byRemote = new Map<string, string>();
+  private readonly localIpByRemote = new Map<string, string>();
 
   /** Registers a new TCP connection. Call it before any data is sent. */
   add(connection: MessageStream): void {
     // libp2p does not expose the socket in its types.
     const { socket, remoteAddr } = connection as { socket?: Socket; remoteAddr?: Connection['remoteAddr'] };
-    const remote = remoteAddr === undefined ? null : hostPortKey(remoteAddr);
-    if (socket?.localAddress === undefined || remote === null) return;
-    this.byRemote.set(remote, socket.localAddress);
-    connection.addEventListener('close', () => this.byRemote.delete(remote));
+    const remoteKey = remoteAddr === undefined ? null : hostPortKey(remoteAddr);
+    if (socket?.localAddress === undefined || remoteKey === null) return;
+    this.localIpByRemote.set(remoteKey, socket.localAddress);
+    connection.addEventListener('close', () => this.localIpByRemote.delete(remoteKey));
   }
 
+  /** Whether the connection's local IP address is no longer one of this PC's addresses. */
   isLost({ remoteAddr }: Pick<Connection, 'remoteAddr'>, currentAddresses: ReadonlySet<string>): boolean {
-    const address = this.byRemote.get(hostPortKey(remoteAddr) ?? '');
-    return address !== undefined && isGone(address, currentAddresses);
+    const address = this.localIpByRemote.get(hostPortKey(remoteAddr) ?? '');
+    return address !== undefined && isAddressGone(address, currentAddresses);
   }
 
   hasLostConnections(currentAddresses: ReadonlySet<string>): boolean {
-    return [...this.byRemote.values()].some((address) => isGone(address, currentAddresses));
+    return [...this.localIpByRemote.values()].some((address) => isAddressGone(address, currentAddresses));
   }
 }
 
-const isGone = (address: string, currentAddresses: ReadonlySet<string>): boolean =>
+const isAddressGone = (address: string, currentAddresses: ReadonlySet<string>): boolean =>
   !currentAddresses.has(address) && !/^(127\.|::1$)/.test(address);
 
 export const interfaceAddresses = (interfaces: ReturnType<typeof networkInterfaces>): ReadonlySet<string> =>

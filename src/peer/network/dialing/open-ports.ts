@@ -13,29 +13,30 @@ const maxTrackedPeers = 1_000;
 const probeDelaysMs = [0, 30, 100];
 
 /**
- * Tracks the ports where other peers have accepted connections. If a peer's tracked ports later refuse, its process has
- * exited. A port that never accepted proves nothing, because a firewall or router may be refusing on its behalf.
+ * Tracks the ports on which other peers have accepted connections. If all tracked ports of a peer later refuse
+ * connections, its process has exited. Ports that were never open are ignored, because a firewall or router may be the
+ * one refusing.
  */
 export class OpenPorts {
   readonly #portsByPeer = new Map<PeerId, readonly SocketAddress[]>();
 
   /**
-   * Probes the ports of the peer's advertised `listening` addresses. Contacts only the host at the other end of the
-   * connection.
+   * Records which ports of the peer's advertised `listenAddresses` are open. Contacts only the host at the other end of
+   * the connection.
    */
-  async probe({ remotePeer, remoteAddr, direct }: Connection, listening: readonly string[]): Promise<void> {
+  async probe({ remotePeer, remoteAddr, direct }: Connection, listenAddresses: readonly string[]): Promise<void> {
     const host = toSocketAddress(remoteAddr.toString())?.host;
-    const ports = new Set(listening.flatMap((address) => toSocketAddress(address)?.port ?? []));
+    const ports = new Set(listenAddresses.flatMap((address) => toSocketAddress(address)?.port ?? []));
     if (host === undefined || !direct) return;
     const targets = [...ports].map((port) => ({ host, port }));
-    const open = await findOpenPorts(targets);
+    const openTargets = await findOpenPorts(targets);
     const peer = remotePeer.toString() as PeerId;
     // Keep ports that were open earlier: the process may exit during this probe.
     const knownPorts = this.#portsByPeer.get(peer) ?? [];
     const wasOpen = (target: SocketAddress) =>
-      knownPorts.some((known) => known.host === target.host && known.port === target.port);
-    const everOpen = targets.filter((target) => open.includes(target) || wasOpen(target));
-    setBounded(this.#portsByPeer, peer, everOpen, maxTrackedPeers);
+      knownPorts.some((knownPort) => knownPort.host === target.host && knownPort.port === target.port);
+    const portsToTrack = targets.filter((target) => openTargets.includes(target) || wasOpen(target));
+    setBounded(this.#portsByPeer, peer, portsToTrack, maxTrackedPeers);
   }
 
   async hasExited(peer: PeerId): Promise<boolean> {

@@ -20,9 +20,9 @@ export function createSubnetMatcher(
 const familyOf = (host: string): 'ipv4' | 'ipv6' => (isIPv6(host) ? 'ipv6' : 'ipv4');
 
 /**
- * Sorts a peer's addresses for dialling: this PC's subnets first, then the rest in their given order. Omits addresses
- * that this peer also has, because they would lead back to it. Such overlaps are common: all PCs use the same port, and
- * many share internal addresses such as Docker's 172.17.0.1.
+ * Sorts a remote peer's addresses for dialling: addresses in this PC's subnets first, then the rest in their given
+ * order. Omits `localAddresses`, because dialling them would reach this peer itself. Such overlaps are common: all PCs
+ * use the same port, and many share internal addresses such as Docker's 172.17.0.1.
  */
 export function sortForDialing(
   addresses: readonly string[],
@@ -30,9 +30,11 @@ export function sortForDialing(
   isInLocalSubnet: (host: string) => boolean = createSubnetMatcher(),
 ): readonly string[] {
   const localKeys = new Set(localAddresses.map(hostPortKey));
-  const remote = addresses.filter((address) => !localKeys.has(hostPortKey(address)));
-  const sameSubnet = remote.filter((address) => isInLocalSubnet(toSocketAddress(address)?.host ?? ''));
-  return [...sameSubnet, ...remote.filter((address) => !sameSubnet.includes(address))];
+  const remoteAddresses = addresses.filter((address) => !localKeys.has(hostPortKey(address)));
+  const sameSubnetAddresses = remoteAddresses.filter((address) =>
+    isInLocalSubnet(toSocketAddress(address)?.host ?? ''),
+  );
+  return [...sameSubnetAddresses, ...remoteAddresses.filter((address) => !sameSubnetAddresses.includes(address))];
 }
 
 function hostPortKey(address: string): string {

@@ -5,8 +5,8 @@ import { type SocketAddress, toSocketAddress } from '../address.ts';
 const probeTimeoutMs = 2_000;
 
 /**
- * Whether any of the addresses accepts a TCP connection. Returns null if none can be tried. The kernel accepts even for
- * a suspended process, but not if the host is off or unreachable.
+ * Whether any of the addresses accepts a TCP connection. Returns null if none is a TCP address. The kernel accepts
+ * connections even for a suspended process, so true does not mean that the process responds.
  */
 export async function acceptsConnection(addresses: readonly string[]): Promise<boolean | null> {
   const targets = addresses.flatMap((address) => toSocketAddress(address) ?? []);

@@ -1,6 +1,8 @@
 import type { DialOptions } from './transports.ts';
 
-/** Maximum number of parallel dials. A PC with many networks has many addresses, most of them unreachable from here. */
+/**
+ * Maximum number of parallel dials. A remote PC on many networks has many addresses, and most of them are unreachable.
+ */
 const maxParallelDials = 8;
 const staggerMs = 100;
 /** Timeout for the TCP connect. A firewall that drops packets never answers. */
@@ -12,41 +14,42 @@ const connectTimeoutMs = 3_000;
 export const handshakeTimeoutMs = 10_000;
 
 /**
- * Dials the targets in order, staggered and in parallel. The first success wins, and later successes go to `discard`.
- * Rejects with an AggregateError if all fail. The winner's signal never aborts, because a socket stays bound to the
- * signal that opened it.
+ * Dials the targets in parallel, with staggered starts, and resolves with the first success. Later successes are passed
+ * to `discard`. Rejects with an AggregateError if all dials fail.
+ *
+ * The abort signal of the winning dial never fires, because aborting it would close the socket.
  */
 export function raceDials<Target, Result>(
   targets: readonly Target[],
-  attempt: (target: Target, options: DialOptions) => Promise<Result>,
-  discard: (late: Result) => void,
+  dial: (target: Target, options: DialOptions) => Promise<Result>,
+  discard: (lateResult: Result) => void,
 ): Promise<Result> {
   const { promise, resolve, reject } = Promise.withResolvers<Result>();
   const queue = [...targets];
-  const running = new Set<AbortController>();
+  const activeDials = new Set<AbortController>();
   const errors: unknown[] = [];
   let isFinished = false;
 
   const finish = (): void => {
     isFinished = true;
-    timers.forEach(clearTimeout);
-    for (const controller of running) controller.abort();
+    staggerTimers.forEach(clearTimeout);
+    for (const controller of activeDials) controller.abort();
   };
   const tryNext = (): void => {
     const [target] = queue.splice(0, 1);
     if (target === undefined || isFinished) return;
     const controller = new AbortController();
-    let timer = setTimeout(() => controller.abort(), connectTimeoutMs);
-    const accepted = (): void => {
-      clearTimeout(timer);
-      if (running.has(controller)) timer = setTimeout(() => controller.abort(), handshakeTimeoutMs);
+    let timeoutTimer = setTimeout(() => controller.abort(), connectTimeoutMs);
+    const onTcpConnected = (): void => {
+      clearTimeout(timeoutTimer);
+      if (activeDials.has(controller)) timeoutTimer = setTimeout(() => controller.abort(), handshakeTimeoutMs);
     };
-    running.add(controller);
+    activeDials.add(controller);
     const onSettled = (): void => {
-      clearTimeout(timer);
-      running.delete(controller);
+      clearTimeout(timeoutTimer);
+      activeDials.delete(controller);
     };
-    attempt(target, { signal: controller.signal, accepted }).then(
+    dial(target, { signal: controller.signal, onTcpConnected }).then(
       (result) => {
         onSettled();
         if (isFinished) return discard(result);
@@ -62,7 +65,7 @@ export function raceDials<Target, Result>(
       },
     );
   };
-  const timers = targets.slice(0, maxParallelDials).map((_, index) => setTimeout(tryNext, index * staggerMs));
+  const staggerTimers = targets.slice(0, maxParallelDials).map((_, index) => setTimeout(tryNext, index * staggerMs));
   if (targets.length === 0) reject(new AggregateError([new Error('no address to dial')]));
   return promise;
 }

@@ -8,28 +8,27 @@ const minRetryMs = 250;
 /** Cap on the backoff. When a cable is plugged back in, peers reconnect within 5 s even without an announcement. */
 const maxRetryMs = 3_000;
 /**
- * How long a missing target is retried quickly. After that it is probably off or on another network, and its address
- * may belong to another device. It is then retried slowly until there is a sign that it is back.
+ * How long an unreachable target is retried quickly. After this time the target is probably off or on another network,
+ * so it is retried slowly until a dial is requested again.
  */
 const fastRetryWindowMs = 2 * 60_000;
 /**
- * The shorter window for a peer whose process has exited. It covers a restart. After a later start, that peer dials the
- * others itself.
+ * Replaces `fastRetryWindowMs` for a peer whose process has exited. The window is long enough for a restart. A peer
+ * that starts later dials this peer itself.
  */
 const exitedRetryWindowMs = 15_000;
 const slowRetryMs = 60_000;
-/** Bounds memory: anyone on the local network can announce fake peers. */
+/** Maximum number of targets. Bounds memory, because anyone on the local network can announce fake peers. */
 const maxTargets = 500;
-/** Maximum number of addresses per target. A PC with many containers and virtual machines can reach it. */
+/** Maximum number of addresses per target. A PC with many containers and virtual machines can reach this limit. */
 const maxAddressesPerTarget = 32;
 
 interface TargetState {
   readonly target: string;
   readonly backoff: Backoff;
-  /** Newest first. */
+  /** The target's known addresses, newest first. */
   addresses: readonly string[];
-  /** The address that last worked. */
-  confirmed: string | null;
+  lastWorkingAddress: string | null;
   shouldDial: boolean;
   /** When a dial was last requested. */
   requestedAt: number;
@@ -43,14 +42,16 @@ interface TargetState {
 }
 
 /**
- * Stores the addresses of each target (a peer id, or an address without one) and redials missing targets forever with
- * backoff. A PC that was off for a week still reconnects within seconds, because it dials the others or announces
- * itself.
+ * Stores the addresses of each dial target, and redials unreachable targets forever with backoff. A target is a peer
+ * id, or an address whose peer id is unknown.
+ *
+ * Retries slow down over time. A PC that was off for a week still reconnects within seconds, because it dials its peers
+ * or announces itself.
  */
 export class Redialer {
   private readonly dial: DialPeer;
   private readonly entries = new Map<string, TargetState>();
-  private running = false;
+  private isRunning = false;
 
   constructor(dial: DialPeer) {
     this.dial = dial;
@@ -66,15 +67,17 @@ export class Redialer {
   }
 
   /** Marks an address as working, so that it is tried first. */
-  confirm(target: string, address: string): void {
+  confirmAddress(target: string, address: string): void {
     this.addAddresses(target, [address]);
-    this.getOrCreateEntry(target).confirmed = address;
+    this.getOrCreateEntry(target).lastWorkingAddress = address;
   }
 
   /** Returns the target's addresses, starting with the address that last worked. */
   addresses(target: string): readonly string[] {
-    const { addresses = [], confirmed = null } = this.entries.get(target) ?? {};
-    return confirmed === null ? addresses : [confirmed, ...addresses.filter((address) => address !== confirmed)];
+    const { addresses = [], lastWorkingAddress = null } = this.entries.get(target) ?? {};
+    return lastWorkingAddress === null
+      ? addresses
+      : [lastWorkingAddress, ...addresses.filter((address) => address !== lastWorkingAddress)];
   }
 
   /**
@@ -126,14 +129,14 @@ export class Redialer {
     this.entries.delete(target);
   }
 
-  /** Nothing is dialled before this call. */
+  /** Starts dialling. Until this call, dial requests are only recorded. */
   start(): void {
-    this.running = true;
+    this.isRunning = true;
     for (const entry of this.entries.values()) if (entry.shouldDial) this.schedule(entry, 0);
   }
 
   stop(): void {
-    this.running = false;
+    this.isRunning = false;
     for (const entry of this.entries.values()) clearTimer(entry);
   }
 
@@ -144,7 +147,7 @@ export class Redialer {
       target,
       backoff: new Backoff(minRetryMs, maxRetryMs),
       addresses: [],
-      confirmed: null,
+      lastWorkingAddress: null,
       shouldDial: false,
       requestedAt: 0,
       hasExited: false,
@@ -159,7 +162,7 @@ export class Redialer {
 
   private schedule(entry: TargetState, afterMs: number): void {
     clearTimer(entry);
-    if (!this.running || entry.addresses.length === 0) return;
+    if (!this.isRunning || entry.addresses.length === 0) return;
     const delayMs = Math.max(afterMs, entry.suspendedUntil - performance.now());
     entry.dueAt = performance.now() + delayMs;
     if (delayMs <= 0) spawn('dialling a peer', () => this.attemptDial(entry));
@@ -169,19 +172,19 @@ export class Redialer {
   private async attemptDial(entry: TargetState): Promise<void> {
     entry.timer = null;
     entry.isDialling = true;
-    const connected = await this.dial(entry.target, this.addresses(entry.target)).then(
+    const isConnected = await this.dial(entry.target, this.addresses(entry.target)).then(
       () => true,
       () => false,
     );
     entry.isDialling = false;
-    if (connected) this.onConnected(entry.target);
+    if (isConnected) this.onConnected(entry.target);
     else if (entry.shouldDial && this.entries.get(entry.target) === entry)
       this.schedule(entry, nextRetryDelayMs(entry));
   }
 }
 
 function nextRetryDelayMs({ backoff, requestedAt, hasExited }: TargetState): number {
-  const backoffMs = backoff.nextMs();
+  const backoffMs = backoff.nextDelayMs();
   return performance.now() - requestedAt < (hasExited ? exitedRetryWindowMs : fastRetryWindowMs)
     ? backoffMs
     : (backoffMs / maxRetryMs) * slowRetryMs;

@@ -11,35 +11,36 @@ import type { PeerId } from '../../../protocol/values/ids.ts';
 import { handshakeTimeoutMs } from './race.ts';
 import type { Transports } from './transports.ts';
 
-/** Maximum number of neighbours to try as relays in one round. */
-const maxRelaysPerRound = 3;
+/** Maximum number of neighbours that one `connect` call tries as relays. */
+const maxRelaysToTry = 3;
 
 /**
- * Each relayed link holds one hop stream for its lifetime. The limits match libp2p's default of 300 for streams to
- * relayed peers.
+ * Options for libp2p's relay server. Each relayed connection holds one hop stream for its lifetime. The stream limits
+ * match libp2p's default of 300 for streams to relayed peers.
  */
 export const relayOptions = { hopTimeout: handshakeTimeoutMs, maxInboundHopStreams: 300, maxOutboundHopStreams: 300 };
 
 /**
- * The circuit relay transport, without listening. No reservations are requested in advance, because a peer relays for
- * all its neighbours (R1).
+ * Creates a circuit relay transport that never listens. A listening transport would request reservations from relays.
+ * That is unnecessary, because each peer creates reservations for its neighbours unasked (see
+ * `Relays.updateReservation`).
  */
 export const relayTransport = (components: CircuitRelayTransportComponents): Transport =>
   Object.assign(circuitRelayTransport()(components), { listenFilter: () => [] });
 
 /**
- * A data limit that is never reached, because relayed links stay open. Setting any limit stops libp2p from sending
- * gossip over the connection. That avoids duplicates: the relay is in the mesh and forwards gossip anyway.
+ * A data limit too high to be reached, so that relayed connections stay open. A limit is set only because libp2p sends
+ * no gossip over limited connections. Gossip would otherwise arrive twice, because the relay forwards it anyway.
  */
-const limit = { data: 2n ** 62n };
+const reservationLimit = { data: 2n ** 62n };
 const neverExpires = new Date(8.64e15);
 
-export interface RelayHost {
-  /** The peers that the relay service serves. */
+export interface RelayDeps {
+  /** The reservation table of libp2p's relay server. Only peers with a reservation can be reached through this peer. */
   readonly reservations: Pick<CircuitRelayService['reservations'], 'set' | 'delete'>;
   readonly dialer: Pick<Transports, 'dial'>;
   /** Returns the responsive, directly connected neighbours, except the target. */
-  candidates(target: PeerId): readonly PeerId[];
+  findRelayCandidates(target: PeerId): readonly PeerId[];
 }
 
 /**
@@ -51,33 +52,33 @@ export interface RelayHost {
  *   relays before.
  */
 export class Relays {
-  private readonly host: RelayHost;
+  private readonly deps: RelayDeps;
   private readonly provenRelays = new Set<PeerId>();
   private readonly pendingTargets = new Set<PeerId>();
 
-  constructor(host: RelayHost) {
-    this.host = host;
+  constructor(deps: RelayDeps) {
+    this.deps = deps;
   }
 
   /** Updates a peer's relay reservation (R1). Call it whenever the peer's connections change. */
   updateReservation(peer: PeerId, connections: readonly Connection[]): void {
-    const { reservations } = this.host;
-    const [first] = connections;
+    const { reservations } = this.deps;
+    const [firstConnection] = connections;
     // The relay service may pick any connection to the peer, so all of them must be direct.
-    if (first === undefined || connections.some(({ direct }) => !direct)) {
+    if (firstConnection === undefined || connections.some(({ direct }) => !direct)) {
       reservations.delete(peerIdFromString(peer));
       return;
     }
     const reservation: RelayReservation = {
-      addr: first.remoteAddr,
+      addr: firstConnection.remoteAddr,
       expiry: neverExpires,
-      limit,
+      limit: reservationLimit,
       signal: createInertSignal(),
     };
     reservations.set(peerIdFromString(peer), reservation);
   }
 
-  /** Tries one round of neighbours as relays (R2). Returns the relay that reached the target, or null. */
+  /** Tries up to `maxRelaysToTry` neighbours as relays (R2). Returns the relay that reached the target, or null. */
   async connect(target: PeerId): Promise<PeerId | null> {
     if (this.pendingTargets.has(target)) return null;
     this.pendingTargets.add(target);
@@ -90,20 +91,20 @@ export class Relays {
   }
 
   private chooseRelays(target: PeerId): readonly PeerId[] {
-    const rated = this.host.candidates(target).map((peer) => ({
+    const scoredPeers = this.deps.findRelayCandidates(target).map((peer) => ({
       peer,
-      rate: (this.provenRelays.has(peer) ? 1 : 0) + Math.random(),
+      score: (this.provenRelays.has(peer) ? 1 : 0) + Math.random(),
     }));
-    return rated
-      .sort((a, b) => b.rate - a.rate)
-      .slice(0, maxRelaysPerRound)
+    return scoredPeers
+      .sort((a, b) => b.score - a.score)
+      .slice(0, maxRelaysToTry)
       .map(({ peer }) => peer);
   }
 
   private async connectThrough(relay: PeerId, target: PeerId): Promise<boolean> {
     const address = multiaddr(`/p2p/${relay}/p2p-circuit/p2p/${target}`);
     try {
-      await this.host.dialer.dial(address, { signal: AbortSignal.timeout(handshakeTimeoutMs) });
+      await this.deps.dialer.dial(address, { signal: AbortSignal.timeout(handshakeTimeoutMs) });
       this.provenRelays.add(relay);
       return true;
     } catch {

@@ -8,8 +8,8 @@ export type ResolveName = (name: string) => Promise<readonly { readonly address:
 export const systemLookup: ResolveName = (name) => lookup(name, { all: true });
 
 /**
- * Expands a DNS multiaddr to one multiaddr per IP address. Each may lead to a different peer, as with the containers of
- * one service.
+ * Expands a DNS multiaddr to one multiaddr per IP address. Each address may lead to a different peer, for example when
+ * several containers share a DNS name.
  */
 export async function resolveAddress(address: string, lookup: ResolveName): Promise<readonly string[]> {
   const { host = '', port = 0 } = toSocketAddress(address) ?? {};

@@ -4,7 +4,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 export interface DialOptions {
   readonly signal: AbortSignal;
   /** Called when the TCP connection is established, before the remote process has answered. */
-  readonly accepted?: () => void;
+  readonly onTcpConnected?: () => void;
 }
 
 /** The part of libp2p's transport manager that is used here. */
@@ -14,7 +14,7 @@ interface TransportManager {
 }
 
 /**
- * Direct access to the node's transports. It bypasses libp2p's dial queue, which tries a peer's addresses one after
+ * Direct access to the libp2p node's transports. Bypasses libp2p's dial queue, which tries a peer's addresses one after
  * another.
  */
 export interface Transports {
@@ -25,11 +25,16 @@ export interface Transports {
   addresses(): readonly Multiaddr[];
 }
 
-export const transports = ({ transportManager }: { readonly transportManager: TransportManager }): Transports => ({
+export const createTransports = ({
+  transportManager,
+}: {
+  readonly transportManager: TransportManager;
+}): Transports => ({
   dial: (address, options) => {
     const [, zone, host, rest] = /^\/ip6zone\/([^/]+)\/ip6\/([^/]+)(.*)$/.exec(address.toString()) ?? [];
     if (zone === undefined) return transportManager.dial(address, options);
-    // libp2p's TCP transport drops the zone, but a link-local address does not work without it.
+    // libp2p's TCP transport drops the IPv6 zone, which a link-local address needs. Pass the zone in the `host` option
+    // instead.
     return transportManager.dial(multiaddr(`/ip6/${host}${rest}`), { ...options, host: `${host}%${zone}` });
   },
   addresses: () => transportManager.getAddrs(),

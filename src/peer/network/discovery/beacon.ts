@@ -6,22 +6,23 @@ import { LanSocket } from './multicast.ts';
 import { fromTxtStrings, toTxtStrings } from './txt.ts';
 
 /**
- * The mDNS service name that all meshes share. Peers use it to announce their mesh's display name, and a tag that
- * distinguishes meshes with the same name.
+ * The mDNS service name that all meshes share. Under this name, peers announce their mesh's display name and its tag.
  */
 const serviceName = '_issue-mesh._udp.local';
 const tagLength = meshTag(new Uint8Array()).length;
+/** The query is repeated after this fraction of the timeout, in case the first packet was lost. */
 const requeryFraction = 1 / 3;
 const maxNearbyMeshes = 100;
 
 /** A mesh that was discovered on the local network. */
 export interface NearbyMesh {
+  /** A short hash of the mesh key, which distinguishes meshes with the same name. */
   readonly tag: string;
   readonly name: string;
 }
 
 /** Answers mDNS queries for nearby meshes with this mesh's tag and name. */
-export function answerBeacon(
+export function answerMeshQueries(
   socket: LanSocket,
   { name, key }: { readonly name: string; readonly key: Uint8Array },
 ): void {
@@ -49,7 +50,7 @@ export function parseNearbyMeshes({ answers = [] }: ResponsePacket): readonly Ne
 
 /**
  * Returns the sorted display names of the meshes on the local network. The list is empty if multicast does not work.
- * See `LanSocket` for `interfaces`.
+ * `interfaces` restricts the query to the given source addresses. By default, all LAN interfaces are used.
  */
 export async function listenForMeshes(
   timeoutMs: number,

@@ -3,10 +3,16 @@ import type { ResponsePacket } from 'multicast-dns';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { meshServiceName, meshTag } from '../handshake/mesh-key.ts';
-import { answerBeacon, parseNearbyMeshes, queryMeshes } from './beacon.ts';
+import { answerMeshQueries, parseNearbyMeshes, queryMeshes } from './beacon.ts';
 import { LanSocket, type NetworkInterfaces } from './multicast.ts';
 import { PeerRecords, type PeerRecordsOptions } from './peer-records.ts';
-import { type AnnouncementSender, type DnsRecords, extractSeal, sealRecords, verifySealedRecords } from './seal.ts';
+import {
+  type AnnouncementSender,
+  appendAuthRecord,
+  type DnsRecords,
+  extractAuthData,
+  verifyAuthRecord,
+} from './seal.ts';
 
 const queryIntervalMs = 10_000;
 /** A peer without neighbours uses this shorter interval for its first `maxFastQueries` queries. */
@@ -27,10 +33,13 @@ export interface PeerAnnouncement extends AnnouncementSender {
 export interface LanDiscoveryOptions extends Omit<PeerRecordsOptions, 'serviceName'> {
   readonly mesh: { readonly name: string; readonly key: Uint8Array };
   readonly self: AnnouncementSender & { readonly peer: PeerId };
-  /** See the constructor of `LanSocket`. */
+  /** The source addresses to send from, or null to use all LAN interfaces of this PC. */
   readonly interfaces: readonly string[] | null;
+  /** Returns the number of connected peers. */
   neighbours(): number;
-  /** Called for every answer, not only for a peer's first. A repeated answer yields the same object. */
+  /**
+   * Called for every announcement of another peer, including repeats. A repeated announcement yields the same object.
+   */
   onPeer(peer: PeerAnnouncement): void;
   /** Called when another process announces this peer's identity. */
   onDuplicate(duplicate: PeerAnnouncement): void;
@@ -45,13 +54,13 @@ export class LanDiscovery {
   private readonly socket: LanSocket;
   private readonly records: PeerRecords;
   /**
-   * Verified announcements, keyed by source address and seal. The seal covers the whole content, and most announcements
-   * are repeats.
+   * Verified announcements, keyed by source address and authentication record. Most announcements are repeats, and the
+   * HMAC in that record covers the whole content.
    */
   private readonly cache = new Map<string, PeerAnnouncement>();
   private queryTimer: NodeJS.Timeout | null = null;
-  /** The number of queries since this peer last had a neighbour or changed its network. */
-  private queriesAlone = 0;
+  /** The number of queries sent since this peer last had a neighbour or changed its network. */
+  private queriesWhileAlone = 0;
 
   constructor(options: LanDiscoveryOptions) {
     this.options = options;
@@ -61,15 +70,15 @@ export class LanDiscovery {
     this.socket.on('query', ({ questions = [] }) => {
       if (!questions.some(({ name }) => name === this.serviceName)) return;
       this.announce();
-      // Postpone the next query: all peers receive the answers, so one query serves the whole mesh.
+      // Postpone this peer's next query. All peers receive the answers, so one query serves the whole mesh.
       this.scheduleQuery();
     });
     this.socket.on('response', (packet, from) => this.onResponse(packet, from));
-    if (options.addresses().length > 0) answerBeacon(this.socket, options.mesh);
+    if (options.addresses().length > 0) answerMeshQueries(this.socket, options.mesh);
     this.socket.onChange(() => {
-      // Announce unprompted: a firewall may block answers to this peer, so the other peers must learn its new address
-      // and dial it.
-      this.queriesAlone = 0;
+      // Announce without waiting for a query. A firewall may block answers to this peer, so the other peers must learn
+      // its new address and dial it.
+      this.queriesWhileAlone = 0;
       this.announce();
       this.query();
     });
@@ -92,54 +101,54 @@ export class LanDiscovery {
   }
 
   private announce(): void {
-    const records = this.records.write();
+    const records = this.records.encode();
     const { self, mesh } = this.options;
     const sender = { name: self.name, startedAt: self.startedAt };
-    if (records.length > 0) this.socket.respond(sealRecords(records, sender, mesh.key));
+    if (records.length > 0) this.socket.respond(appendAuthRecord(records, sender, mesh.key));
   }
 
   private onResponse(packet: ResponsePacket, { address: host }: RemoteInfo): void {
     const { mesh, self } = this.options;
-    const announced = this.readAnnouncement(packet, host);
-    if (announced?.peer === self.peer) this.options.onDuplicate(announced);
-    else if (announced !== null) this.options.onPeer(announced);
+    const announcement = this.readAnnouncement(packet, host);
+    if (announcement?.peer === self.peer) this.options.onDuplicate(announcement);
+    else if (announcement !== null) this.options.onPeer(announcement);
     for (const { tag, name } of parseNearbyMeshes(packet)) {
       if (tag !== meshTag(mesh.key)) this.options.onOtherMesh(name, host);
     }
   }
 
   private readAnnouncement({ answers = [] }: ResponsePacket, host: string): PeerAnnouncement | null {
-    const cacheKey = `${host} ${extractSeal(answers)?.toString('latin1')}`;
-    const announced = this.cache.get(cacheKey) ?? this.verifyAnnouncement(answers, host);
-    if (announced !== null) setBounded(this.cache, cacheKey, announced, maxCachedAnnouncements);
-    return announced;
+    const cacheKey = `${host} ${extractAuthData(answers)?.toString('latin1')}`;
+    const announcement = this.cache.get(cacheKey) ?? this.verifyAnnouncement(answers, host);
+    if (announcement !== null) setBounded(this.cache, cacheKey, announcement, maxCachedAnnouncements);
+    return announcement;
   }
 
   private verifyAnnouncement(answers: DnsRecords, host: string): PeerAnnouncement | null {
-    const announcement = verifySealedRecords(answers, this.options.mesh.key);
-    if (announcement === null) return null;
-    const peerInfo = this.records.read(announcement.records);
+    const verified = verifyAuthRecord(answers, this.options.mesh.key);
+    if (verified === null) return null;
+    const peerInfo = this.records.decode(verified.records);
     if (peerInfo === null) return null;
     const { id, multiaddrs } = peerInfo;
-    return { ...announcement.sender, peer: id.toString() as PeerId, addresses: multiaddrs.map(String), host };
+    return { ...verified.sender, peer: id.toString() as PeerId, addresses: multiaddrs.map(String), host };
   }
 
   private query(): void {
     this.socket.query(this.serviceName, 'PTR');
     const isAlone = this.options.neighbours() === 0;
     if (isAlone) queryMeshes(this.socket);
-    this.queriesAlone = isAlone ? this.queriesAlone + 1 : 0;
+    this.queriesWhileAlone = isAlone ? this.queriesWhileAlone + 1 : 0;
     this.scheduleQuery();
   }
 
   /** Schedules the next query, with jitter so that peers do not query simultaneously. */
   private scheduleQuery(): void {
     if (this.queryTimer !== null) clearTimeout(this.queryTimer);
-    const neighbours = this.options.neighbours();
-    const useFastInterval = neighbours === 0 && this.queriesAlone < maxFastQueries;
+    const neighbourCount = this.options.neighbours();
+    const useFastInterval = neighbourCount === 0 && this.queriesWhileAlone < maxFastQueries;
     const intervalMs = useFastInterval
       ? fastQueryIntervalMs
-      : queryIntervalMs * Math.max(1, (neighbours + 1) / smallMeshSize);
+      : queryIntervalMs * Math.max(1, (neighbourCount + 1) / smallMeshSize);
     this.queryTimer = setTimeout(() => this.query(), intervalMs * (1 + Math.random() / 4));
   }
 }

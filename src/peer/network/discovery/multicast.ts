@@ -6,7 +6,7 @@ import multicastDns, { type MulticastDNS, type QueryPacket, type ResponsePacket 
 type Answers = Parameters<MulticastDNS['respond']>[0];
 type Listener = (packet: unknown) => void;
 
-/** What `networkInterfaces` returns. */
+/** The return type of `os.networkInterfaces()`. */
 export type NetworkInterfaces = NodeJS.Dict<readonly NetworkInterfaceInfo[]>;
 
 /**
@@ -22,33 +22,40 @@ const ipv6MdnsGroup = 'ff02::fb';
  * interface. Falls back to loopback if there is no external interface.
  */
 export function lanInterfaces(interfaces: NetworkInterfaces = networkInterfaces()): readonly string[] {
-  const all = Object.entries(interfaces).map(([name, entries = []]) => {
+  const allInterfaces = Object.entries(interfaces).map(([name, entries = []]) => {
     const ipv4 = entries.find(({ family }) => family === 'IPv4');
-    const isRouted = entries.some(({ family, address }) => family === 'IPv6' && !isLinkLocal(address));
-    return { source: ipv4?.address ?? `::%${name}`, isInternal: entries.some(({ internal }) => internal), isRouted };
+    const hasRoutableIpv6 = entries.some(({ family, address }) => family === 'IPv6' && !isLinkLocal(address));
+    return {
+      source: ipv4?.address ?? `::%${name}`,
+      isInternal: entries.some(({ internal }) => internal),
+      hasRoutableIpv6,
+    };
   });
-  const external = all.filter(({ isInternal }) => !isInternal);
+  const externalInterfaces = allInterfaces.filter(({ isInternal }) => !isInternal);
   // Skip interfaces with only a link-local address, such as a container's virtual interface. They lead to no other
   // machine.
-  const routable = external.filter(({ source, isRouted }) => !isIPv6(source) || isRouted);
-  const chosen = [routable, external, all].find((candidates) => candidates.length > 0) ?? [];
-  return chosen.map(({ source }) => source).sort();
+  const routableInterfaces = externalInterfaces.filter(
+    ({ source, hasRoutableIpv6 }) => !isIPv6(source) || hasRoutableIpv6,
+  );
+  const selectedInterfaces =
+    [routableInterfaces, externalInterfaces, allInterfaces].find((candidates) => candidates.length > 0) ?? [];
+  return selectedInterfaces.map(({ source }) => source).sort();
 }
 
 const isLinkLocal = (address: string): boolean => /^fe[89ab]/i.test(address);
 
 /**
- * An mDNS socket that spans several interfaces. One socket receives on all IPv4 interfaces, and each interface has its
- * own sending socket. A single socket would send only on the default route's interface, or silently nowhere without a
- * default route. The sockets are reopened when the interfaces change, for example when a laptop moves to another
- * network.
+ * An mDNS socket that spans several interfaces. Each interface has its own sending socket, because a single socket
+ * would send only on the default route's interface, if there is one. One socket receives on all IPv4 interfaces.
+ *
+ * The sockets are reopened when the interfaces change, for example when a laptop moves to another network.
  */
 export class LanSocket {
   private readonly fixedInterfaces: readonly string[] | null;
   private readonly onProblem: (reason: string) => void;
-  private readonly reported = new Set<string>();
+  private readonly reportedProblems = new Set<string>();
   private readonly listeners: { readonly event: 'query' | 'response'; readonly listener: Listener }[] = [];
-  /** The error code of each sender whose last query the OS blocked. */
+  /** Maps each sending socket to its error code, if the OS blocked its last query. */
   private readonly sendErrors = new Map<MulticastDNS, string>();
   private changeListener: () => void = () => {};
   private interfaces: readonly string[];
@@ -62,7 +69,7 @@ export class LanSocket {
     this.fixedInterfaces = interfaces;
     this.onProblem = onProblem;
     this.interfaces = interfaces ?? lanInterfaces();
-    this.sockets = this.open();
+    this.sockets = this.openSockets();
   }
 
   on(event: 'query', listener: (packet: QueryPacket) => void): this;
@@ -105,7 +112,7 @@ export class LanSocket {
     this.interfaces = current;
     this.destroy();
     this.sendErrors.clear();
-    this.sockets = this.open();
+    this.sockets = this.openSockets();
     this.changeListener();
   }
 
@@ -113,8 +120,8 @@ export class LanSocket {
     for (const socket of [...this.sockets.receivers, ...this.sockets.senders]) socket.destroy();
   }
 
-  private open(): Sockets {
-    if (this.interfaces.length === 0) this.report('this PC has no IP address');
+  private openSockets(): Sockets {
+    if (this.interfaces.length === 0) this.reportOnce('this PC has no IP address');
     const receivers = [
       this.withErrorReporting(multicastDns(), ''),
       ...this.interfaces.filter(isIPv6).map((name) => this.withErrorReporting(createIpv6Receiver(name), `${name}: `)),
@@ -131,22 +138,25 @@ export class LanSocket {
 
   /** Reports a socket's OS errors. Ignores malformed packets from the network. */
   private withErrorReporting(socket: MulticastDNS, prefix: string): MulticastDNS {
-    const report = (error: NodeJS.ErrnoException): void => {
-      // Not a problem: an interface that only changed its address is already in the group.
+    const onError = (error: NodeJS.ErrnoException): void => {
+      // Ignore EADDRINUSE on joining the multicast group: an interface that only changed its address has joined
+      // already.
       const isAlreadyJoined = error.syscall === 'addMembership' && error.code === 'EADDRINUSE';
-      if (error.syscall !== undefined && !isAlreadyJoined) this.report(prefix + error.message);
+      if (error.syscall !== undefined && !isAlreadyJoined) this.reportOnce(prefix + error.message);
     };
-    return socket.on('error', report).on('warning', report);
+    return socket.on('error', onError).on('warning', onError);
   }
 
-  private report(reason: string): void {
-    if (this.reported.has(reason)) return;
-    this.reported.add(reason);
+  private reportOnce(reason: string): void {
+    if (this.reportedProblems.has(reason)) return;
+    this.reportedProblems.add(reason);
     this.onProblem(reason);
   }
 }
 
-/** Creates an IPv6 receiver for one interface. Over IPv6, the library does not join the multicast group by itself. */
+/**
+ * Creates an IPv6 receiver for one interface. Over IPv6, `multicast-dns` does not join the multicast group by itself.
+ */
 const createIpv6Receiver = (name: string): MulticastDNS =>
   multicastDns({
     type: 'udp6',

@@ -13,44 +13,45 @@ const senderSchema = z.object({
   startedAt: z.int().nonnegative(),
 });
 
-/** What a peer announces to its mesh besides its id and addresses. */
+/** The sender's name and start time, which an mDNS announcement carries in addition to the peer id and addresses. */
 export type AnnouncementSender = Readonly<z.infer<typeof senderSchema>>;
 
 /** DNS records in the form that `multicast-dns` uses. */
 export type DnsRecords = NonNullable<ResponsePacket['answers']>;
 
 /**
- * Appends the seal: a record with the sender and an HMAC over everything. Only mesh members can compute the HMAC, so
- * outsiders cannot announce fake peers to trigger dials or crowd out real peers.
+ * Appends the authentication record: a TXT record that holds the sender and an HMAC over the sender and all other
+ * records. Only mesh members can compute the HMAC, so outsiders cannot announce fake peers to trigger dials or crowd
+ * out real peers.
  */
-export function sealRecords(records: DnsRecords, sender: AnnouncementSender, meshKey: Uint8Array): DnsRecords {
+export function appendAuthRecord(records: DnsRecords, sender: AnnouncementSender, meshKey: Uint8Array): DnsRecords {
   const senderJson = Buffer.from(JSON.stringify(sender));
   const data = toTxtStrings(Buffer.concat([computeMac(records, senderJson, meshKey), senderJson]));
   return [...records, { name: meshServiceName(meshKey), type: 'TXT', ttl: 120, data }];
 }
 
 /**
- * Verifies the seal, and returns the other records and their sender. Returns null if the seal was not made with the
- * mesh key.
+ * Verifies the authentication record, and returns the other records and their sender. Returns null if the HMAC was not
+ * made with the mesh key.
  */
-export function verifySealedRecords(
+export function verifyAuthRecord(
   answers: DnsRecords,
   meshKey: Uint8Array,
 ): { readonly records: DnsRecords; readonly sender: AnnouncementSender } | null {
   const records = answers.slice(0, -1);
-  const bytes = extractSeal(answers);
-  if (bytes === null) return null;
-  const mac = bytes.subarray(0, macBytes);
-  const senderJson = bytes.subarray(macBytes);
+  const authData = extractAuthData(answers);
+  if (authData === null) return null;
+  const mac = authData.subarray(0, macBytes);
+  const senderJson = authData.subarray(macBytes);
   if (mac.length < macBytes || !timingSafeEqual(mac, computeMac(records, senderJson, meshKey))) return null;
   const sender = senderSchema.safeParse(JSON.parse(senderJson.toString())).data;
   return sender === undefined ? null : { records, sender };
 }
 
-/** Returns the seal's bytes without verifying them. Anyone can replay a captured seal. */
-export function extractSeal(answers: DnsRecords): Buffer | null {
-  const last = answers.at(-1);
-  return last?.type === 'TXT' ? fromTxtStrings(last.data) : null;
+/** Returns the content of the authentication record without verifying it. Anyone can replay a captured record. */
+export function extractAuthData(answers: DnsRecords): Buffer | null {
+  const lastRecord = answers.at(-1);
+  return lastRecord?.type === 'TXT' ? fromTxtStrings(lastRecord.data) : null;
 }
 
 function computeMac(records: DnsRecords, senderJson: Buffer, meshKey: Uint8Array): Buffer {

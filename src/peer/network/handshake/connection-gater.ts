@@ -11,36 +11,35 @@ export const maxPendingConnections = 500;
 /**
  * Decides which connections stay open.
  *
- * Accepts every incoming connection before it has proven the mesh key, and closes the oldest if too many are pending.
- * So strangers can neither lock out members nor exhaust memory. The Noise handshake then identifies the peer, and
- * removed peers are denied.
+ * Every incoming connection is accepted at first, and stays pending until it proves that it has the mesh key. If too
+ * many are pending, the oldest is closed, so strangers can neither lock out members nor exhaust memory. The Noise
+ * handshake then identifies the peer, and peers that were removed from the mesh are denied.
  */
 export class MeshConnectionGater implements ConnectionGater {
-  readonly #pending = new Set<MultiaddrConnection>();
-  readonly #standing: (peer: PeerId) => MembershipStatus;
+  readonly #pendingConnections = new Set<MultiaddrConnection>();
+  readonly #getMembershipStatus: (peer: PeerId) => MembershipStatus;
 
-  constructor(standing: (peer: PeerId) => MembershipStatus) {
-    this.#standing = standing;
+  constructor(getMembershipStatus: (peer: PeerId) => MembershipStatus) {
+    this.#getMembershipStatus = getMembershipStatus;
   }
 
   denyInboundConnection(connection: MultiaddrConnection): boolean {
-    this.#pending.add(connection);
-    connection.addEventListener('close', () => this.#pending.delete(connection));
-    const [oldest] = this.#pending;
-    if (this.#pending.size > maxPendingConnections) oldest?.abort(new Error("it does not have this mesh's key"));
+    this.#pendingConnections.add(connection);
+    connection.addEventListener('close', () => this.#pendingConnections.delete(connection));
+    const [oldest] = this.#pendingConnections;
+    if (this.#pendingConnections.size > maxPendingConnections)
+      oldest?.abort(new Error("it does not have this mesh's key"));
     return false;
   }
 
   /** Called after the Noise handshake, which requires the mesh key. */
   denyInboundEncryptedConnection(peer: LibraryPeerId, connection: MultiaddrConnection): boolean {
-    this.#pending.delete(connection);
-    return this.#standing(peer.toString() as PeerId) === 'removed';
+    this.#pendingConnections.delete(connection);
+    return this.#getMembershipStatus(peer.toString() as PeerId) === 'removed';
   }
 
-  /**
-   * Outbound connections go only to members. A member's client has an unlisted id, but it never accepts connections.
-   */
+  /** Allows outbound connections only to members. CLI clients are not members, but they never need to be dialled. */
   denyOutboundEncryptedConnection(peer: LibraryPeerId): boolean {
-    return this.#standing(peer.toString() as PeerId) !== 'member';
+    return this.#getMembershipStatus(peer.toString() as PeerId) !== 'member';
   }
 }

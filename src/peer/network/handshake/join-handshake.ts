@@ -13,45 +13,49 @@ import { type JoinHandler, type ProtectedConnection, protectForJoin, skipPreambl
 /** A join request from a peer that has proven its identity. */
 export interface IncomingJoinRequest {
   readonly peer: PeerId;
+  /** The invitation secret or mesh key that the connection was encrypted with. */
   readonly key: Uint8Array;
-  readonly opens: Exclude<KeyScope, 'mesh'>;
+  /** Whether `key` is an invitation secret, or a current or previous mesh key. */
+  readonly keyScope: Exclude<KeyScope, 'mesh'>;
   readonly request: Uint8Array;
 }
 
 /** Maximum size of a handshake message. Large enough for the full member list. */
-const maxMessageBytes = Limits.members * (Limits.member + 100) + 10_000;
+const maxMessageBytes = Limits.members * (Limits.memberEntry + 100) + 10_000;
 const joinTimeoutMs = 8_000;
 
 /**
- * Creates the server side of the join handshake. The handshake connects two PCs that lack a common current key: one was
- * invited, or the key changed while it was offline. Either PC can start it, with an invitation secret or with an
- * earlier key that both know. Noise authenticates both sides. Then they exchange exactly one request and one answer.
+ * Creates the server side of the join handshake. The handshake connects two PCs that do not share the current mesh key:
+ * one PC was just invited, or it was offline during a key rotation.
+ *
+ * Either PC can start the handshake, with an invitation secret or with a previous key that both know. Noise
+ * authenticates both sides. Then they exchange exactly one request and one answer.
  */
 export const createJoinHandler =
   (privateKey: PrivateKey, onRequest: (joinRequest: IncomingJoinRequest) => Promise<Uint8Array | null>): JoinHandler =>
-  async (connection, key, opens, options) => {
+  async (connection, key, keyScope, options) => {
     await skipPreamble(connection, options);
-    const { connection: inner, remotePeer } = await createEncrypter(privateKey).secureInbound(connection, {
+    const { connection: secureConnection, remotePeer } = await createEncrypter(privateKey).secureInbound(connection, {
       ...withoutMuxer,
       ...options,
     });
-    const messages = lpStream(inner, { maxDataLength: maxMessageBytes });
-    const request = (await messages.read(options)).subarray();
+    const messageStream = lpStream(secureConnection, { maxDataLength: maxMessageBytes });
+    const request = (await messageStream.read(options)).subarray();
     const peer = remotePeer.toString() as PeerId;
-    const response = await onRequest({ peer, key, opens, request });
-    if (response === null) return;
-    await messages.write(response, options);
+    const answer = await onRequest({ peer, key, keyScope, request });
+    if (answer === null) return;
+    await messageStream.write(answer, options);
     // The other side closes the connection once it has read the answer.
     await waitForClose(connection, options);
   };
 
 /**
  * Runs the client side of the join handshake.
- * @throws if no peer answers at the address, or if the peer is not `expected`.
+ * @throws if no peer answers at the address, or if the peer is not `expectedPeer`.
  */
 export async function sendJoinRequest(
   address: string,
-  { key, privateKey, request, expected }: JoinRequestOptions,
+  { key, privateKey, buildRequest, expectedPeer }: JoinRequestOptions,
 ): Promise<{ readonly peer: PeerId; readonly answer: Uint8Array }> {
   const signal = AbortSignal.timeout(joinTimeoutMs);
   const transport = tcp()({ logger: defaultLogger() });
@@ -59,19 +63,22 @@ export async function sendJoinRequest(
   const upgradeOutbound = async (connection: Parameters<typeof protectForJoin>[1]): Promise<never> => {
     try {
       const protectedConnection = await protectForJoin(key, connection, { signal });
-      const { connection: inner, remotePeer } = await createEncrypter(privateKey).secureOutbound(protectedConnection, {
-        ...withoutMuxer,
-        signal,
-        ...(expected !== null && { remotePeer: peerIdFromString(expected) }),
-      });
-      const messages = lpStream(inner, { maxDataLength: maxMessageBytes });
-      await messages.write(request(remotePeer.toString() as PeerId), { signal });
-      const answer = (await messages.read({ signal })).subarray();
+      const { connection: secureConnection, remotePeer } = await createEncrypter(privateKey).secureOutbound(
+        protectedConnection,
+        {
+          ...withoutMuxer,
+          signal,
+          ...(expectedPeer !== null && { remotePeer: peerIdFromString(expectedPeer) }),
+        },
+      );
+      const messageStream = lpStream(secureConnection, { maxDataLength: maxMessageBytes });
+      await messageStream.write(buildRequest(remotePeer.toString() as PeerId), { signal });
+      const answer = (await messageStream.read({ signal })).subarray();
       resolve({ peer: remotePeer.toString() as PeerId, answer });
     } catch (error) {
       reject(error);
     }
-    // Throw on purpose: the transport closes a connection that was not upgraded.
+    // Throw on purpose: a failed upgrade makes the transport close the connection, which is no longer needed.
     throw new Error('it was only at the door');
   };
   const upgrader = { upgradeOutbound } as unknown as Parameters<typeof transport.dial>[1]['upgrader'];
@@ -83,14 +90,14 @@ export interface JoinRequestOptions {
   readonly key: Uint8Array;
   readonly privateKey: PrivateKey;
   /** Builds the request once the remote peer's identity is known. */
-  readonly request: (host: PeerId) => Uint8Array;
+  readonly buildRequest: (recipient: PeerId) => Uint8Array;
   /** The peer that must answer, or null to accept any peer that has the key. */
-  readonly expected: PeerId | null;
+  readonly expectedPeer: PeerId | null;
 }
 
 const withoutMuxer: SecureConnectionOptions = { skipStreamMuxerNegotiation: true };
 
-/** Creates a standalone Noise encrypter like libp2p's own. Without a node, it has no muxer to offer. */
+/** Creates a Noise encrypter that works without a libp2p node. It offers no stream muxer. */
 const createEncrypter = (privateKey: PrivateKey) =>
   noise()({
     privateKey,

@@ -1,8 +1,8 @@
 import type { PeerId } from '../../../protocol/values/ids.ts';
 
 /**
- * What a key grants: `mesh` gives full access, and the other two allow only the join handshake (see
- * `join-handshake.ts`).
+ * The access that a key grants. `mesh` is full access with the current mesh key. `invitation` (an invitation secret)
+ * and `known-key` (a current or previous mesh key) allow only the join handshake.
  */
 export type KeyScope = 'mesh' | 'invitation' | 'known-key';
 
@@ -10,55 +10,60 @@ const maxFormerKeysTried = 3;
 
 /** The keys that this peer accepts on incoming connections. */
 export class Keyring {
-  #current: Uint8Array;
-  #former: readonly Uint8Array[];
+  #currentKey: Uint8Array;
+  #formerKeys: readonly Uint8Array[];
   /** Open invitations by secret, with the expiry time and the peer that has claimed each. */
-  readonly #invitations = new Map<Uint8Array, { readonly until: number; readonly by: PeerId | null }>();
+  readonly #invitations = new Map<Uint8Array, { readonly expiresAt: number; readonly claimedBy: PeerId | null }>();
 
-  /** `former` lists the mesh's earlier keys, newest first. */
-  constructor(current: Uint8Array, former: readonly Uint8Array[] = []) {
-    this.#current = current;
-    this.#former = former;
+  /** `formerKeys` lists the mesh's previous keys, newest first. */
+  constructor(currentKey: Uint8Array, formerKeys: readonly Uint8Array[] = []) {
+    this.#currentKey = currentKey;
+    this.#formerKeys = formerKeys;
   }
 
-  get current(): Uint8Array {
-    return this.#current;
+  get currentKey(): Uint8Array {
+    return this.#currentKey;
   }
 
   /** The keys to try in a join handshake. The other peer may know only an older key, or only the original key. */
   get handshakeKeys(): readonly Uint8Array[] {
-    return [...new Set([this.#current, ...this.#former.slice(0, maxFormerKeysTried), ...this.#former.slice(-1)])];
+    return [
+      ...new Set([this.#currentKey, ...this.#formerKeys.slice(0, maxFormerKeysTried), ...this.#formerKeys.slice(-1)]),
+    ];
   }
 
   /** Rotates to a new key. Open connections are unaffected. Returns false if the key is already current. */
   rotate(key: Uint8Array): boolean {
-    if (Buffer.from(key).equals(this.#current)) return false;
-    this.#former = [this.#current, ...this.#former];
-    this.#current = key;
+    if (Buffer.from(key).equals(this.#currentKey)) return false;
+    this.#formerKeys = [this.#currentKey, ...this.#formerKeys];
+    this.#currentKey = key;
     // A new key revokes open invitations, so that a removed PC cannot use one.
     this.#invitations.clear();
     return true;
   }
 
-  invite(secret: Uint8Array, durationMs: number): void {
-    this.#invitations.set(secret, { until: Date.now() + durationMs, by: null });
+  addInvitation(secret: Uint8Array, durationMs: number): void {
+    this.#invitations.set(secret, { expiresAt: Date.now() + durationMs, claimedBy: null });
   }
 
   /**
-   * Claims an invitation for a peer, and returns whether that peer may use it. The first peer to claim it owns it and
-   * may retry until it expires.
+   * Claims an invitation, and returns whether `peer` may use it. Only the first peer to claim an invitation may use it.
+   * That peer may retry until the invitation expires.
    */
   claimInvitation(secret: Uint8Array, peer: PeerId): boolean {
-    const { until, by } = this.#invitations.get(secret) ?? { until: 0, by: null };
-    if (Date.now() >= until) this.#invitations.delete(secret);
-    else if (by === null) this.#invitations.set(secret, { until, by: peer });
-    return Date.now() < until && (by === null || by === peer);
+    const { expiresAt, claimedBy } = this.#invitations.get(secret) ?? { expiresAt: 0, claimedBy: null };
+    if (Date.now() >= expiresAt) this.#invitations.delete(secret);
+    else if (claimedBy === null) this.#invitations.set(secret, { expiresAt, claimedBy: peer });
+    return Date.now() < expiresAt && (claimedBy === null || claimedBy === peer);
   }
 
-  /** Yields every accepted key with its scope. The current mesh key comes first, because it matches most often. */
+  /**
+   * Yields every accepted key with the scope of access that it opens. The current mesh key comes first, because it
+   * matches most often.
+   */
   *keys(): Generator<readonly [key: Uint8Array, opens: KeyScope]> {
-    yield [this.#current, 'mesh'];
+    yield [this.#currentKey, 'mesh'];
     for (const secret of this.#invitations.keys()) yield [secret, 'invitation'];
-    for (const key of [this.#current, ...this.#former]) yield [key, 'known-key'];
+    for (const key of [this.#currentKey, ...this.#formerKeys]) yield [key, 'known-key'];
   }
 }

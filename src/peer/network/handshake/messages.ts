@@ -6,8 +6,8 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import { nameSchema } from '../../../protocol/values/schemas.ts';
 
 /**
- * The membership data that the other peer may see: see `Members.payloadFor`. `key` is null for a PC that is not a member.
- * If that PC was removed, `members` holds the removal entry.
+ * The member list and mesh key that both handshake messages carry. If the recipient is not a member, `key` is null. If
+ * the recipient was removed from the mesh, `members` holds the entry that removed it.
  */
 const memberListShape = {
   members: z.array(signedMemberSchema).max(Limits.members),

@@ -8,19 +8,19 @@ const nonceBytes = 32;
 const iv = Buffer.alloc(16);
 
 /**
- * The first bytes that the dialling side sends: libp2p's multistream header, or the header of a join request. Both are
- * 20 bytes long.
+ * The first bytes that the dialling side sends: libp2p's multistream header for a regular mesh connection, or the
+ * header of a join request. Both are 20 bytes long.
  */
 const preambles = {
   mesh: Buffer.from('\x13/multistream/1.0.0\n'),
-  door: Buffer.from('/issue-mesh/knock/1\n'),
+  join: Buffer.from('/issue-mesh/knock/1\n'),
 } as const;
 
 /** Serves a connection that is limited to the join handshake. Resolves when the handshake is over. */
 export type JoinHandler = (
   connection: ProtectedConnection,
   key: Uint8Array,
-  opens: Exclude<KeyScope, 'mesh'>,
+  keyScope: Exclude<KeyScope, 'mesh'>,
   options?: AbortOptions,
 ) => Promise<void>;
 
@@ -33,24 +33,24 @@ export type JoinHandler = (
  *
  * `docs/decisions.md` explains why this is not `@libp2p/pnet`.
  */
-export const meshKeyProtector = (keyring: Keyring, serveJoin?: JoinHandler): ConnectionProtector => ({
+export const createMeshKeyProtector = (keyring: Keyring, handleJoin?: JoinHandler): ConnectionProtector => ({
   async protect(connection, options) {
     const isInbound = (connection as MultiaddrConnection).direction === 'inbound';
-    if (!isInbound) return protect(connection as MultiaddrConnection, keyring.current, options);
-    const { bytes, ours, theirs } = await exchangeNonces(connection as MultiaddrConnection, options);
+    if (!isInbound) return protect(connection as MultiaddrConnection, keyring.currentKey, options);
+    const { bytes, localNonce, remoteNonce } = await exchangeNonces(connection as MultiaddrConnection, options);
     const preamble = (await bytes.read({ ...options, bytes: preambles.mesh.length })).subarray();
-    const match = findMatchingKey(keyring, (key) => createCipher(key, theirs, ours).update(preamble));
+    const match = findMatchingKey(keyring, (key) => createCipher(key, remoteNonce, localNonce).update(preamble));
     if (match === null) throw new Error("it does not have this mesh's key");
-    const [key, opens] = match;
+    const [key, keyScope] = match;
     const rawConnection = bytes.unwrap();
     rawConnection.unshift(preamble);
     const encrypted = new ProtectedConnection(
       rawConnection,
-      createCipher(key, ours, theirs),
-      createCipher(key, theirs, ours),
+      createCipher(key, localNonce, remoteNonce),
+      createCipher(key, remoteNonce, localNonce),
     );
-    if (opens === 'mesh') return encrypted;
-    await serveJoin?.(encrypted, key, opens, options);
+    if (keyScope === 'mesh') return encrypted;
+    await handleJoin?.(encrypted, key, keyScope, options);
     throw new Error('it was only at the door');
   },
 });
@@ -62,14 +62,14 @@ export async function protectForJoin(
   options: AbortOptions,
 ): Promise<ProtectedConnection> {
   const encrypted = await protect(connection, key, options);
-  encrypted.send(preambles.door);
+  encrypted.send(preambles.join);
   return encrypted;
 }
 
 /** Consumes the preamble of an incoming join handshake. */
 export const skipPreamble = async (connection: ProtectedConnection, options?: AbortOptions): Promise<void> => {
   const bytes = byteStream(connection);
-  await bytes.read({ ...options, bytes: preambles.door.length });
+  await bytes.read({ ...options, bytes: preambles.join.length });
   bytes.unwrap();
 };
 
@@ -77,8 +77,8 @@ function findMatchingKey(
   keyring: Keyring,
   decryptPreamble: (key: Uint8Array) => Buffer,
 ): readonly [Uint8Array, KeyScope] | null {
-  for (const [key, opens] of keyring.keys()) {
-    if (decryptPreamble(key).equals(opens === 'mesh' ? preambles.mesh : preambles.door)) return [key, opens];
+  for (const [key, keyScope] of keyring.keys()) {
+    if (decryptPreamble(key).equals(keyScope === 'mesh' ? preambles.mesh : preambles.join)) return [key, keyScope];
   }
   return null;
 }
@@ -88,39 +88,49 @@ async function protect(
   key: Uint8Array,
   options?: AbortOptions,
 ): Promise<ProtectedConnection> {
-  const { bytes, ours, theirs } = await exchangeNonces(connection, options);
-  return new ProtectedConnection(bytes.unwrap(), createCipher(key, ours, theirs), createCipher(key, theirs, ours));
+  const { bytes, localNonce, remoteNonce } = await exchangeNonces(connection, options);
+  return new ProtectedConnection(
+    bytes.unwrap(),
+    createCipher(key, localNonce, remoteNonce),
+    createCipher(key, remoteNonce, localNonce),
+  );
 }
 
 async function exchangeNonces(connection: MultiaddrConnection, options?: AbortOptions) {
   const bytes = byteStream(connection);
-  const ours = randomBytes(nonceBytes);
-  const [received] = await Promise.all([bytes.read({ ...options, bytes: nonceBytes }), bytes.write(ours, options)]);
-  const theirs = received.subarray();
+  const localNonce = randomBytes(nonceBytes);
+  const [received] = await Promise.all([
+    bytes.read({ ...options, bytes: nonceBytes }),
+    bytes.write(localNonce, options),
+  ]);
+  const remoteNonce = received.subarray();
   // Prevent reflection: with equal nonces, both directions would share a key, and this peer's own data could be sent
   // back to it.
-  if (ours.equals(theirs)) throw new Error('it sent our own nonce back');
-  return { bytes, ours, theirs };
+  if (localNonce.equals(remoteNonce)) throw new Error('it sent our own nonce back');
+  return { bytes, localNonce, remoteNonce };
 }
 
-/** In counter mode, encrypting and decrypting are the same operation. */
-function createCipher(secret: Uint8Array, sender: Uint8Array, receiver: Uint8Array): Cipher {
-  const key = createHmac('sha256', createSecretKey(secret)).update(sender).update(receiver).digest();
+/**
+ * Creates the cipher for one direction of a connection. In counter mode, the same cipher both encrypts and decrypts.
+ */
+function createCipher(secret: Uint8Array, senderNonce: Uint8Array, receiverNonce: Uint8Array): Cipher {
+  const key = createHmac('sha256', createSecretKey(secret)).update(senderNonce).update(receiverNonce).digest();
   return createCipheriv('aes-256-ctr', createSecretKey(key), iv);
 }
 
+/** Wraps a raw connection, encrypting outgoing data and decrypting incoming data. */
 export class ProtectedConnection extends AbstractMultiaddrConnection {
   readonly #connection: MultiaddrConnection;
-  readonly #outgoing: Cipher;
+  readonly #outgoingCipher: Cipher;
 
-  constructor(connection: MultiaddrConnection, outgoing: Cipher, incoming: Cipher) {
+  constructor(connection: MultiaddrConnection, outgoingCipher: Cipher, incomingCipher: Cipher) {
     const { log, remoteAddr, direction } = connection;
     super({ log, remoteAddr, direction });
     this.#connection = connection;
-    this.#outgoing = outgoing;
+    this.#outgoingCipher = outgoingCipher;
     connection.addEventListener('message', ({ data }) => {
-      const bytes = incoming.update(data.subarray());
-      withShortTraces(() => this.onData(bytes));
+      const bytes = incomingCipher.update(data.subarray());
+      withShortStackTraces(() => this.onData(bytes));
     });
     connection.addEventListener('drain', () => this.onMuxerDrain());
     connection.addEventListener('close', ({ error, local }) => {
@@ -131,7 +141,7 @@ export class ProtectedConnection extends AbstractMultiaddrConnection {
   }
 
   override sendData(data: StreamMessageEvent['data']): SendResult {
-    const canSendMore = this.#connection.send(this.#outgoing.update(data.subarray()));
+    const canSendMore = this.#connection.send(this.#outgoingCipher.update(data.subarray()));
     return { sentBytes: data.byteLength, canSendMore };
   }
 
@@ -156,7 +166,7 @@ export class ProtectedConnection extends AbstractMultiaddrConnection {
  * Runs an action with one-frame stack traces. After each message, Noise throws and catches an error internally, and
  * capturing its trace costs more than the decryption. Real errors still show where they were thrown.
  */
-function withShortTraces(action: () => void): void {
+function withShortStackTraces(action: () => void): void {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 1;
   try {

@@ -1,5 +1,5 @@
-/** The approximate size of one write. Remaining frames stay in the queue and count towards its limit. */
-const batchBytes = 64 * 1024;
+/** The approximate size of one write to the stream. */
+const maxBatchBytes = 64 * 1024;
 
 /** A bounded FIFO queue of the frames to one neighbour, dequeued in batches. */
 export class FrameQueue {
@@ -19,12 +19,12 @@ export class FrameQueue {
     return true;
   }
 
-  /** Dequeues frames up to `batchBytes`, but at least one frame unless the queue is empty. */
+  /** Dequeues frames up to `maxBatchBytes`. Returns at least one frame unless the queue is empty. */
   takeBatch(): readonly Uint8Array[] {
     let count = 0;
     let sizeBytes = 0;
     for (const frame of this.frames) {
-      if (count > 0 && sizeBytes + frame.length > batchBytes) break;
+      if (count > 0 && sizeBytes + frame.length > maxBatchBytes) break;
       count += 1;
       sizeBytes += frame.length;
     }

@@ -21,8 +21,8 @@ export class FrameReader {
    */
   next(): Uint8Array | null {
     if (this.#bufferedBytes < this.#neededBytes) return null;
-    const [first, ...others] = this.#chunks;
-    const buffer = first !== undefined && others.length === 0 ? first : Buffer.concat(this.#chunks);
+    const [firstChunk, ...otherChunks] = this.#chunks;
+    const buffer = firstChunk !== undefined && otherChunks.length === 0 ? firstChunk : Buffer.concat(this.#chunks);
     const range = locateFirstFrame(buffer);
     this.#neededBytes = range?.end ?? buffer.length + 1;
     this.#chunks = [buffer];

@@ -7,68 +7,73 @@ import { FrameQueue } from './frame-queue.ts';
 import { FrameReader } from './frame-reader.ts';
 import { waitForDrain } from './wait-for-drain.ts';
 
-/** A neighbour with this much queued data is disconnected. After it reconnects, sync brings it up to date. */
+/** A neighbour with this much queued data is disconnected. It catches up through the state sync after it reconnects. */
 const queueLimitBytes = 16 * 1024 * 1024;
 const keepAliveFrame = new Uint8Array(0);
 /**
- * The frame that accepts a hello. It is deliberately larger than the MTU of any local network. If large packets are
- * lost, the link then never comes up, instead of failing at the first task.
+ * The reply that accepts the neighbour's hello (its first message). The frame is deliberately larger than the MTU of
+ * any local network. A link that loses large packets then fails at once, not in the middle of a task.
  */
 const acceptFrame = new Uint8Array(10_000);
 
-export type LinkEnd =
+export type LinkEndReason =
   | { readonly type: 'refused'; readonly by: 'us' | 'them'; readonly reason: string }
   | { readonly type: 'lost'; readonly reason: string };
 
-export interface LinkOwner {
-  hello(): Uint8Array;
+export interface LinkHandler {
+  createHello(): Uint8Array;
+  /** Checks the neighbour's hello. Returns null to accept it, or the reason to refuse it. */
   acceptHello(hello: Uint8Array): string | null;
   onUp(): void;
   /** Return a promise to pause reading until it resolves. */
   onFrame(frame: Uint8Array): Promise<void> | undefined;
   /** Called exactly once. No other callback follows. */
-  onEnd(end: LinkEnd): void;
+  onEnd(end: LinkEndReason): void;
 }
 
+/**
+ * `greeting`: waiting for the neighbour's hello. `judged`: this side has accepted that hello, and is waiting for the
+ * reply to its own hello.
+ */
 type Phase = 'greeting' | 'judged' | 'up' | 'ended';
 
 /**
- * The long-lived stream to a neighbour. The protocol is symmetric:
+ * The long-lived stream to a neighbour. Both sides send the same sequence:
  *
- *   hello ─→ verdict on the other's hello ─→ frames
+ *   hello ─→ reply to the other side's hello ─→ frames
  *
- * Every message is length-prefixed. The verdict is a frame of zeros (accepted) or a reason. After the verdict, an empty
- * frame is a keep-alive. The link is up once both sides have accepted, so neither side uses a link that the other has
- * refused.
+ * Every message is length-prefixed. The reply is a frame of zeros (accepted) or the reason for a refusal. After the
+ * reply, an empty frame is a keep-alive. The link is up once both sides have accepted, so neither side uses a link that
+ * the other has refused.
  */
 export class Link {
   private readonly stream: Stream;
-  private readonly owner: LinkOwner;
-  private readonly queue = new FrameQueue(queueLimitBytes);
-  private readonly incoming = new FrameReader();
-  private readonly flushed = Promise.withResolvers<void>();
+  private readonly handler: LinkHandler;
+  private readonly sendQueue = new FrameQueue(queueLimitBytes);
+  private readonly frameReader = new FrameReader();
+  private readonly flushCompletion = Promise.withResolvers<void>();
   /** If set, this side sends nothing until it has received and accepted the remote hello. */
   private readonly waitsForHello: boolean;
   private phase: Phase = 'greeting';
   private hasReceivedData = false;
   private isPaused = false;
   private isWriting = false;
-  /** Ends the link. Runs once all received frames are handled. */
+  /** Set once the neighbour has closed the stream. Runs after the last received frame is handled, and ends the link. */
   private onReadComplete: (() => void) | null = null;
   private lastSentAt: number = performance.now();
 
-  constructor(stream: Stream, owner: LinkOwner, waitsForHello = false) {
+  constructor(stream: Stream, handler: LinkHandler, waitsForHello = false) {
     this.stream = stream;
-    this.owner = owner;
+    this.handler = handler;
     this.waitsForHello = waitsForHello;
   }
 
   /**
-   * Sends the hello and starts reading. Separate from the constructor, so that the owner holds the link before the
-   * first event.
+   * Sends the hello and starts reading. Separate from the constructor, so that the caller can store the link before the
+   * first callback.
    */
   start(): void {
-    if (!this.waitsForHello) this.queue.push(this.owner.hello());
+    if (!this.waitsForHello) this.sendQueue.push(this.handler.createHello());
     spawn('writing to a peer', () => this.write());
     this.listen();
   }
@@ -90,7 +95,7 @@ export class Link {
   /** Queues a frame. The link must be up. */
   send(frame: Uint8Array): void {
     this.lastSentAt = performance.now();
-    if (this.queue.push(frame)) spawn('writing to a peer', () => this.write());
+    if (this.sendQueue.push(frame)) spawn('writing to a peer', () => this.write());
     else this.abort('it reads too slowly: the queue is full');
   }
 
@@ -110,7 +115,7 @@ export class Link {
    */
   async close(): Promise<void> {
     this.end({ type: 'lost', reason: 'closed here' });
-    await this.flushed.promise;
+    await this.flushCompletion.promise;
   }
 
   /** Sends the queued frames. Then closes the stream if the link has ended. */
@@ -120,7 +125,7 @@ export class Link {
     // Yield once, so that frames queued in the same tick share a packet.
     await Promise.resolve();
     try {
-      for (let batch = this.queue.takeBatch(); batch.length > 0; batch = this.queue.takeBatch()) {
+      for (let batch = this.sendQueue.takeBatch(); batch.length > 0; batch = this.sendQueue.takeBatch()) {
         this.stream.send(encodeBatch(batch));
         if (this.stream.writableNeedsDrain) await waitForDrain(this.stream);
       }
@@ -131,17 +136,17 @@ export class Link {
     } finally {
       this.isWriting = false;
     }
-    this.flushed.resolve();
+    this.flushCompletion.resolve();
   }
 
   /**
-   * Reads through events. The stream's async iterator would add several promises per frame, which cost more than the
-   * decryption.
+   * Subscribes to the stream's events. The stream's async iterator would add several promises per frame, which cost
+   * more than the decryption.
    */
   private listen(): void {
     this.stream.addEventListener('message', ({ data }) => {
       this.hasReceivedData = true;
-      this.incoming.add(data.subarray());
+      this.frameReader.add(data.subarray());
       this.read();
     });
     const onClosed = (): void => this.end({ type: 'lost', reason: 'closed by the neighbour' });
@@ -161,10 +166,10 @@ export class Link {
   private read(): void {
     try {
       while (!this.isPaused) {
-        const frame = this.incoming.next();
+        const frame = this.frameReader.next();
         if (frame === null) return this.onReadComplete?.();
-        const handled = this.receive(frame);
-        if (handled !== undefined) this.pauseUntil(handled).catch((error) => this.abort(messageOf(error)));
+        const backpressure = this.receive(frame);
+        if (backpressure !== undefined) this.pauseUntil(backpressure).catch((error) => this.abort(messageOf(error)));
       }
     } catch (error) {
       this.abort(messageOf(error));
@@ -172,13 +177,13 @@ export class Link {
   }
 
   /**
-   * Pauses reading until the promise resolves. The stream buffers at most its window, and the neighbour holds the rest.
+   * Pauses reading until the promise resolves. Meanwhile, the stream's flow control limits how much data is buffered.
    */
-  private async pauseUntil(until: Promise<void>): Promise<void> {
+  private async pauseUntil(promise: Promise<void>): Promise<void> {
     this.isPaused = true;
     // The neighbour may already have closed the stream.
     if (this.stream.readStatus === 'readable') this.stream.pause();
-    await until;
+    await promise;
     this.isPaused = false;
     if (this.stream.readStatus === 'paused') this.stream.resume();
     this.read();
@@ -190,49 +195,52 @@ export class Link {
         this.handleHello(frame);
         return;
       case 'judged':
-        this.handleVerdict(frame);
+        this.handleHelloReply(frame);
         return;
       case 'up':
-        return frame.length > 0 ? this.owner.onFrame(frame) : undefined;
+        return frame.length > 0 ? this.handler.onFrame(frame) : undefined;
       case 'ended':
         return;
     }
   }
 
-  /** Checks the neighbour's hello and sends the verdict: greeting → judged if accepted, otherwise ended. */
+  /** Checks the neighbour's hello and sends the reply. Ends the link if the hello is refused. */
   private handleHello(hello: Uint8Array): void {
-    const reason = this.owner.acceptHello(hello);
+    const reason = this.handler.acceptHello(hello);
     if (this.phase !== 'greeting' || (this.waitsForHello && reason !== null)) return;
-    if (this.waitsForHello) this.queue.push(this.owner.hello());
-    this.queue.push(reason === null ? acceptFrame : new TextEncoder().encode(reason));
+    if (this.waitsForHello) this.sendQueue.push(this.handler.createHello());
+    this.sendQueue.push(reason === null ? acceptFrame : new TextEncoder().encode(reason));
     if (reason !== null) return this.end({ type: 'refused', by: 'us', reason });
     this.phase = 'judged';
     spawn('writing to a peer', () => this.write());
   }
 
-  /** Handles the neighbour's verdict: judged → up if accepted, otherwise ended. */
-  private handleVerdict(verdict: Uint8Array): void {
-    if (verdict[0] !== acceptFrame[0]) {
-      const reason = new TextDecoder().decode(verdict.subarray(0, Limits.line));
+  /**
+   * Handles the neighbour's reply to this side's hello. The link comes up if the hello was accepted, and otherwise
+   * ends.
+   */
+  private handleHelloReply(reply: Uint8Array): void {
+    if (reply[0] !== acceptFrame[0]) {
+      const reason = new TextDecoder().decode(reply.subarray(0, Limits.line));
       this.end({ type: 'refused', by: 'them', reason });
       return;
     }
     this.phase = 'up';
-    this.owner.onUp();
+    this.handler.onUp();
   }
 
-  private end(end: LinkEnd): void {
+  private end(end: LinkEndReason): void {
     if (this.phase === 'ended') return;
     this.phase = 'ended';
     spawn('writing to a peer', () => this.write());
-    this.owner.onEnd(end);
+    this.handler.onEnd(end);
   }
 }
 
 /** Concatenates a batch into one write. Each write costs an encryption and a packet, whatever its size. */
 function encodeBatch(batch: readonly Uint8Array[]): ReturnType<typeof encode.single> {
-  const [first, ...others] = batch.map((frame) => encode.single(frame, { maxDataLength: Limits.frame }));
-  if (first === undefined) throw new Error('bug: an empty batch');
-  first.append(...others);
-  return first;
+  const [firstFrame, ...otherFrames] = batch.map((frame) => encode.single(frame, { maxDataLength: Limits.frame }));
+  if (firstFrame === undefined) throw new Error('bug: an empty batch');
+  firstFrame.append(...otherFrames);
+  return firstFrame;
 }

@@ -21,8 +21,8 @@ const windowUpdateType = 1;
 const minWindowUpdateBytes = 64 * 1024;
 
 /**
- * Creates the yamux muxer. The window size limits how much data a paused stream still accepts. It must stay below 4
- * MiB, the size at which libp2p closes the stream.
+ * Creates the yamux muxer. The window size limits how much data a paused stream buffers. Keep the window below 4 MiB:
+ * libp2p closes a stream that buffers that much.
  */
 export function createMuxer(): () => StreamMuxerFactory {
   const create = yamux({ streamOptions: { maxStreamWindowSize: 1024 * 1024 } });
@@ -39,8 +39,8 @@ export function createMuxer(): () => StreamMuxerFactory {
 }
 
 /**
- * Coalesces window updates. yamux answers every frame with an update in its own packet, which doubles the cost of a
- * short message.
+ * Coalesces window updates. By default, yamux answers every frame with a window update in a separate packet, which
+ * doubles the cost of a short message.
  */
 function coalesceWindowUpdates(streamMuxer: FrameSender): void {
   const deferredBytes = new Map<number, number>();

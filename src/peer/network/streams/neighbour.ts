@@ -5,37 +5,37 @@ import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 import { Backoff } from '../dialing/backoff.ts';
 import type { NetworkLog } from '../events.ts';
 import type { NetworkHandler } from '../network.ts';
-import { Link, type LinkEnd } from './link.ts';
+import { Link, type LinkEndReason } from './link.ts';
 
 /**
- * How long the peer with the larger id waits for the other peer to open the stream. It then opens the stream itself,
- * because some hosts are reachable in only one direction.
+ * The peer with the smaller id normally opens the stream. The other peer waits this long and then opens the stream
+ * itself, because some hosts are reachable in only one direction.
  */
 const openFallbackMs = 500;
 const minRetryMs = 100;
 const maxRetryMs = 5_000;
 const keepAliveMs = 2_000;
 /**
- * Number of silent checks before a neighbour is probed. Checks are about a second apart. Counting checks instead of
- * time avoids blaming the neighbour when this PC was too busy to read.
+ * A neighbour is probed after it has sent no data for this many checks, which are about a second apart. Counting checks
+ * instead of time avoids blaming the neighbour when this PC was too busy to read.
  */
 const silentChecksToProbe = 5;
 /**
- * Number of silent checks after which a neighbour counts as lost if it cannot be probed, for example because it dialled
- * this peer.
+ * A neighbour without a known address cannot be probed. It counts as lost after it has sent no data for this many
+ * checks.
  */
 const maxSilentChecks = 30;
 /**
- * Number of failed hello exchanges in a row that indicate packet loss. A single failure can have other causes, such as
- * a laptop changing networks.
+ * Number of consecutive failed hello exchanges (link handshakes) that indicate packet loss. A single failure can have
+ * other causes, such as a laptop changing networks.
  */
 const packetLossThreshold = 2;
 /** A refused peer is redialled after 1, 2, 4 … 60 minutes. */
 const minRefusalBackoffMs = 60_000;
 const maxRefusalBackoffMs = 60 * 60_000;
 /**
- * After a refusal, unacceptable hellos get no answer for this long. The first release redials immediately after each
- * refusal and would otherwise loop forever.
+ * After a refusal, this peer does not answer further invalid hellos for this long. Peers on an old version redial
+ * immediately after each refusal, and would otherwise loop forever.
  */
 const refusalCooldownMs = 30_000;
 const flushTimeoutMs = 200;
@@ -45,30 +45,30 @@ const helloTimeoutMs = 5_000;
 /** A stream, and whether its connection is direct or relayed. */
 export interface Route {
   readonly stream: Stream;
-  readonly direct: boolean;
+  readonly isDirect: boolean;
 }
 
-/** What a neighbour needs from its node. */
-export interface NeighbourHost {
+export interface NeighbourDeps {
   readonly self: PeerId;
+  /** How long a lost neighbour has to reconnect before `handler.onDown` is called. */
   readonly graceMs: number;
   readonly handler: NetworkHandler;
   readonly log: NetworkLog;
-  standing(peer: PeerId): MembershipStatus;
+  getMembershipStatus(peer: PeerId): MembershipStatus;
   isConnected(peer: PeerId): boolean;
   hasDirectConnection(peer: PeerId): boolean;
   /** Opens a stream. Prefers a direct connection. */
   openRoute(peer: PeerId): Promise<Route>;
-  closeRelayed(peer: PeerId): void;
+  closeRelayedConnections(peer: PeerId): void;
   /** Dials the peer until it is connected. */
   requestDial(peer: PeerId): void;
   /** Reports that the peer's process has exited. */
   onPeerExited(peer: PeerId): void;
-  /** Suspends dialling the peer. */
   suspendDialing(peer: PeerId, durationMs: number): void;
   /** Aborts every connection to the peer, which triggers a redial. */
   abortConnections(peer: PeerId): void;
-  addresses(peer: PeerId): readonly string[];
+  getAddresses(peer: PeerId): readonly string[];
+  /** Opens a new connection to test whether the peer is alive. */
   probe(peer: PeerId): Promise<PeerProbeResult>;
 }
 
@@ -82,50 +82,50 @@ export interface NeighbourHost {
 export type PeerProbeResult = 'gone' | 'stopped' | 'answers' | 'unknown';
 
 /**
- * Maintains the single link to another peer. Two peers may have several connections and streams, for example because
- * both dialled at once.
+ * Maintains the single link to another peer. A link is the stream that carries the frames between two peers. The peers
+ * may have several connections and streams, for example because both dialled at once.
  *
  * - N1: The peer with the smaller id opens the stream. The other peer does so only if no stream arrives in time.
- * - N2: An incoming stream replaces the link, because its opener has no link. The exception is a stream that this peer
- *   is opening and that N1 prefers.
- * - N3: `onDown` is called only if a link that was up is lost, and `graceMs` pass without a new stream or 5 s without a
- *   new link.
+ * - N2: An incoming stream replaces the current link, because the remote peer evidently has no link. Exception: if both
+ *   peers open a stream at once, the smaller id wins.
+ * - N3: `onDown` is called only for a link that was up. After the loss, a new stream must arrive within `graceMs`, and
+ *   its link must be up within 5 s.
  * - N4: Silence alone never ends a link, because a suspended or slow process is not lost. A probe must show that the
  *   link is dead. The same applies to a connection on which no link ever came up.
  * - N5: A relayed link moves to a direct connection as soon as one exists, by the same rules.
  */
 export class Neighbour {
   private readonly peer: PeerId;
-  private readonly host: NeighbourHost;
-  private readonly opensFirst: boolean;
+  private readonly deps: NeighbourDeps;
+  private readonly hasSmallerId: boolean;
   private readonly retryBackoff = new Backoff(minRetryMs, maxRetryMs);
   private readonly refusalBackoff = new Backoff(minRefusalBackoffMs, maxRefusalBackoffMs);
   private link: Link | null = null;
   private isLinkOutbound = false;
   private isLinkDirect = false;
-  /** Whether the last call to the handler was `onUp`. */
-  private reportedUp = false;
+  /** Whether the handler considers the link up: `onUp` was called, and `onDown` has not followed yet. */
+  private isReportedUp = false;
   /** Whether one side refused the other's last hello. */
-  private refused = false;
+  private wasHelloRefused = false;
   private refusedAt = Number.NEGATIVE_INFINITY;
-  private opening = false;
-  private probing = false;
+  private isOpening = false;
+  private isProbing = false;
   /** The number of consecutive checks without received data. */
-  private silentChecks = 0;
+  private silentCheckCount = 0;
   /** The number of consecutive connections on which no link came up, although the peer answered a probe. */
-  private failedHellos = 0;
+  private failedHelloCount = 0;
   private openTimer: NodeJS.Timeout | null = null;
   private graceTimer: NodeJS.Timeout | null = null;
   /** When the link was lost. Valid while `graceTimer` is set. */
   private lostAt = 0;
   /** Whether the peer's process has exited since the last connection. */
   private hasExited = false;
-  private stopped = false;
+  private isStopped = false;
 
-  constructor(peer: PeerId, host: NeighbourHost) {
+  constructor(peer: PeerId, deps: NeighbourDeps) {
     this.peer = peer;
-    this.host = host;
-    this.opensFirst = compareStrings(host.self, peer) < 0;
+    this.deps = deps;
+    this.hasSmallerId = compareStrings(deps.self, peer) < 0;
   }
 
   send(frame: Uint8Array): void {
@@ -137,90 +137,95 @@ export class Neighbour {
   }
 
   isRefused(): boolean {
-    return this.refused;
+    return this.wasHelloRefused;
   }
 
-  /** Whether the link is up and not suspiciously silent. */
+  /** Whether the link is up and has received data recently. */
   isResponsive(): boolean {
-    return this.isUp() && this.silentChecks < silentChecksToProbe;
+    return this.isUp() && this.silentCheckCount < silentChecksToProbe;
   }
 
   /**
-   * Whether small packets get through but large packets do not. Slowness cannot cause this pattern: a slow PC would
-   * have answered the hello before the newer probe.
+   * Whether small packets get through but large packets do not: probes succeed, but hello exchanges keep failing. A PC
+   * that is merely slow would answer the earlier hello before the later probe.
    */
   losesLargePackets(): boolean {
-    return this.failedHellos >= packetLossThreshold;
+    return this.failedHelloCount >= packetLossThreshold;
   }
 
   /** Handles a new inbound or outbound connection. */
   onConnected(): void {
     this.hasExited = false;
     if (this.mustWaitForHello()) return;
-    this.scheduleOpen(this.opensFirst ? 0 : openFallbackMs);
+    this.scheduleOpen(this.hasSmallerId ? 0 : openFallbackMs);
   }
 
-  /** Handles the close of the last direct connection. A link on that connection ends by itself. */
+  /** Called when the last direct connection has closed. A link on that connection detects the close by itself. */
   onDisconnected(hasExited: Promise<boolean>): void {
-    if (!this.stopped) this.host.requestDial(this.peer);
+    if (!this.isStopped) this.deps.requestDial(this.peer);
     spawn('checking a lost peer', async () => {
       this.hasExited = await hasExited;
-      if (this.hasExited) this.host.onPeerExited(this.peer);
+      if (this.hasExited) this.deps.onPeerExited(this.peer);
     });
   }
 
   /** Handles a stream that the neighbour has opened (N2). */
   onIncomingStream(route: Route): void {
-    const isOpeningOutbound = this.opening || (this.link !== null && !this.link.isUp() && this.isLinkOutbound);
-    if (this.stopped || (this.opensFirst && isOpeningOutbound)) rejectRoute(route);
+    const isOpeningOutbound = this.isOpening || (this.link !== null && !this.link.isUp() && this.isLinkOutbound);
+    if (this.isStopped || (this.hasSmallerId && isOpeningOutbound)) rejectRoute(route);
     else this.startLink(route, false);
   }
 
   /** Whether there is no link and none is being opened. */
   isGone(): boolean {
     return (
-      this.link === null && !this.opening && this.openTimer === null && this.graceTimer === null && !this.reportedUp
+      this.link === null && !this.isOpening && this.openTimer === null && this.graceTimer === null && !this.isReportedUp
     );
   }
 
   /** Sends keep-alives and probes a silent neighbour (N4). Call it about once per second. */
   checkSilence(): void {
     this.link?.keepAlive(keepAliveMs);
-    // Check the link first: a link that is up implies a connection, and the connection lookup is the slowest part of
-    // this method.
-    const isOpen = (): boolean => this.isUp() || this.host.isConnected(this.peer);
-    const isSilent = this.link?.consumeActivity() !== true && !this.refused && isOpen();
-    this.silentChecks = isSilent ? this.silentChecks + 1 : 0;
-    if (this.silentChecks >= silentChecksToProbe && !this.probing) spawn('probing a peer', () => this.probe());
+    // Test `isUp` first to skip the slow connection lookup: a link that is up always has a connection.
+    const isOpen = (): boolean => this.isUp() || this.deps.isConnected(this.peer);
+    const isSilent = this.link?.consumeActivity() !== true && !this.wasHelloRefused && isOpen();
+    this.silentCheckCount = isSilent ? this.silentCheckCount + 1 : 0;
+    if (this.silentCheckCount >= silentChecksToProbe && !this.isProbing) spawn('probing a peer', () => this.probe());
   }
 
-  /** Probes the link after one of its addresses has disappeared. If a new connection works, the old link is dead. */
-  async recheck(): Promise<void> {
+  /**
+   * Probes the peer after an IP address that the link uses has disappeared. Aborts the old link if a new connection
+   * works.
+   */
+  async probeAfterAddressLoss(): Promise<void> {
     const link = this.link;
-    if (link === null || !link.isUp() || !this.isLinkDirect || this.probing) return;
-    this.probing = true;
-    const result = await this.host.probe(this.peer);
-    this.probing = false;
-    if (result === 'answers' && link === this.link && !this.stopped) this.abortLink('its address is gone');
+    if (link === null || !link.isUp() || !this.isLinkDirect || this.isProbing) return;
+    this.isProbing = true;
+    const result = await this.deps.probe(this.peer);
+    this.isProbing = false;
+    if (result === 'answers' && link === this.link && !this.isStopped) this.abortLink('its address is gone');
   }
 
   /** Flushes queued frames, closes the link, and calls `onDown` if it was up. */
   async disconnect(): Promise<void> {
     await this.stop();
-    if (this.reportedUp) this.host.handler.onDown(this.peer, false);
+    if (this.isReportedUp) this.deps.handler.onDown(this.peer, false);
   }
 
   /** Flushes queued frames, with a timeout, and closes the link. No handler is called afterwards. */
   async stop(): Promise<void> {
-    this.stopped = true;
+    this.isStopped = true;
     if (this.openTimer !== null) clearTimeout(this.openTimer);
     if (this.graceTimer !== null) clearTimeout(this.graceTimer);
     if (this.link !== null) await closeWithin(this.link, flushTimeoutMs);
   }
 
-  /** Whether this side stays silent until it receives an acceptable hello. The neighbour must then open the stream. */
+  /**
+   * Whether this peer must wait for a valid hello before it sends anything. In that case, the neighbour must open the
+   * stream.
+   */
   private mustWaitForHello(): boolean {
-    return this.wasJustRefused() || this.host.standing(this.peer) !== 'member';
+    return this.wasJustRefused() || this.deps.getMembershipStatus(this.peer) !== 'member';
   }
 
   private wasJustRefused(): boolean {
@@ -234,79 +239,81 @@ export class Neighbour {
 
   private async open(): Promise<void> {
     this.openTimer = null;
-    if (this.stopped || this.opening || !this.host.isConnected(this.peer)) return;
-    if (!this.isBetter(this.host.hasDirectConnection(this.peer))) return;
-    this.opening = true;
+    if (this.isStopped || this.isOpening || !this.deps.isConnected(this.peer)) return;
+    if (!this.wouldImproveLink(this.deps.hasDirectConnection(this.peer))) return;
+    this.isOpening = true;
     try {
-      const route = await this.host.openRoute(this.peer);
-      if (this.stopped || !this.isBetter(route.direct)) rejectRoute(route);
+      const route = await this.deps.openRoute(this.peer);
+      if (this.isStopped || !this.wouldImproveLink(route.isDirect)) rejectRoute(route);
       else this.startLink(route, true);
     } catch {
       this.recover();
     } finally {
-      this.opening = false;
+      this.isOpening = false;
     }
   }
 
-  /** Whether a new stream would be better than the current link (N5). */
-  private isBetter(direct: boolean): boolean {
-    return this.link === null || (direct && !this.isLinkDirect);
+  /**
+   * Whether a new stream is worth using: there is no link yet, or a direct stream would replace a relayed link (N5).
+   */
+  private wouldImproveLink(isDirect: boolean): boolean {
+    return this.link === null || (isDirect && !this.isLinkDirect);
   }
 
-  private startLink({ stream, direct }: Route, isOutbound: boolean): void {
-    const replaced = this.link;
-    if (this.reportedUp) this.startGrace(helloTimeoutMs);
+  private startLink({ stream, isDirect }: Route, isOutbound: boolean): void {
+    const previousLink = this.link;
+    if (this.isReportedUp) this.startGraceTimer(helloTimeoutMs);
     const link: Link = new Link(
       stream,
       {
-        hello: () => this.host.handler.hello(this.peer),
-        acceptHello: (hello) => this.host.handler.acceptHello(this.peer, hello),
+        createHello: () => this.deps.handler.hello(this.peer),
+        acceptHello: (hello) => this.deps.handler.acceptHello(this.peer, hello),
         onUp: () => this.onUp(link),
-        onFrame: (frame) => (link === this.link ? this.host.handler.onFrame(this.peer, frame) : undefined),
+        onFrame: (frame) => (link === this.link ? this.deps.handler.onFrame(this.peer, frame) : undefined),
         onEnd: (end) => this.onEnd(link, end),
       },
       this.mustWaitForHello(),
     );
     this.link = link;
     this.isLinkOutbound = isOutbound;
-    this.isLinkDirect = direct;
-    replaced?.abort('replaced by a newer one');
+    this.isLinkDirect = isDirect;
+    previousLink?.abort('replaced by a newer one');
     link.start();
   }
 
   private onUp(link: Link): void {
-    if (link !== this.link || this.stopped) return;
+    if (link !== this.link || this.isStopped) return;
     this.retryBackoff.reset();
-    if (this.refused) this.host.suspendDialing(this.peer, 0);
-    this.refused = false;
+    if (this.wasHelloRefused) this.deps.suspendDialing(this.peer, 0);
+    this.wasHelloRefused = false;
     this.refusedAt = Number.NEGATIVE_INFINITY;
     this.refusalBackoff.reset();
-    this.failedHellos = 0;
+    this.failedHelloCount = 0;
     if (this.graceTimer !== null) clearTimeout(this.graceTimer);
     this.graceTimer = null;
-    this.reportedUp = true;
-    this.host.handler.onUp(this.peer, { addresses: this.host.addresses(this.peer) });
-    // N5: nothing is sent over relayed connections after this.
-    if (this.isLinkDirect) this.host.closeRelayed(this.peer);
-    else if (this.host.hasDirectConnection(this.peer)) this.onConnected();
+    this.isReportedUp = true;
+    this.deps.handler.onUp(this.peer, { addresses: this.deps.getAddresses(this.peer) });
+    // N5: close the relayed connections once the link is direct, or try to move a relayed link to a direct connection.
+    if (this.isLinkDirect) this.deps.closeRelayedConnections(this.peer);
+    else if (this.deps.hasDirectConnection(this.peer)) this.onConnected();
   }
 
-  private onEnd(link: Link, end: LinkEnd): void {
-    if (link !== this.link || this.stopped) return;
+  private onEnd(link: Link, end: LinkEndReason): void {
+    if (link !== this.link || this.isStopped) return;
     this.link = null;
-    this.refused ||= end.type === 'refused';
-    if (this.reportedUp) this.startGrace(this.host.graceMs);
+    this.wasHelloRefused ||= end.type === 'refused';
+    if (this.isReportedUp) this.startGraceTimer(this.deps.graceMs);
     switch (end.type) {
       case 'refused':
-        this.host.log({ event: 'link-refused', peer: this.peer, by: end.by, reason: end.reason });
+        this.deps.log({ event: 'link-refused', peer: this.peer, by: end.by, reason: end.reason });
         this.refusedAt = performance.now();
-        this.host.suspendDialing(this.peer, this.refusalBackoff.nextMs());
+        this.deps.suspendDialing(this.peer, this.refusalBackoff.nextDelayMs());
         spawn('closing a link', () =>
-          closeWithin(link, flushTimeoutMs).then(() => this.host.abortConnections(this.peer)),
+          closeWithin(link, flushTimeoutMs).then(() => this.deps.abortConnections(this.peer)),
         );
         return;
       case 'lost':
-        this.host.log({ event: 'link-lost', peer: this.peer, reason: end.reason });
+        this.deps.log({ event: 'link-lost', peer: this.peer, reason: end.reason });
         this.recover();
         return;
     }
@@ -314,42 +321,43 @@ export class Neighbour {
 
   /** Recovers from a lost link: opens a stream on another connection if there is one, and otherwise dials. */
   private recover(): void {
-    if (this.stopped || this.link !== null || this.wasJustRefused()) return;
-    if (this.host.isConnected(this.peer))
-      this.scheduleOpen(this.opensFirst ? this.retryBackoff.nextMs() : openFallbackMs);
-    else this.host.requestDial(this.peer);
+    if (this.isStopped || this.link !== null || this.wasJustRefused()) return;
+    if (this.deps.isConnected(this.peer))
+      this.scheduleOpen(this.hasSmallerId ? this.retryBackoff.nextDelayMs() : openFallbackMs);
+    else this.deps.requestDial(this.peer);
   }
 
-  private startGrace(durationMs: number): void {
+  private startGraceTimer(durationMs: number): void {
     if (this.graceTimer === null) this.lostAt = performance.now();
     else clearTimeout(this.graceTimer);
     const reportDown = (): void => {
       this.graceTimer = null;
-      this.reportedUp = false;
-      this.host.handler.onDown(this.peer, this.hasExited);
+      this.isReportedUp = false;
+      this.deps.handler.onDown(this.peer, this.hasExited);
     };
     this.graceTimer = setTimeout(reportDown, Math.min(durationMs, this.lostAt + helloTimeoutMs - performance.now()));
   }
 
   private async probe(): Promise<void> {
-    const silentBefore = this.silentChecks;
-    this.probing = true;
-    // Do not probe a relayed peer: it is not directly reachable anyway. If the relay dies, the link ends by itself.
-    const isDirect = this.link === null ? this.host.hasDirectConnection(this.peer) : this.isLinkDirect;
-    const result = isDirect ? await this.host.probe(this.peer) : 'unknown';
-    this.probing = false;
-    if (this.stopped || this.silentChecks < silentChecksToProbe) return;
-    if (result === 'stopped' || (result === 'unknown' && this.silentChecks < maxSilentChecks)) return;
+    const silentChecksBeforeProbe = this.silentCheckCount;
+    this.isProbing = true;
+    // Probe only over a direct connection: a relayed peer is not directly reachable. If the relay fails, the link ends
+    // by itself.
+    const isDirect = this.link === null ? this.deps.hasDirectConnection(this.peer) : this.isLinkDirect;
+    const result = isDirect ? await this.deps.probe(this.peer) : 'unknown';
+    this.isProbing = false;
+    if (this.isStopped || this.silentCheckCount < silentChecksToProbe) return;
+    if (result === 'stopped' || (result === 'unknown' && this.silentCheckCount < maxSilentChecks)) return;
     // If the probe itself was slow, the peer may still answer on the old connection.
-    if (result === 'answers' && this.silentChecks - silentBefore > silentBefore) return;
-    if (result === 'answers' && !this.isUp()) this.failedHellos += 1;
+    if (result === 'answers' && this.silentCheckCount - silentChecksBeforeProbe > silentChecksBeforeProbe) return;
+    if (result === 'answers' && !this.isUp()) this.failedHelloCount += 1;
     this.abortLink(result === 'answers' ? 'only a new connection works' : 'its host does not answer');
   }
 
   private abortLink(reason: string): void {
-    this.silentChecks = 0;
+    this.silentCheckCount = 0;
     this.link?.abort(reason);
-    this.host.abortConnections(this.peer);
+    this.deps.abortConnections(this.peer);
   }
 }
 

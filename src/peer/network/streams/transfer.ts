@@ -9,20 +9,20 @@ import { RefusedError } from '../network.ts';
 import { waitForDrain } from './wait-for-drain.ts';
 
 /**
- * The protocol for data that is larger than a frame. Each transfer has its own stream, so that it does not delay
- * frames. A request comes first, then the data in chunks. A `put` ends with an answer once the receiver has stored
- * everything:
+ * The protocol for files, which may be larger than a message frame. Each transfer has its own stream, so that it does
+ * not delay other messages.
  *
- *   put name, chunk…, end ─→ taken | reason          get name ─→ found | reason, chunk…, end
+ * - Upload: the client sends a `put` request and the chunks. The server answers once it has stored the file.
+ * - Download: the client sends a `get` request. The server answers, and then sends the chunks if it has the file.
  *
- * If the receiver already has the data or refuses it, it answers a `put` early, and the sender stops. Backpressure
- * keeps the sender from outrunning the receiver's disk.
+ * If the server already has an uploaded file or refuses it, the server answers early and the client stops sending.
+ * Backpressure keeps the sender from outrunning the receiver's disk.
  */
 export const transferProtocol = '/issue-mesh/file/1';
 
 const maxNameLength = 200;
 const maxChunkBytes = 128 * 1024;
-/** Maximum number of unread messages before the stream is paused. Each is at most 64 KiB. */
+/** Maximum number of unread messages before the stream is paused. A message is at most 64 KiB. */
 const maxUnreadMessages = 16;
 /** A transfer without progress for this long is aborted. */
 const idleTimeoutMs = 20_000;
@@ -34,9 +34,9 @@ type Chunks = AsyncIterable<Uint8Array>;
 
 /** Handles the requests of other peers. */
 export interface TransferHandler {
-  /** Resolves once the data is stored. If it rejects, the error message goes to the sender. */
+  /** Handles an upload. Resolves once the file is stored. On rejection, the error message goes to the sender. */
   onPut(name: string, chunks: Chunks): Promise<void>;
-  /** Resolves to the file's chunks, or null if the file is not here. */
+  /** Handles a download. Resolves to the file's chunks, or null if this peer does not have the file. */
   onGet(name: string): Promise<Chunks | null>;
 }
 
@@ -115,12 +115,12 @@ async function toAnswer(action: () => Promise<void>): Promise<z.infer<typeof ans
 /** Reads and writes length-prefixed objects and chunks on one stream, with an idle timeout. */
 class TransferChannel {
   readonly #stream: Stream;
-  readonly #incoming: AsyncIterator<Uint8Array>;
+  readonly #incomingMessages: AsyncIterator<Uint8Array>;
   #idleTimer: NodeJS.Timeout;
 
   constructor(stream: Stream) {
     this.#stream = stream;
-    this.#incoming = pipe(
+    this.#incomingMessages = pipe(
       readMessages(stream),
       (bytes) => decode(bytes, { maxDataLength: maxChunkBytes }),
       toByteArrays,
@@ -129,7 +129,7 @@ class TransferChannel {
   }
 
   async readObject(): Promise<unknown> {
-    const { value, done } = await this.#incoming.next();
+    const { value, done } = await this.#incomingMessages.next();
     this.#resetIdleTimer();
     if (done === true) throw new Error('the stream ended too early');
     return decodeCbor(value);
@@ -138,7 +138,7 @@ class TransferChannel {
   /** Yields data chunks up to the empty chunk that marks the end. Throws if the stream ends before that marker. */
   async *readChunks(): AsyncGenerator<Uint8Array> {
     for (;;) {
-      const { value, done } = await this.#incoming.next();
+      const { value, done } = await this.#incomingMessages.next();
       this.#resetIdleTimer();
       if (done === true) throw new Error('the stream was cut');
       if (value.length === 0) return;

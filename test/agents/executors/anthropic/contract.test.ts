@@ -7,7 +7,7 @@ contractOf('anthropic', {
   api: messagesApi,
   model: 'haiku',
   make: (baseUrl, apiKey) =>
-    new AnthropicExecutor({ apiKey, baseUrl, backoffMs: [100, 200, 300], ownModel: null, headers: {} }),
+    new AnthropicExecutor({ apiKey, baseUrl, backoffMs: [100, 200, 300], selfHostedModel: null, headers: {} }),
   tools: {
     bash: (command) => uses('bash', { command }),
     write: (_, name, content) => uses('write', { file_path: name, content }),

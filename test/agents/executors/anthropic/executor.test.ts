@@ -32,7 +32,7 @@ afterEach(() => api.close());
 
 async function executorOf(script: Script): Promise<AnthropicExecutor> {
   api = await new MessagesApi(script, [apiKey]).start();
-  return new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs, ownModel: null, headers: {} });
+  return new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs, selfHostedModel: null, headers: {} });
 }
 const bash = (command: string) => turn([uses('bash', { command })]);
 const done = turn([says('all done')]);
@@ -223,8 +223,8 @@ describe('in a sandbox with a proxy as its only way out', () => {
   test('node and the agent’s own code are readable', async () => {
     const executor = await executorOf(first([], conversation([done])));
     await bench.run(executor, {
-      confine: async (command, { readable }) => {
-        const reads = (path: string): boolean => readable.some((place) => `${path}/`.startsWith(`${place}/`));
+      confine: async (command, { readablePaths }) => {
+        const reads = (path: string): boolean => readablePaths.some((place) => `${path}/`.startsWith(`${place}/`));
         expect(reads(process.execPath)).toBe(true);
         expect(command.args.every(reads)).toBe(true);
         expect(reads(new URL('../../../../test', import.meta.url).pathname)).toBe(false);
@@ -250,10 +250,14 @@ describe('an executor', () => {
       apiKey: null,
       baseUrl: 'http://127.0.0.1:9',
       backoffMs,
-      ownModel: null,
+      selfHostedModel: null,
       headers: {},
     });
-    expect(await executor.usable()).toEqual({ usable: false, problem: 'no key', fixes: ['set ANTHROPIC_API_KEY'] });
+    expect(await executor.checkUsability()).toEqual({
+      usable: false,
+      problem: 'no key',
+      fixes: ['set ANTHROPIC_API_KEY'],
+    });
   });
 
   test('that cannot reach the API says so after four tries', async () => {
@@ -262,7 +266,7 @@ describe('an executor', () => {
       apiKey,
       baseUrl: 'http://127.0.0.1:9',
       backoffMs,
-      ownModel: null,
+      selfHostedModel: null,
       headers: {},
     });
     const outcome = await bench.run(executor);

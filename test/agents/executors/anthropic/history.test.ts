@@ -21,7 +21,7 @@ let api: MessagesApi;
 let executor: AnthropicExecutor;
 beforeEach(async () => {
   api = await new MessagesApi(conversation([]), [apiKey]).start();
-  executor = new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [100], ownModel: null, headers: {} });
+  executor = new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [100], selfHostedModel: null, headers: {} });
   mkdirSync(join(bench.cwd, '.git'));
   guide('Use tabs.');
 });

@@ -38,7 +38,13 @@ async function runWith(command: string, costUsd: number) {
     (call) => (isBeside(call) ? turn([says('a long answer '.repeat(50))], { usage: dollar }) : own(call)),
     [apiKey],
   ).start();
-  const executor = new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [100], ownModel: null, headers: {} });
+  const executor = new AnthropicExecutor({
+    apiKey,
+    baseUrl: api.url,
+    backoffMs: [100],
+    selfHostedModel: null,
+    headers: {},
+  });
   return bench.run(executor, { limits: { costUsd } });
 }
 const besides = (): number => api.calls.filter(isBeside).length;

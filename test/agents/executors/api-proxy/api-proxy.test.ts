@@ -49,7 +49,7 @@ test.each(['authorization', 'x-api-key'] as const)(
   'the gate accepts its pass in %s, and calls the API with the key',
   async (place) => {
     await open();
-    const response = await post({ ...passIn[place](gate.pass), 'anthropic-version': '2023-06-01' });
+    const response = await post({ ...passIn[place](gate.sessionToken), 'anthropic-version': '2023-06-01' });
     expect(response.status).toBe(200);
     expect(response.headers.get('content-type')).toMatch(/event-stream/);
     expect(await response.text()).toContain('message_stop');
@@ -74,7 +74,7 @@ test.each([
       'content-encoding': 'gzip',
     };
     for (const login of Object.values(passIn)) {
-      await (await post({ ...login(gate.pass), ...odd, 'anthropic-beta': 'one' })).text();
+      await (await post({ ...login(gate.sessionToken), ...odd, 'anthropic-beta': 'one' })).text();
     }
     expect(api.requests).toHaveLength(2);
     for (const { headers } of api.requests) {
@@ -101,13 +101,13 @@ test.each([
   '/',
 ])('the gate does not forward a call to %s', async (path) => {
   await open();
-  expect((await post({ 'x-api-key': gate.pass }, path)).status).toBe(404);
+  expect((await post({ 'x-api-key': gate.sessionToken }, path)).status).toBe(404);
   expect(api.requests).toEqual([]);
 });
 
 test('an answer that the API breaks off is also broken off for the agent', async () => {
   await open(first([cutStream()], conversation([])));
-  const response = await post({ 'x-api-key': gate.pass });
+  const response = await post({ 'x-api-key': gate.sessionToken });
   expect(response.status).toBe(200);
   await expect(response.text()).rejects.toThrow();
 });
@@ -116,7 +116,7 @@ test('an API that cannot be reached is reported with its address', async () => {
   await open();
   await gate.close();
   gate = await startApiProxy({ login, baseUrl: 'http://127.0.0.1:9', meter });
-  const response = await post({ 'x-api-key': gate.pass });
+  const response = await post({ 'x-api-key': gate.sessionToken });
   expect(response.status).toBe(502);
   expect(await response.text()).toContain('127.0.0.1:9 cannot be reached');
 });
@@ -125,7 +125,7 @@ test.each(['sk-ant-\nsecret', 'sk-ant-…'])(
   'a key that was not pasted as a whole is the cause, not the API: %j',
   async (key) => {
     await open(undefined, { type: 'api-key', key });
-    const response = await post({ 'x-api-key': gate.pass });
+    const response = await post({ 'x-api-key': gate.sessionToken });
     expect(response.status).toBe(401);
     expect(await response.text()).toContain('the key contains characters that no key has');
   },
@@ -134,7 +134,7 @@ test.each(['sk-ant-\nsecret', 'sk-ant-…'])(
 test('a closed gate accepts no calls', async () => {
   await open();
   await gate.close();
-  await expect(post({ 'x-api-key': gate.pass })).rejects.toThrow();
+  await expect(post({ 'x-api-key': gate.sessionToken })).rejects.toThrow();
   gate = await startApiProxy({ login, baseUrl: api.url, meter });
 });
 
@@ -147,9 +147,10 @@ test('the gate reports each answer of the API to its observer', async () => {
     login,
     baseUrl: api.url,
     meter,
-    watch: ({ status, headers, text }) => seen.push([status, headers['retry-after'], text.includes('credit balance')]),
+    onResponse: ({ status, headers, errorBody }) =>
+      seen.push([status, headers['retry-after'], errorBody.includes('credit balance')]),
   });
-  for (let i = 0; i < 3; i++) await (await post({ 'x-api-key': gate.pass })).text();
+  for (let i = 0; i < 3; i++) await (await post({ 'x-api-key': gate.sessionToken })).text();
   // An error is reported at once, and again with its text.
   expect(seen).toEqual([
     [429, '77', false],

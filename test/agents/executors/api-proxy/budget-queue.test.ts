@@ -17,7 +17,7 @@ function asked(leftUsd: () => number, amounts: readonly number[]) {
 test('calls begin together while the budget covers them, and the others follow in order', async () => {
   const { begun, now } = asked(() => 5, [3, 2, 1, 1]);
   expect(await now()).toEqual([0, 1]);
-  begun.get(1)?.end();
+  begun.get(1)?.release();
   expect(await now()).toEqual([0, 1, 2, 3]);
 });
 
@@ -31,7 +31,7 @@ test('a call that turns out cheaper makes room before it ends', async () => {
 test('a call begins alone even if the budget does not cover it', async () => {
   const { begun, now } = asked(() => 0.05, [1, 1, 1]);
   expect(await now()).toEqual([0]);
-  begun.get(0)?.end();
+  begun.get(0)?.release();
   expect(await now()).toEqual([0, 1]);
 });
 

@@ -24,10 +24,10 @@ test('the fast mode and a region cost more', () => {
 
 test('an answer is priced by the model that it names, or by the one that was asked for', () => {
   const told = { input_tokens: 1_000_000 };
-  const { usageOf } = asking(asked);
-  expect(usageOf('claude-opus-5-6', told)).toMatchObject({ costUsd: 4, guessedUsd: 0 });
-  expect(usageOf('our-best-model', told)).toMatchObject({ costUsd: 2, guessedUsd: 0 });
-  expect(asking({ ...asked, model: 'claude-sonnet-7' }).usageOf('our-best-model', told)).toMatchObject({
+  const { priceUsage } = asking(asked);
+  expect(priceUsage('claude-opus-5-6', told)).toMatchObject({ costUsd: 4, guessedUsd: 0 });
+  expect(priceUsage('our-best-model', told)).toMatchObject({ costUsd: 2, guessedUsd: 0 });
+  expect(asking({ ...asked, model: 'claude-sonnet-7' }).priceUsage('our-best-model', told)).toMatchObject({
     guessedUsd: 2,
   });
 });
@@ -37,7 +37,7 @@ test('a stream is assumed to have written for as long as it was open, and a sing
   const stream = asking({ ...asked, stream: true });
   expect(stream.maxTokensAfter(1_000)).toBe(250);
   expect(stream.maxTokensAfter(3_600_000)).toBe(100_000);
-  expect(stream.usage(250)).toMatchObject({ outputTokens: 250 });
+  expect(stream.estimateUsage(250)).toMatchObject({ outputTokens: 250 });
 });
 
 test.each([

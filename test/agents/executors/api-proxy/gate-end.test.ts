@@ -25,7 +25,7 @@ let calls: ServerResponse[] = [];
 afterEach(() => Promise.all(servers.splice(0).map((one) => one.close())));
 
 /** A gate to an API whose answers are written by the test. */
-async function open({ limitUsd = 100, silenceMs = 60_000, closeMs = 100 } = {}): Promise<void> {
+async function open({ limitUsd = 100, idleTimeoutMs = 60_000, closeTimeoutMs = 100 } = {}): Promise<void> {
   [told, calls] = [[], []];
   const api = await listenLocally(async (request, response) => {
     request.resume();
@@ -36,12 +36,12 @@ async function open({ limitUsd = 100, silenceMs = 60_000, closeMs = 100 } = {}):
   servers.push(api);
   const login = { type: 'api-key', key: 'a key' } as const;
   const meter = new Meter(limitUsd, (event) => told.push(event));
-  gate = await startApiProxy({ login, baseUrl: api.origin, meter, silenceMs, closeMs });
+  gate = await startApiProxy({ login, baseUrl: api.origin, meter, idleTimeoutMs, closeTimeoutMs });
 }
 const ask = (more: object = {}, signal?: AbortSignal) =>
   fetch(`${gate.url}/v1/messages`, {
     method: 'POST',
-    headers: { 'x-api-key': gate.pass },
+    headers: { 'x-api-key': gate.sessionToken },
     body: JSON.stringify({ ...request, ...more }),
     ...(signal === undefined ? {} : { signal }),
   });
@@ -89,7 +89,7 @@ test('calls that an agent leaves open when it ends use up the budget of its next
 });
 
 test('a call that reports its usage while the gate closes costs what it reports', async () => {
-  await open({ closeMs: 600_000 });
+  await open({ closeTimeoutMs: 600_000 });
   const asked = ask().catch(() => null);
   await called(1);
   const closed = gate.close();
@@ -113,7 +113,7 @@ test('a stream that is open when the gate closes costs what it has reported, and
 });
 
 test('without open calls, the gate closes at once', async () => {
-  await open({ closeMs: 600_000 });
+  await open({ closeTimeoutMs: 600_000 });
   const asked = ask();
   await called(1);
   calls[0]?.writeHead(200, json).end(JSON.stringify(answer));
@@ -125,7 +125,7 @@ test.each([
   ['has no answer yet', () => {}],
   ['has begun to answer', (call: ServerResponse) => call.writeHead(200, stream).write(events[0])],
 ])('a call that %s is ended after a silence if the agent has left, and its cost is counted', async (_, begin) => {
-  await open({ silenceMs: 100 });
+  await open({ idleTimeoutMs: 100 });
   const gone = new AbortController();
   const asked = ask({ stream: true }, gone.signal);
   await called(1);
@@ -141,7 +141,7 @@ test.each([
 });
 
 test('a silent call is not ended while the agent waits for it', async () => {
-  await open({ silenceMs: 1 });
+  await open({ idleTimeoutMs: 1 });
   const asked = ask();
   await called(1);
   await new Promise((resolve) => setTimeout(resolve, 100));
@@ -185,7 +185,7 @@ test('pipelined calls are metered to their end, even if their connection was clo
   const { port } = new URL(gate.url);
   const socket = connect(Number(port), '127.0.0.1');
   const body = JSON.stringify({ ...request, stream: true });
-  const head = `POST /v1/messages HTTP/1.1\r\nhost: a\r\nx-api-key: ${gate.pass}\r\ncontent-length: ${body.length}\r\n\r\n`;
+  const head = `POST /v1/messages HTTP/1.1\r\nhost: a\r\nx-api-key: ${gate.sessionToken}\r\ncontent-length: ${body.length}\r\n\r\n`;
   socket.write((head + body).repeat(3));
   await called(3);
   const [, ...others] = calls;

@@ -48,7 +48,7 @@ async function openToRaw(contentType: string, answer: (response: ServerResponse)
 const ask = (more: Readonly<Record<string, unknown>> = {}, path = '/v1/messages', init: RequestInit = {}) =>
   fetch(`${gate.url}${path}`, {
     method: 'POST',
-    headers: { 'x-api-key': gate.pass, 'content-type': 'application/json', 'accept-encoding': 'gzip' },
+    headers: { 'x-api-key': gate.sessionToken, 'content-type': 'application/json', 'accept-encoding': 'gzip' },
     body: JSON.stringify({ ...request, ...more }),
     ...init,
   });

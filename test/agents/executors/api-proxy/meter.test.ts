@@ -35,16 +35,16 @@ test('calls are refused once the reported cost reaches the limit, whatever the e
   const { meter } = meterOf(2);
   const call = await meter.startCall(100);
   call.report(usage(1.99));
-  expect(meter.checkLimits()).toBeNull();
+  expect(meter.countCallAndCheckLimits()).toBeNull();
   call.report(usage(2.5));
-  expect(meter.checkLimits()).toBe('the budget of $2.00 is spent ($2.50)');
+  expect(meter.countCallAndCheckLimits()).toBe('the budget of $2.00 is spent ($2.50)');
 });
 
 test('a failed run is blamed on the budget only if it was refused a call', async () => {
   const { meter } = meterOf(1);
   (await meter.startCall(0)).report(usage(1));
   expect(meter.adjustOutcome(failed)).toBe(failed);
-  const reason = meter.checkLimits();
+  const reason = meter.countCallAndCheckLimits();
   expect(meter.adjustOutcome(failed)).toEqual({ type: 'failed', reason });
   for (const outcome of [{ type: 'finished' }, { type: 'interrupted' }, { type: 'quota' }]) {
     expect(meter.adjustOutcome(outcome)).toBe(outcome);
@@ -55,7 +55,7 @@ test('on a plan, tokens are counted, but have no price and no limit', async () =
   const { meter, last } = meterOf(null);
   (await meter.startCall(9)).report(usage(1_000));
   expect(last()).toMatchObject({ inputTokens: 1_000_000, costUsd: null });
-  expect(meter.checkLimits()).toBeNull();
+  expect(meter.countCallAndCheckLimits()).toBeNull();
 });
 
 describe('costs at a guessed price', () => {
@@ -72,7 +72,7 @@ describe('costs at a guessed price', () => {
     // Never more than in the end: reported costs do not fall.
     expect(last()).toMatchObject({ costUsd: 1.2 });
     meter.setCorrection(factor);
-    meter.settle();
+    meter.finalize();
     expect(last()).toMatchObject({ costUsd });
     expect(events).toHaveLength(2);
   });
@@ -80,6 +80,6 @@ describe('costs at a guessed price', () => {
   test('count against the limit at once', async () => {
     const { meter } = meterOf(3, true);
     (await meter.startCall(0)).report(guessed);
-    expect(meter.checkLimits()).toBe('the budget of $3.00 is spent ($3.00)');
+    expect(meter.countCallAndCheckLimits()).toBe('the budget of $3.00 is spent ($3.00)');
   });
 });

@@ -10,7 +10,7 @@ const nextMonth = wallMs(Date.parse('2026-12-01T00:00:00Z'));
 const regain = 'You will regain access on 2026-12-01 at 00:00 UTC.';
 const error = (message: string, type = 'invalid_request_error') =>
   JSON.stringify({ type: 'error', error: { type, message }, request_id: 'req_1' });
-const said = (message: string, status = 400) => detectRefusal({ status, headers: {}, text: error(message) }, now);
+const said = (message: string, status = 400) => detectRefusal({ status, headers: {}, errorBody: error(message) }, now);
 
 describe('a refusal of this PC by the API is recognized', () => {
   test.each([
@@ -40,14 +40,14 @@ describe('a refusal of this PC by the API is recognized', () => {
       'anthropic-ratelimit-unified-status': 'rejected',
       'anthropic-ratelimit-unified-reset': '4102444800',
     };
-    expect(detectRefusal({ status: 429, headers, text: '' }, now)).toEqual({ until: null });
+    expect(detectRefusal({ status: 429, headers, errorBody: '' }, now)).toEqual({ until: null });
   });
 
   test('by some status codes alone, and by 403 only if the API itself sent it', () => {
     for (const status of [401, 402, 429]) expect(said('no', status)).toEqual({ until: null });
     expect(said('no', 403)).toEqual({ until: null });
     expect(
-      detectRefusal({ status: 403, headers: {}, text: '<html>Sorry, you have been blocked</html>' }, now),
+      detectRefusal({ status: 403, headers: {}, errorBody: '<html>Sorry, you have been blocked</html>' }, now),
     ).toBeNull();
   });
 });
@@ -65,7 +65,7 @@ describe('an error is not taken for a refusal', () => {
 
   test('if it is not in the format of the API', () => {
     const text = `You have reached your specified API usage limits. ${regain}`;
-    expect(detectRefusal({ status: 400, headers: {}, text }, now)).toBeNull();
+    expect(detectRefusal({ status: 400, headers: {}, errorBody: text }, now)).toBeNull();
   });
 });
 
@@ -73,8 +73,8 @@ test('a key that was not pasted as a whole is one that the API refuses', async (
   const refusals = new RefusalTracker();
   const login = { type: 'api-key', key: 'sk-ant-…' } as const;
   const meter = new Meter(5, () => {});
-  const gate = await startApiProxy({ login, baseUrl: 'http://127.0.0.1:9', meter, watch: refusals.watch });
-  const headers = { 'x-api-key': gate.pass };
+  const gate = await startApiProxy({ login, baseUrl: 'http://127.0.0.1:9', meter, onResponse: refusals.onResponse });
+  const headers = { 'x-api-key': gate.sessionToken };
   await (await fetch(`${gate.url}/v1/messages`, { method: 'POST', headers, body: '{}' })).text();
   await gate.close();
   const why = { code: 'login-rejected', login: 'api-key', said: 'the key contains …' } as const;
@@ -85,7 +85,7 @@ describe('a run that fails while the API is out of service', () => {
   const failed = { type: 'failed', reason: 'tried 6 times' } as const;
   const outcomeOf = (...statuses: readonly number[]) => {
     const refusals = new RefusalTracker();
-    for (const status of statuses) refusals.watch({ status, headers: {}, text: '' });
+    for (const status of statuses) refusals.onResponse({ status, headers: {}, errorBody: '' });
     return refusals.adjustOutcome(failed);
   };
 
@@ -123,8 +123,8 @@ describe('an agent cannot stop its PC from taking tasks', () => {
     const refusals = new RefusalTracker();
     const meter = new Meter(5, () => {});
     const login = { type: 'api-key', key: good } as const;
-    const gate = await startApiProxy({ login, baseUrl: api.origin, meter, watch: refusals.watch });
-    const init = { method: 'POST', headers: headers(gate.pass), body: JSON.stringify(body) };
+    const gate = await startApiProxy({ login, baseUrl: api.origin, meter, onResponse: refusals.onResponse });
+    const init = { method: 'POST', headers: headers(gate.sessionToken), body: JSON.stringify(body) };
     await (await fetch(`${gate.url}/v1/messages`, init)).text();
     await gate.close();
     return refusals.adjustOutcome(quota);
@@ -138,9 +138,9 @@ describe('an agent cannot stop its PC from taking tasks', () => {
       login,
       baseUrl: api.origin,
       meter: new Meter(5, () => {}),
-      watch: refusals.watch,
+      onResponse: refusals.onResponse,
     });
-    await fetch(`${gate.url}/v1/messages`, { method: 'POST', headers: { 'x-api-key': gate.pass }, body: '{}' });
+    await fetch(`${gate.url}/v1/messages`, { method: 'POST', headers: { 'x-api-key': gate.sessionToken }, body: '{}' });
     await gate.close();
     expect(refusals.adjustOutcome({ type: 'failed', reason: 'no' })).toMatchObject({ type: 'failed' });
   });

@@ -30,8 +30,8 @@ function heard(contentType: string, pieces: Iterable<string | Buffer>): readonly
   const told: Usage[] = [];
   const listener = createUsageObserver(contentType, {
     report: (usage) => void told.push(usage),
-    usageOf: (name, told) => priceApiUsage(prices, name, told),
-    estimate,
+    priceUsage: (name, told) => priceApiUsage(prices, name, told),
+    estimateUsage: estimate,
   });
   for (const piece of pieces) listener.onChunk(typeof piece === 'string' ? Buffer.from(piece) : piece);
   listener.end(mostOutput);

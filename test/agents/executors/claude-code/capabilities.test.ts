@@ -10,12 +10,15 @@ import { standIn } from './support.ts';
 const folder = useFolder();
 const ask = () =>
   new ClaudeCapabilityProbe({ home: folder.path, env: { PATH: process.env.PATH ?? '', HOME: folder.path } });
-const program = (plan: Partial<StandInPlan> = {}) => ({ file: standIn(join(folder.path, 'cli'), plan), readable: [] });
+const program = (plan: Partial<StandInPlan> = {}) => ({
+  file: standIn(join(folder.path, 'cli'), plan),
+  readablePaths: [],
+});
 const script = (text: string) => {
   const file = join(folder.path, 'claude');
   writeFileSync(file, `#!/bin/sh\n${text}\n`);
   chmodSync(file, 0o755);
-  return { file, readable: [] };
+  return { file, readablePaths: [] };
 };
 
 describe('the abilities of a CLI', () => {

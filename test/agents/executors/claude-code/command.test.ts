@@ -7,11 +7,11 @@ const choices = {
   model: null,
   tools: null,
   disallowedTools: [],
-  systemFile: null,
-  turns: 7,
-  costUsd: null,
+  systemPromptFile: null,
+  maxTurns: 7,
+  maxCostUsd: null,
   settings: {},
-  options: [],
+  extraOptions: [],
 };
 const argumentsWith = (changes: Partial<Parameters<typeof buildClaudeArgs>[1]> = {}, isResumed = false) =>
   buildClaudeArgs({ id, isResumed, text: '' }, { ...choices, ...changes });
@@ -85,7 +85,7 @@ test('a resumed session gets the system prompt as it is now', () => {
 test('the limits on turns and costs are passed on', () => {
   expect(valuesOf(argumentsWith(), '--max-turns')).toEqual(['7']);
   expect(valuesOf(argumentsWith(), '--max-budget-usd')).toBeNull();
-  expect(valuesOf(argumentsWith({ costUsd: 2.5 }), '--max-budget-usd')).toEqual(['2.5']);
+  expect(valuesOf(argumentsWith({ maxCostUsd: 2.5 }), '--max-budget-usd')).toEqual(['2.5']);
 });
 
 const environmentWith = (idleMs: number) =>

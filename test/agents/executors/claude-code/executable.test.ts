@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from '
 import { delimiter, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { claudeCode } from '../../../../src/agents/executors/claude-code/capabilities.ts';
-import { claudeCodeSettings } from '../../../../src/agents/executors/claude-code/settings.ts';
+import { readClaudeCodeSettings } from '../../../../src/agents/executors/claude-code/settings.ts';
 import { findAgentExecutable } from '../../../../src/agents/executors/cli/executable.ts';
 import { useFolder } from '../../support.ts';
 
@@ -16,7 +16,7 @@ function program(names: readonly string[], text: string): string {
   chmodSync(file, 0o755);
   return realpathSync(file);
 }
-const settings = (env: Record<string, string>) => claudeCodeSettings({ HOME: folder.path, ...env });
+const settings = (env: Record<string, string>) => readClaudeCodeSettings({ HOME: folder.path, ...env });
 
 test('the program is found on the PATH, also behind a link, and needs to read its own folder', async () => {
   const file = program(['share', 'versions', '2.1'], 'a binary');

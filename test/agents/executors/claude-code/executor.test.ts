@@ -2,7 +2,7 @@ import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, sym
 import { basename, dirname, join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ClaudeCodeExecutor } from '../../../../src/agents/executors/claude-code/executor.ts';
-import { claudeCodeSettings } from '../../../../src/agents/executors/claude-code/settings.ts';
+import { readClaudeCodeSettings } from '../../../../src/agents/executors/claude-code/settings.ts';
 import { useBench } from '../../../contracts/executor.ts';
 import { badKey, forbidden, noCredit, says, turn, usageLimit } from '../../../support/messages-api/script.ts';
 import { MessagesApi } from '../../../support/messages-api/server.ts';
@@ -20,7 +20,7 @@ const key = { ANTHROPIC_API_KEY: 'sk-ant-secret' };
 /** The executor of a PC on which the stand-in is installed. */
 const executorOf = (plan: Partial<StandInPlan> = {}, env: Record<string, string> = key) =>
   new ClaudeCodeExecutor(
-    claudeCodeSettings({
+    readClaudeCodeSettings({
       PATH: process.env.PATH,
       HOME: folder.path,
       CLAUDE_CODE_PATH: standIn(cli(), plan),
@@ -283,15 +283,15 @@ test('a run that exits with code 0 but without a result has failed', async () =>
 describe('Claude Code is usable', () => {
   test('with an API key or a login, and says which', async () => {
     const about = (login: string) => ({ usable: true, about: `Claude Code 2.1.356, with ${login}` });
-    expect(await executorOf({ isLoggedIn: false }).usable()).toEqual(about('ANTHROPIC_API_KEY'));
-    expect(await executorOf({}, {}).usable()).toEqual(about('the plan that `claude` is logged in to'));
-    expect(await executorOf({ isLoggedIn: false }, {}).usable()).toMatchObject({
+    expect(await executorOf({ isLoggedIn: false }).checkUsability()).toEqual(about('ANTHROPIC_API_KEY'));
+    expect(await executorOf({}, {}).checkUsability()).toEqual(about('the plan that `claude` is logged in to'));
+    expect(await executorOf({ isLoggedIn: false }, {}).checkUsability()).toMatchObject({
       fixes: ['run `claude` and /login', 'set ANTHROPIC_API_KEY'],
     });
   });
 
   test('only if the program exists', async () => {
     const executor = executorOf({}, { ...key, CLAUDE_CODE_PATH: '/nowhere/claude' });
-    expect(await executor.usable()).toMatchObject({ problem: expect.stringContaining('/nowhere/claude') });
+    expect(await executor.checkUsability()).toMatchObject({ problem: expect.stringContaining('/nowhere/claude') });
   });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type ClaudeExit, toClaudeOutcome } from '../../../../src/agents/executors/claude-code/outcome.ts';
-import type { RunOutcome } from '../../../../src/agents/executors/cli/driver.ts';
+import type { LaunchOutcome } from '../../../../src/agents/executors/cli/driver.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { LimitedExit } from '../../../../src/sandbox/limits/time-limits.ts';
 import { hear, recorded } from './support.ts';
@@ -13,14 +13,14 @@ const exited = (code: number | null, signal: string | null = null): LimitedExit 
 });
 const now = wallMs(1_000_000);
 
-const outcomeIn = (lines: readonly string[], exit: LimitedExit, more: Partial<ClaudeExit> = {}): RunOutcome =>
+const outcomeIn = (lines: readonly string[], exit: LimitedExit, more: Partial<ClaudeExit> = {}): LaunchOutcome =>
   toClaudeOutcome({
     exit,
     transcript: hear(lines).transcript,
     stderrTail: [],
     limits: { wallMs: 60_000, idleMs: 30_000, turns: 2, costUsd: null },
     login: { type: 'api-key', key: 'a key' },
-    limitEnd: null,
+    rateLimitResetsAt: null,
     now,
     ...more,
   });
@@ -85,7 +85,9 @@ test('a plan’s limit is no limit while extra usage pays for the calls', () => 
 
 test('a usage limit lasts until the time that the API gave', () => {
   const limitEnd = wallMs(5_000_000);
-  expect(outcomeIn(recorded('rate-limited'), exited(1), { limitEnd })).toMatchObject({ until: limitEnd });
+  expect(outcomeIn(recorded('rate-limited'), exited(1), { rateLimitResetsAt: limitEnd })).toMatchObject({
+    until: limitEnd,
+  });
 });
 
 test('a rejected plan login is tried again after ten minutes, because the user may log in again', () => {

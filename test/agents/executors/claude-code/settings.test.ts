@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { claudeCodeSettings } from '../../../../src/agents/executors/claude-code/settings.ts';
+import { readClaudeCodeSettings } from '../../../../src/agents/executors/claude-code/settings.ts';
 import { writeFiles } from '../../specialists/files.ts';
 import { useFolder } from '../../support.ts';
 
@@ -10,6 +10,6 @@ test.each([{ ANTHROPIC_API_KEY: 'sk-ant-of-the-file' }, { ANTHROPIC_MODEL: 'opus
   (env) => {
     writeFiles(home.path, { '.claude/settings.json': JSON.stringify({ env }) });
     const shell = { HOME: home.path, ANTHROPIC_BASE_URL: 'http://nas:11434', ANTHROPIC_MODEL: 'qwen3-coder' };
-    expect(claudeCodeSettings(shell).login).toEqual({ type: 'api-key', key: 'none' });
+    expect(readClaudeCodeSettings(shell).login).toEqual({ type: 'api-key', key: 'none' });
   },
 );

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { CodexExecutor } from '../../../../src/agents/executors/codex/executor.ts';
-import { codexSettings } from '../../../../src/agents/executors/codex/settings.ts';
+import { readCodexSettings } from '../../../../src/agents/executors/codex/settings.ts';
 import { useBench } from '../../../contracts/executor.ts';
 import { useFolder } from '../../support.ts';
 import { keptOf, logIn, type StandInPlan, standIn } from './support.ts';
@@ -13,7 +13,7 @@ const key = { CODEX_API_KEY: 'sk-the-key' };
 
 function executor(plan: Partial<StandInPlan> = {}, env: Readonly<Record<string, string>> = {}): CodexExecutor {
   const own = { HOME: folder.path, CODEX_PATH: standIn(join(folder.path, 'bin'), plan), PATH: process.env.PATH };
-  return new CodexExecutor({ ...codexSettings({ ...own, ...env }), backoffMs: [1] });
+  return new CodexExecutor({ ...readCodexSettings({ ...own, ...env }), backoffMs: [1] });
 }
 const kept = (name: string, call = 0): string => keptOf(join(folder.path, 'bin'), call, name);
 
@@ -25,7 +25,7 @@ test.each([
 ])('is usable with %s', async (_, plan, env, about) => {
   logIn(folder.path);
   const text = typeof about === 'string' ? about : expect.stringMatching(about);
-  expect(await executor(plan, env).usable()).toEqual({ usable: true, about: text });
+  expect(await executor(plan, env).checkUsability()).toEqual({ usable: true, about: text });
 });
 
 test.each([
@@ -36,7 +36,7 @@ test.each([
   [{}, { ...key, CODEX_PATH: '', PATH: '/nowhere' }, 'no `codex` on the PATH', ['install Codex']],
 ])('is not usable with %j and %j', async (plan, env, problem, fixes) => {
   const text = typeof problem === 'string' ? problem : expect.stringMatching(problem);
-  expect(await executor(plan, env).usable()).toMatchObject({ usable: false, problem: text, fixes });
+  expect(await executor(plan, env).checkUsability()).toMatchObject({ usable: false, problem: text, fixes });
 });
 
 test('the CLI gets a pass instead of the key, the prompt, and settings of its own', async () => {
@@ -82,7 +82,7 @@ test.each([
   writeFileSync(join(folder.path, '.codex', 'auth.json'), '{"auth_mode":"apikey","OPENAI_API_KEY":"sk-stored"}');
   writeFileSync(join(folder.path, '.codex', 'config.toml'), config);
   const texts = Object.entries(expected).map(([field, text]) => [field, expect.stringMatching(text)]);
-  expect(await executor({}, env).usable()).toMatchObject(Object.fromEntries(texts));
+  expect(await executor({}, env).checkUsability()).toMatchObject(Object.fromEntries(texts));
 });
 
 test('a stored login is linked, never copied, and reported by its tokens alone', async () => {

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { startApiProxy } from '../../../../src/agents/executors/api-proxy/api-proxy.ts';
 import { Meter } from '../../../../src/agents/executors/api-proxy/meter.ts';
 import type { ApiProxy } from '../../../../src/agents/executors/api-proxy/server.ts';
-import { noUsage } from '../../../../src/agents/executors/api-proxy/usage.ts';
+import { zeroUsage } from '../../../../src/agents/executors/api-proxy/usage.ts';
 import { toCodexOutcome } from '../../../../src/agents/executors/codex/outcome.ts';
 import { ResponsesApi as Dialect } from '../../../../src/agents/executors/codex/responses-api.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
@@ -26,7 +26,13 @@ let events: ExecutorEvent[];
 async function open({ key = 'the key', baseUrl = `${api.url}/v1/`, limitUsd = 5, turns = 99 } = {}): Promise<void> {
   dialect = new Dialect();
   const meter = new Meter(limitUsd, (event) => events.push(event), false, turns);
-  gate = await startApiProxy({ login: { type: 'auth-token', key }, baseUrl, meter, dialect, watch: dialect.watch });
+  gate = await startApiProxy({
+    login: { type: 'auth-token', key },
+    baseUrl,
+    meter,
+    dialect,
+    onResponse: dialect.watch,
+  });
 }
 
 beforeEach(async () => {
@@ -43,7 +49,7 @@ afterEach(async () => {
 const call = (path = '/responses', headers: Record<string, string> = {}, model = 'gpt-6.2-sol') =>
   fetch(`${gate.url}${path}`, {
     method: 'POST',
-    headers: { authorization: `Bearer ${gate.pass}`, 'content-type': 'application/json', ...headers },
+    headers: { authorization: `Bearer ${gate.sessionToken}`, 'content-type': 'application/json', ...headers },
     body: bodyFor(model),
   });
 
@@ -80,18 +86,20 @@ test('the last refusal is known until the next good answer', async () => {
 /** How a run of Codex ends after this answer of the API. */
 function endAfter(status: number, headers: Readonly<Record<string, string>>, text: string) {
   const read = new Dialect();
-  read.watch({ status, headers, text });
-  read.listen('', { report: () => {}, usageOf: () => noUsage, estimate: () => noUsage }).onChunk(Buffer.from(text));
+  read.watch({ status, headers, errorBody: text });
+  read
+    .createObserver('', { report: () => {}, priceUsage: () => zeroUsage, estimateUsage: () => zeroUsage })
+    .onChunk(Buffer.from(text));
   return toCodexOutcome({
     exit: { type: 'exited', code: 1, signal: null, ranMs: 1 },
-    transcript: { end: { type: 'failed', said: 'stream disconnected' }, lastMessage: null, hasStarted: true },
-    log: null,
-    refusal: read.lastError,
+    transcript: { turnEnd: { type: 'failed', message: 'stream disconnected' }, lastMessage: null, hasStarted: true },
+    sessionLog: null,
+    apiError: read.lastError,
     stderrTail: [],
     isResumed: false,
     now: wallMs(1),
     limits: { wallMs: 1, idleMs: 1, turns: 9, costUsd: null },
-    login: { type: 'api-key', key: 'the key', variable: 'CODEX_API_KEY' },
+    login: { type: 'api-key', key: 'the key', origin: 'CODEX_API_KEY' },
   });
 }
 
@@ -105,8 +113,8 @@ test('an API in maintenance for an hour is not waited for', () => {
 test.each([
   ['rate_limit_exceeded', { type: 'again' }],
   ['server_error', { type: 'again' }],
-  ['insufficient_quota', { type: 'quota', why: { code: 'no-credit' } }],
-  ['credit_balance_exhausted', { type: 'quota', why: { code: 'no-credit' } }],
+  ['insufficient_quota', { type: 'quota', reason: { code: 'no-credit' } }],
+  ['credit_balance_exhausted', { type: 'quota', reason: { code: 'no-credit' } }],
   ['invalid_prompt', { type: 'failed', reason: 'Please try again in 11.054s.' }],
 ])('the error %s in the middle of an answer means the same as in its place', (code, outcome) => {
   const error = { code, message: 'Please try again in 11.054s.' };

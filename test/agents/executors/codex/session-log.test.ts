@@ -14,14 +14,14 @@ const keep = (lines: readonly string[]): string => {
 
 test('each call of the model counts once, and a finished turn has no reason to fail', () => {
   const log = new SessionLog(keep(recorded('finished-session')));
-  expect(log.update()).toBe(true);
+  expect(log.poll()).toBe(true);
   expect(log).toMatchObject({ calls: 2, tokens: { input: 200, output: 40 }, reason: null, resetsAtSeconds: null });
-  expect(log.update()).toBe(false);
+  expect(log.poll()).toBe(false);
 });
 
 test('the end of a plan has a reason and a time', () => {
   const log = new SessionLog(keep(recorded('limit-midway-session')));
-  log.update();
+  log.poll();
   expect(log).toMatchObject({
     calls: 1,
     reason: { name: 'usage_limit_exceeded', status: null },
@@ -31,8 +31,8 @@ test('the end of a plan has a reason and a time', () => {
 
 test('a rejected login has its status', () => {
   const log = new SessionLog(keep(recorded('rejected-session')));
-  log.update();
-  expect(log.reason).toEqual({ name: 'http_connection_failed', status: 401 });
+  log.poll();
+  expect(log.failureReason).toEqual({ name: 'http_connection_failed', status: 401 });
 });
 
 test('a conversation that goes on tells only what is new, also if a line comes in two parts', () => {
@@ -41,18 +41,18 @@ test('a conversation that goes on tells only what is new, also if a line comes i
   expect(log).toMatchObject({ calls: 0, tokens: { input: 0, output: 0 }, reason: null, resetsAtSeconds: null });
   const line = recorded('finished-session').at(-2) ?? '';
   appendFileSync(file, line.slice(0, 100));
-  log.update();
-  expect(log.calls).toBe(0);
+  log.poll();
+  expect(log.callCount).toBe(0);
   appendFileSync(file, `${line.slice(100)}\n`);
-  log.update();
+  log.poll();
   expect(log).toMatchObject({ calls: 1, tokens: { input: 100, output: 20 } });
 });
 
 test('what an agent puts in its place is not read', () => {
   const link = join(folder.path, 'link');
   symlinkSync(keep(recorded('finished-session')), link);
-  expect(new SessionLog(link).update()).toBe(false);
-  expect(new SessionLog(folder.path).update()).toBe(false);
+  expect(new SessionLog(link).poll()).toBe(false);
+  expect(new SessionLog(folder.path).poll()).toBe(false);
   expect(new SessionLog(keep(['{"type":"event_msg","payload":{"type":"token_count","info":{}}', '{']))).toMatchObject({
     calls: 0,
   });

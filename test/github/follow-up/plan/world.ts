@@ -44,7 +44,7 @@ export class PullWorld {
     author: 'mesh',
     nodeId: 'PR_12',
     isDraft: false,
-    isAutoMerging: false,
+    isAutoMergeEnabled: false,
     branch: 'peer/issue-7',
     fork: null,
     head: '0'.repeat(40) as CommitId,
@@ -54,12 +54,12 @@ export class PullWorld {
     comments: [],
     reviews: [],
     checks: [],
-    decision: null,
+    reviewDecision: null,
     pendingReviewerCount: 0,
   };
   readonly #mayMerge: boolean;
   readonly #rerun = new Set<string>();
-  #record = { memory: emptyPullCache };
+  #record = { cache: emptyPullCache };
   #lastId = 0;
 
   constructor(mayMerge: boolean) {
@@ -72,7 +72,7 @@ export class PullWorld {
     const threads = [...new Set(this.pull.comments.map((one) => one.thread))];
     const at = wallMs(this.nowMs);
     const first = thread === null ? id : (threads[thread % threads.length] ?? id);
-    const place = { path: 'a.txt', place: 'line 1', hunk: '' };
+    const place = { path: 'a.txt', position: 'line 1', hunk: '' };
     const comment: LineComment = {
       ...place,
       id,
@@ -92,7 +92,7 @@ export class PullWorld {
   }
 
   check(state: PullCheck['state']): void {
-    const check = { name: 'test', state, url: null, job: this.#nextId(), run: null, outputText: '' };
+    const check = { name: 'test', state, url: null, jobId: this.#nextId(), annotatedRunId: null, outputText: '' };
     this.pull = { ...this.pull, checks: [check] };
   }
 
@@ -103,7 +103,7 @@ export class PullWorld {
   }
 
   restart(): void {
-    this.#record = { memory: emptyPullCache };
+    this.#record = { cache: emptyPullCache };
   }
 
   /** The agent of the open task answers what its prompt had, and may push. */
@@ -122,23 +122,23 @@ export class PullWorld {
     if (this.isMerged) return;
     const snapshot = {
       pull: this.pull,
-      own: { number: 12, task: 'first' as TaskId, issue: null },
+      trackedPull: { number: 12, task: 'first' as TaskId, issue: null },
       tasks: this.tasks,
-      rules: { checks: new Set(['test']), requiresResolvedThreads: false },
-      queue: { type: 'none' },
+      mergeRules: { requiredChecks: new Set(['test']), requiresResolvedThreads: false },
+      queueState: { type: 'none' },
       writers: new Set(['anna', 'mesh']),
       canReadAllChecks: true,
-      areChecksTracked: true,
+      areChecksInFingerprint: true,
       isStopped: false,
-      continuedAt: null,
-      isFull: false,
-      mayMerge: this.#mayMerge,
+      resumedAt: null,
+      isMeshFull: false,
+      canAutoMerge: this.#mayMerge,
       isAnotherPullNext: false,
     } as const;
     this.isResting = false;
     try {
       this.isResting = await runPlan(snapshot, this.#record, wallMs(this.nowMs), {
-        answer: async (question) => this.#unlessFault(() => this.#answer(question)),
+        runQuery: async (question) => this.#unlessFault(() => this.#answer(question)),
         perform: async (action) => this.#unlessFault(() => this.#perform(action)),
       });
     } catch (error) {
@@ -155,7 +155,8 @@ export class PullWorld {
   }
 
   #answer({ topic, checks }: PullQuery): PullQueryResults[keyof PullQueryResults] {
-    if (topic === 'conversations') return { resolved: new Set(this.resolved), openCount: 0, mustBeResolved: false };
+    if (topic === 'conversations')
+      return { resolvedThreadIds: new Set(this.resolved), openCount: 0, isResolutionRequired: false };
     return topic === 'failures' ? checks.map((check) => ({ ...check, step: null, log: 'no', annotations: [] })) : [];
   }
 
@@ -174,7 +175,7 @@ export class PullWorld {
         this.check('running');
         return 'changed';
       case 'auto-merge':
-        this.pull = { ...this.pull, isAutoMerging: true };
+        this.pull = { ...this.pull, isAutoMergeEnabled: true };
         return 'done';
       case 'update-branch':
         this.push();
@@ -191,7 +192,15 @@ export class PullWorld {
     const open = draft.prompt.split(/^Comment /m).map((part) => part.split(/^You: /m).at(-1) ?? '');
     const requests = [...open.join().matchAll(/anna: Change part (\d+)/g)].map(([, id = '']) => id);
     const events = why === 'reviews' ? requests : [`${why} ${this.pull.head}`];
-    const task = { ...draft, threads, events, hasEnded: false, cancelledAt: null, commit: null, answered: [] };
+    const task = {
+      ...draft,
+      threadIds: threads,
+      events,
+      hasEnded: false,
+      cancelledAt: null,
+      commit: null,
+      answeredCommentIds: [],
+    };
     this.tasks = [...this.tasks, task];
   }
 

@@ -26,8 +26,8 @@ beforeAll(async () => {
   served = await Served.start(service, {
     extras: {
       ...stubControlDeps,
-      draft: async ({ prompt = 'an issue' }) => ({ draft: { ...draft, prompt }, notes: ['a note'] }),
-      watching: { ...stubWatchService, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
+      createDraft: async ({ prompt = 'an issue' }) => ({ createDraft: { ...draft, prompt }, notes: ['a note'] }),
+      watchService: { ...stubWatchService, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
     },
   });
 });

@@ -13,10 +13,10 @@ it('a link signs in once, and only for ten minutes', () => {
 });
 
 it('what a signed-in device keeps does not reveal the token, and ends with it', () => {
-  const { session } = new PageAuthenticator('a secret token');
-  expect(session).not.toContain('secret');
-  expect(new PageAuthenticator('a secret token').isSignedIn(session)).toBe(true);
-  expect(new PageAuthenticator('another token').isSignedIn(session)).toBe(false);
+  const { sessionCookie } = new PageAuthenticator('a secret token');
+  expect(sessionCookie).not.toContain('secret');
+  expect(new PageAuthenticator('a secret token').isSignedIn(sessionCookie)).toBe(true);
+  expect(new PageAuthenticator('another token').isSignedIn(sessionCookie)).toBe(false);
   expect(new PageAuthenticator('a secret token').isSignedIn(undefined)).toBe(false);
 });
 

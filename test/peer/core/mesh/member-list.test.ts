@@ -28,8 +28,8 @@ const bothWays = (a: MemberList, b: MemberList): readonly string[] => [
   ...new Set([mergeMemberLists(a, b), mergeMemberLists(b, a)].map(textOf)),
 ];
 
-function textOf({ key: { change }, members }: MemberList): string {
-  const listed = [...members.values()].map(({ body }) => `${body.isMember ? '+' : '-'}${body.peer}`);
+function textOf({ key: { change }, entryByPeer }: MemberList): string {
+  const listed = [...entryByPeer.values()].map(({ body }) => `${body.isMember ? '+' : '-'}${body.peer}`);
   return [...listed.sort(), `${change?.edit.count ?? 0}${change?.edit.by ?? ''}`].join(' ');
 }
 

@@ -1,6 +1,9 @@
 import { z } from 'zod';
 
-/** The parts of `codex exec --json` that the peer uses. Other types and fields are ignored. */
+/**
+ * One item of a conversation, such as a message or a tool call. The schemas in this file cover only the parts of `codex
+ * exec --json` that the peer uses.
+ */
 const itemSchema = z.object({
   id: z.string().max(200),
   type: z.string(),
@@ -32,7 +35,10 @@ const eventSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('turn.failed'), error: z.object({ message: z.string() }) }),
   z.object({ type: z.literal('item.started'), item: itemSchema }),
   z.object({ type: z.literal('item.completed'), item: itemSchema }),
-  /** After this error, the CLI either retries or gives up. If it gives up, `turn.failed` repeats the message. */
+  /**
+   * An error that the CLI may still recover from by retrying. If it gives up, a `turn.failed` event repeats the
+   * message.
+   */
   z.object({ type: z.literal('error'), message: z.string() }),
 ]);
 export type CodexEvent = z.infer<typeof eventSchema>;

@@ -55,6 +55,6 @@ export function describeItem(item: CodexItem, cwd: string): string {
 
 /** Strips the shell wrapper that the CLI reports: `/bin/bash -lc 'npm test'` becomes `npm test`. */
 function unwrapShellCommand(command: string): string {
-  const [, quoted, plain] = /^\S*sh -l?c (?:'((?:[^']|'"'"')*)'|(\S+))$/s.exec(command) ?? [];
-  return quoted?.replaceAll(`'"'"'`, "'") ?? plain ?? command;
+  const [, quoted, unquoted] = /^\S*sh -l?c (?:'((?:[^']|'"'"')*)'|(\S+))$/s.exec(command) ?? [];
+  return quoted?.replaceAll(`'"'"'`, "'") ?? unquoted ?? command;
 }

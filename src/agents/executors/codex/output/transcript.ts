@@ -6,19 +6,19 @@ import type { ExecutorEvent } from '../../executor.ts';
 import { type CodexEvent, type CodexItem, parseEvent } from './events.ts';
 import { describeItem, formatCodexEvent } from './log-lines.ts';
 
-/** The end of a turn, as the CLI reports it. `said` is the error message. */
-export type TurnEnd = { readonly type: 'completed' } | { readonly type: 'failed'; readonly said: string };
+/** The end of a turn, as the CLI reports it. */
+export type TurnEnd = { readonly type: 'completed' } | { readonly type: 'failed'; readonly message: string };
 
-/** Parses the output of one CLI run into executor events, and tracks the state that determines the outcome. */
+/** Parses the output of one Codex launch into executor events, and tracks the state that determines the outcome. */
 export class CodexTranscript {
   /** Whether the CLI has started or resumed the conversation. */
   hasStarted = false;
-  end: TurnEnd | null = null;
+  turnEnd: TurnEnd | null = null;
   lastMessage: string | null = null;
   /** Whether the last line showed real progress by the model or a tool. API retries do not count. */
   madeProgress = true;
   readonly #cwd: string;
-  readonly #lines = new JsonLineReader();
+  readonly #lineReader = new JsonLineReader();
 
   constructor(cwd: string) {
     this.#cwd = cwd;
@@ -26,7 +26,7 @@ export class CodexTranscript {
 
   push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
     this.madeProgress = false;
-    const parsed = this.#lines.push(chunk, stream);
+    const parsed = this.#lineReader.push(chunk, stream);
     if ('events' in parsed) {
       this.madeProgress = parsed.isIncomplete;
       return parsed.events;
@@ -44,10 +44,10 @@ export class CodexTranscript {
         this.hasStarted = true;
         return [];
       case 'turn.completed':
-        this.end = { type: 'completed' };
+        this.turnEnd = { type: 'completed' };
         return [];
       case 'turn.failed':
-        this.end = { type: 'failed', said: event.error.message };
+        this.turnEnd = { type: 'failed', message: event.error.message };
         return [];
       case 'error':
         return firstLineAsProgress(event.message);

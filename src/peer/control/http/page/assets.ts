@@ -1,4 +1,4 @@
-/** The page's CSS. Assets are inlined, so that an open page keeps working while issue-mesh is updated. */
+/** The status page's CSS. Assets are inlined, so that an open page keeps working while issue-mesh is updated. */
 export const pageStyle = `
 :root { color-scheme: light dark; --dim: #6b7280; --line: #8883; --act: #c62828; --warn: #9a6700; --good: #1a7f37 }
 @media (prefers-color-scheme: dark) { :root { --dim: #9aa3af; --act: #ff7b72; --warn: #e3b341; --good: #56d364 } }
@@ -20,8 +20,8 @@ button { font: inherit; padding: .5rem 1rem }
 `;
 
 /**
- * The page's script. Reloads the list after each event, and at least every 10 s. A phone that wakes from sleep may hold
- * a silently dead connection, so the script reconnects when the page becomes visible or the stream times out.
+ * The status page's script. Reloads the status after each server event, and at least every 10 s. Reconnects when the
+ * page becomes visible or the stream times out, because a phone that wakes from sleep may hold a dead connection.
  */
 export const pageScript = `
 const main = document.querySelector('main');

@@ -8,22 +8,26 @@ import type { PageAuthenticator } from './sign-in.ts';
 import { renderSignInPage, renderStatus, renderStatusPage } from './view.ts';
 
 const cookieName = 'issue-mesh';
-const sessionSeconds = 90 * 24 * 3_600;
+const sessionMaxAgeSeconds = 90 * 24 * 3_600;
 
 export interface StatusPageDeps {
-  readonly signIns: PageAuthenticator;
-  readonly control: Promise<RequestHandler>;
+  readonly authenticator: PageAuthenticator;
+  /** Resolves to the request handler of the control API once the peer has started. */
+  readonly controlHandler: Promise<RequestHandler>;
   /** Rate limiter for clients that are not signed in. */
   readonly anonymousLimiter: TokenBucket;
 }
 
 /** Adds the routes of the read-only status page, which is meant for phones and second screens. */
-export function addStatusPageRoutes(app: Hono, { signIns, control, anonymousLimiter }: StatusPageDeps): void {
+export function addStatusPageRoutes(
+  app: Hono,
+  { authenticator, controlHandler, anonymousLimiter }: StatusPageDeps,
+): void {
   const callControlApi = async (path: string, signal?: AbortSignal): Promise<Response> =>
-    (await control)(new Request(`http://peer${path}`, signal && { signal }));
+    (await controlHandler)(new Request(`http://peer${path}`, signal && { signal }));
   const fetchStatus = async (): Promise<StatusJson> =>
     (await callControlApi('/api/cluster/status')).json() as Promise<StatusJson>;
-  const isSignedIn = (c: Context): boolean => signIns.isSignedIn(getCookie(c, cookieName));
+  const isSignedIn = (c: Context): boolean => authenticator.isSignedIn(getCookie(c, cookieName));
   const rejectIfSignedOut = (c: Context): Response | null => {
     if (isSignedIn(c)) return null;
     return anonymousLimiter.tryTake(performance.now())
@@ -39,19 +43,19 @@ export function addStatusPageRoutes(app: Hono, { signIns, control, anonymousLimi
     return c.html(renderSignInPage(c.req.query('code') ?? '', nonce), c.req.query('code') === undefined ? 401 : 200);
   });
   app.post('/sign-in', async (c) => {
-    // A used link is often reopened from a chat or mail. Browsers omit the `SameSite` cookie on that first request, so
-    // the user may already be signed in.
+    // The user may already be signed in. Browsers omit the `SameSite` cookie when a link is opened from a chat or
+    // email, so a signed-in user who reopens an old link still gets the sign-in form.
     if (isSignedIn(c)) return c.redirect('/', 303);
     if (!anonymousLimiter.tryTake(performance.now())) return c.text('try again in a second', 429);
     const code = (await c.req.parseBody().catch(() => ({ code: '' }))).code;
-    if (typeof code !== 'string' || !signIns.redeemCode(code, Date.now())) {
+    if (typeof code !== 'string' || !authenticator.redeemCode(code, Date.now())) {
       return c.html(renderSignInPage('', setSecurityHeaders(c)), 401);
     }
-    setCookie(c, cookieName, signIns.session, {
+    setCookie(c, cookieName, authenticator.sessionCookie, {
       httpOnly: true,
       sameSite: 'Strict',
       path: '/',
-      maxAge: sessionSeconds,
+      maxAge: sessionMaxAgeSeconds,
     });
     return c.redirect('/', 303);
   });
@@ -75,7 +79,8 @@ function setSecurityHeaders(c: Context): string {
     "frame-ancestors 'none'",
   ];
   c.header('content-security-policy', policy.join('; '));
-  // With `no-referrer`, browsers hide the origin of a form post, and the origin check would reject it.
+  // Do not use `no-referrer`: browsers would then hide the origin of the sign-in form's POST, and the cross-origin
+  // check would reject it.
   c.header('referrer-policy', 'same-origin');
   c.header('cache-control', 'no-store');
   return nonce;

@@ -2,7 +2,7 @@ import { html, raw } from 'hono/html';
 import { pluralize, sanitizeLine, sanitizeName } from '../../../../base/console-text.ts';
 import { formatUsd } from '../../../../protocol/values/money.ts';
 import { groupHeadings, groupTasks } from '../../../../view/groups.ts';
-import { lostText, peerActivity, titlesByWorker } from '../../../../view/peer-text.ts';
+import { lostPeerText, peerActivity, titlesByWorker } from '../../../../view/peer-text.ts';
 import { type StatusLabel, taskStatusLabel } from '../../../../view/status-label.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { createNameLookup, nextStepText, webUrlOf } from '../../../../view/task-text.ts';
@@ -12,23 +12,24 @@ import { pageScript, pageStyle } from './assets.ts';
 
 type Html = ReturnType<typeof html>;
 
-/** Enough for one night's tasks. `peer tasks` lists all of them. */
+/** Large enough for the tasks of one night. `peer tasks` lists all tasks. */
 const maxTasksPerGroup = 50;
 
-/** `html` escapes all interpolated values, so text from an issue can never become markup. */
-const text = (content: string): Html => html`<bdi>${sanitizeLine(content)}</bdi>`;
+/** Renders untrusted text. `html` escapes all interpolated values, so text from an issue can never become markup. */
+const renderText = (content: string): Html => html`<bdi>${sanitizeLine(content)}</bdi>`;
 
-const renderNote = ({ text: content, tone }: StatusLabel): Html => html`<span class="${tone}">${text(content)}</span>`;
+const renderStatusLabel = ({ text: content, tone }: StatusLabel): Html =>
+  html`<span class="${tone}">${renderText(content)}</span>`;
 
 /** Renders the same groups and wording as `peer status`. */
 export function renderStatus(status: StatusJson, nowMs: number): Html {
   const { mesh, peers, lost, tasks, spend } = status;
   const titleOf = createTitleFormatter(tasks);
   const titles = titlesByWorker(tasks, titleOf);
-  const renderRow = (name: string, note: StatusLabel): Html =>
-    html`<li><span>${text(name)}</span>${renderNote(note)}</li>`;
+  const renderRow = (name: string, label: StatusLabel): Html =>
+    html`<li><span>${renderText(name)}</span>${renderStatusLabel(label)}</li>`;
   return html`<header>
-      <h1>${text(mesh)}</h1>
+      <h1>${renderText(mesh)}</h1>
       <span class="dim">${pluralize(peers.length, 'PC')}${spend.meshUsd > 0 ? ` · ${formatUsd(spend.meshUsd)} today` : ''}</span>
     </header>
     ${renderGroups(status, titleOf, nowMs)}
@@ -36,7 +37,7 @@ export function renderStatus(status: StatusJson, nowMs: number): Html {
       <h2>PCs</h2>
       <ul>
         ${peers.map((peer) => renderRow(sanitizeName(peer.name), peerActivity(peer, titles.get(peer.peer), nowMs)))}
-        ${lost.map((peer) => renderRow(sanitizeName(peer.name), { text: lostText(peer, nowMs), tone: 'warn' }))}
+        ${lost.map((peer) => renderRow(sanitizeName(peer.name), { text: lostPeerText(peer, nowMs), tone: 'warn' }))}
       </ul>
     </section>`;
 }
@@ -53,8 +54,8 @@ function renderGroups(status: StatusJson, titleOf: TitleFormatter, nowMs: number
         ${visibleTasks.map((task) => {
           const nextStep = name === 'person' ? nextStepText(task, nameOf) : null;
           return html`<li>
-            <span>${renderTaskLink(task, titleOf(task))}</span>${renderNote(taskStatusLabel(task, name, nameOf, nowMs))}
-            ${nextStep === null ? '' : html`<span class="dim">${text(nextStep)}</span>`}
+            <span>${renderTaskLink(task, titleOf(task))}</span>${renderStatusLabel(taskStatusLabel(task, name, nameOf, nowMs))}
+            ${nextStep === null ? '' : html`<span class="dim">${renderText(nextStep)}</span>`}
           </li>`;
         })}
       </ul>
@@ -65,7 +66,9 @@ function renderGroups(status: StatusJson, titleOf: TitleFormatter, nowMs: number
 function renderTaskLink(task: TaskJson, title: string): Html {
   const url = webUrlOf(task);
   const isHttpUrl = url !== null && /^https?:\/\//.test(url);
-  return isHttpUrl ? html`<a href="${url}" target="_blank" rel="noreferrer">${text(title)}</a>` : text(title);
+  return isHttpUrl
+    ? html`<a href="${url}" target="_blank" rel="noreferrer">${renderText(title)}</a>`
+    : renderText(title);
 }
 
 const renderDocument = (title: string, nonce: string, body: Html): Html => html`<!doctype html>
@@ -94,7 +97,10 @@ export const renderStatusPage = (status: StatusJson, nowMs: number, nonce: strin
       </script>`,
   );
 
-/** The one-time code is redeemed by a form post, so that link previews do not consume it. */
+/**
+ * Renders the sign-in page. The user redeems the one-time code by submitting a form, so that link previews do not
+ * consume the code.
+ */
 export const renderSignInPage = (code: string, nonce: string): Html =>
   renderDocument(
     'issue-mesh',
