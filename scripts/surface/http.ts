@@ -16,7 +16,7 @@ import { gitHubRoutePaths } from '../../src/daemon/requests/github-paths.ts';
 import { HttpStatusByCode } from '../../src/peer/control/app.ts';
 import { type Route, routes, schemas } from '../../src/peer/control/http/routes.ts';
 import { collectMetrics } from '../../src/peer/control/metrics.ts';
-import { watchJsonSchema } from '../../src/peer/control/watch-shapes.ts';
+import { watchJsonSchema } from '../../src/peer/control/watch-schemas.ts';
 import { knownCauseSchema } from '../../src/protocol/causes.ts';
 import { peerJsonSchema } from '../../src/view/peer-json.ts';
 import { FakeService } from '../../test/peer/control/fake-service.ts';

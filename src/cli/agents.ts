@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { mergeSpecialistFolders, readCatalogue, specialistWarningsOf } from '../agents/specialists/catalogue.ts';
-import { readRepositorySpecialists } from '../agents/specialists/folder.ts';
+import { readRepositorySpecialists } from '../agents/specialists/read-specialists.ts';
 import { formatSpecialistProblem, noSpecialists, type SpecialistReadResult } from '../agents/specialists/specialist.ts';
 import { sanitizeLine } from '../base/console-text.ts';
 import { ExitCodes, usageError } from '../base/exit.ts';

@@ -18,7 +18,7 @@ import { findExistingAncestor, type Home, inspectHome, locateHome } from '../pee
 import { agentsText } from '../view/peer-text.ts';
 import type { Context } from './context.ts';
 import { fetchPeerLogin, type GitHubLoginView } from './github/peer-queries.ts';
-import { checkGitHubPermissions } from './github/rights.ts';
+import { checkGitHubPermissions } from './github/permissions.ts';
 import { ServiceFiles } from './service/start-script.ts';
 
 type CheckFunction<Args extends readonly unknown[]> = (...args: Args) => Promise<Finding | readonly Finding[]>;

@@ -29,7 +29,7 @@ import {
   nestedSandboxFlags,
 } from './inner-shell.ts';
 import { AllowList } from './network/allow-list.ts';
-import { DenialTracker } from './network/denials.ts';
+import { DenialTracker } from './network/denial-tracker.ts';
 import { formatTarget, type Lookup } from './network/dial.ts';
 import { Gateway, type GatewayOptions } from './network/gateway.ts';
 import { NetworkNamespace } from './network/namespace.ts';

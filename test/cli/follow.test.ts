@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { clientOf } from '../../src/cli/context.ts';
 import { follow } from '../../src/cli/follow/follow.ts';
-import { printSubmission } from '../../src/cli/output/submitted.ts';
+import { printSubmission } from '../../src/cli/output/print-submission.ts';
 import type { ControlClient } from '../../src/peer/control/client.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { Cause } from '../../src/protocol/causes.ts';

@@ -4,7 +4,7 @@ import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { buildIdOf, cliPathOf, writeChoice } from '../../src/daemon/updater/choice.ts';
+import { buildIdOf, cliPathOf, writeChoice } from '../../src/daemon/updater/version-choice.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
 import { cleanEnv, cliPath, type Env } from '../support/cli.ts';
 import { useReadableCheckout } from '../support/other-user.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { StatusJson } from '../../src/peer/control/shapes.ts';
+import type { StatusJson } from '../../src/peer/control/schemas.ts';
 import type { PeerProcess, TaskJson } from '../support/mesh.ts';
 import { releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
 import { waitFor } from '../support/wait.ts';

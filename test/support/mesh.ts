@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { ControlClient } from '../../src/peer/control/client.ts';
-import type { StatusJson } from '../../src/peer/control/shapes.ts';
+import type { StatusJson } from '../../src/peer/control/schemas.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { type CliResult, CliRun, type Env, runCli } from './cli.ts';

@@ -11,8 +11,8 @@ import { handoverOf } from '../../protocol/record.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { refusalCauseOf } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
-import { type PublishedResult, requireFreeBranch } from '../publish/free-branch.ts';
 import type { Preflight } from '../publish/preflight.ts';
+import { type PublishedResult, requireFreeBranch } from '../publish/require-free-branch.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 
 export interface OpenWorkspaceDeps

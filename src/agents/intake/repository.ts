@@ -9,7 +9,7 @@ import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { RepositoryError } from './errors.ts';
-import { expandGitUrl, gitRootOf, originUrlOf } from './folder.ts';
+import { expandGitUrl, gitRootOf, originUrlOf } from './local-repository.ts';
 
 /**
  * Looks up a repository in a map of per-repository settings. Returns null if it has no entry. A key is a

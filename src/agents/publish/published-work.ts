@@ -3,7 +3,7 @@ import { findCommitForEvent } from '../../git/pull-branch.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Job } from '../../protocol/agent.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { PublishedResult } from './free-branch.ts';
+import type { PublishedResult } from './require-free-branch.ts';
 
 /** Work that the mesh has already published for a task. */
 export interface PublishedWork {

@@ -1,14 +1,14 @@
 import { readText } from '../../base/user-input/text-file.ts';
 import type { Draft, Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { chooseModel, type ModelSelectionOptions } from './model.ts';
+import { parseSpecialist } from './parse.ts';
 import {
   maxSpecialistFileBytes,
   readBuiltInSpecialists,
   readRepositorySpecialists,
   readUserSpecialists,
-} from './folder.ts';
-import { chooseModel, type ModelSelectionOptions } from './model.ts';
-import { parseSpecialist } from './parse.ts';
+} from './read-specialists.ts';
 import {
   defaultSpecialist,
   formatSpecialistProblem,

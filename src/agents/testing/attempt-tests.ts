@@ -3,7 +3,7 @@ import { type IndexFile, listTreeFiles } from '../../git/commit/staging/index-fi
 import { DiskSpaceMonitor } from '../../git/disk-space.ts';
 import { Checkout, type CheckoutOptions, type SuiteResult } from '../../project/checkout.ts';
 import { type CommandFailure, createSetupDeadline, type Deadline } from '../../project/shell/shell.ts';
-import { commandNotFoundCode, computeVerdict } from '../../project/testing/judge.ts';
+import { commandNotFoundCode, computeVerdict } from '../../project/testing/compute-verdict.ts';
 import type { TestPlan } from '../../project/testing/plan.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import { Tree } from '../../project/tree.ts';

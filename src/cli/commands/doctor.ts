@@ -41,7 +41,7 @@ async function runChecks(context: Context, repo: string | undefined) {
     const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
     return { checks, settings: null, advice: '' };
   }
-  const { dryRunRepository } = await import('../dry-run/rehearse.ts');
+  const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
   const { checks, settings, config } = await dryRunRepository(context, repo, flags);
   const settingsText = settings.map((line) => `\n  ${line}`).join(',');
   return {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
-import type { LogChunkJson } from '../../peer/control/shapes.ts';
+import type { LogChunkJson } from '../../peer/control/schemas.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';

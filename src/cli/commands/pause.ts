@@ -7,7 +7,7 @@ import { type Context, clientOf } from '../context.ts';
 import { parseDurationOption } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
-import { isAlive } from '../start/alive.ts';
+import { isAlive } from '../start/is-alive.ts';
 
 export function addPauseCommand(program: Command, context: Context): void {
   program

@@ -15,8 +15,8 @@ import {
   parseUsdOption,
   taskArgumentHelp,
 } from '../option-parsers.ts';
+import { printSubmission } from '../output/print-submission.ts';
 import { withProgress } from '../output/progress.ts';
-import { printSubmission } from '../output/submitted.ts';
 import { taskName } from '../output/task-name.ts';
 
 interface Flags {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { parseList } from '../../base/user-input/list.ts';
-import type { WatchRequest } from '../../peer/control/watch-shapes.ts';
+import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isWatched } from '../github/is-watched.ts';

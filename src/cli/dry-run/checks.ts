@@ -2,7 +2,7 @@ import { badFinding, type Check, goodFinding, warningFinding } from '../../daemo
 import type { DryRunResult } from '../../project/dry-run.ts';
 import type { ProjectCommand } from '../../project/ecosystems/ecosystem.ts';
 import type { CommandFailure } from '../../project/shell/shell.ts';
-import { commandNotFoundCode } from '../../project/testing/judge.ts';
+import { commandNotFoundCode } from '../../project/testing/compute-verdict.ts';
 import type { Obstacle } from '../../protocol/causes.ts';
 import { settingThatFixes, testProblemText } from '../../view/test-problem-text.ts';
 

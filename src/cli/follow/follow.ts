@@ -4,7 +4,7 @@ import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup, isEnded, type PeerNameLookup } from '../../view/task-text.ts';
 import type { Context } from '../context.ts';
-import { exitCodeOf } from '../output/submitted.ts';
+import { exitCodeOf } from '../output/print-submission.ts';
 import { createJsonPrinter, createTextPrinter, type TaskPrinter } from './follow-printers.ts';
 import { untilInterrupted } from './interrupt.ts';
 

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
-import type { LogChunkJson } from '../../peer/control/shapes.ts';
+import type { LogChunkJson } from '../../peer/control/schemas.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup, isEnded, outcomeText, statusWord, wasRefusedBeforeStart } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';

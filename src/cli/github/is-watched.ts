@@ -1,4 +1,4 @@
-import type { WatchJson } from '../../peer/control/watch-shapes.ts';
+import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 
 /**
  * Whether the mesh watches the repository `slug` (`owner/name`). Also matches a renamed repository's former name, which

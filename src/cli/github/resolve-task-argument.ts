@@ -13,7 +13,7 @@ export async function resolveTaskArgument(
   argument: string,
 ): Promise<string> {
   if (!/^\d{1,7}$/.test(argument)) return argument;
-  const { findCurrentRepository } = await import('./rights.ts');
+  const { findCurrentRepository } = await import('./permissions.ts');
   const currentRepository = await findCurrentRepository(cwd, env);
   if (currentRepository === null) return argument;
   const tasks = await fetchTaskCandidates(client, '');

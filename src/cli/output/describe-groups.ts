@@ -1,5 +1,5 @@
 import { sanitizeLine, truncateToWidth } from '../../base/console-text.ts';
-import type { PeersJson } from '../../peer/control/shapes.ts';
+import type { PeersJson } from '../../peer/control/schemas.ts';
 import { allocateLines, type GroupName, groupHeadings, groupTasks } from '../../view/groups.ts';
 import { taskStatusLabel } from '../../view/status-label.ts';
 import type { TaskJson } from '../../view/task-json.ts';

@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import type { WatchesJson, WatchJson, WatchReply } from '../../peer/control/watch-shapes.ts';
+import type { WatchesJson, WatchJson, WatchReply } from '../../peer/control/watch-schemas.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 

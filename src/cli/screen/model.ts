@@ -1,11 +1,11 @@
-import type { PeersJson, StatusJson } from '../../peer/control/shapes.ts';
+import type { PeersJson, StatusJson } from '../../peer/control/schemas.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup } from '../../view/task-text.ts';
 import { createTitleFormatter } from '../../view/titles.ts';
 import { applyKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
 import { initialCursor, reconcileCursor } from './list.ts';
-import { appendToLog, emptyLog, type LogBuffer } from './log.ts';
+import { appendToLog, emptyLog, type LogBuffer } from './log-buffer.ts';
 import { filterTaskGroups, followedTaskId, peerRows, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 

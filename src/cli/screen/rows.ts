@@ -1,4 +1,4 @@
-import type { PeersJson } from '../../peer/control/shapes.ts';
+import type { PeersJson } from '../../peer/control/schemas.ts';
 import { allocateLines, type Group, type GroupName, groupTasks } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';

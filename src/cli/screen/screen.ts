@@ -1,5 +1,5 @@
 import { spawn } from '../../base/supervisor.ts';
-import type { StatusJson } from '../../peer/control/shapes.ts';
+import type { StatusJson } from '../../peer/control/schemas.ts';
 import { openInBrowser } from '../browser.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';

@@ -1,10 +1,10 @@
-import type { PeersJson } from '../../peer/control/shapes.ts';
+import type { PeersJson } from '../../peer/control/schemas.ts';
 import type { Group } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded, type PeerNameLookup } from '../../view/task-text.ts';
 import type { TitleFormatter } from '../../view/titles.ts';
 import type { Cursor } from './list.ts';
-import { endLineOf, type LogBuffer } from './log.ts';
+import { endLineOf, type LogBuffer } from './log-buffer.ts';
 import type { PeerRow, TaskRow } from './rows.ts';
 
 export type Pane = 'tasks' | 'peers';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { launchdLogPath } from '../../base/systems/macos.ts';
 import type { Context } from '../context.ts';
+import { runManagerCommand, tryRunManagerCommand, writeServiceDefinition } from './service-helpers.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { runManagerCommand, tryRunManagerCommand, writeServiceDefinition } from './tool.ts';
 
 const serviceLabel = 'issue-mesh';
 /**

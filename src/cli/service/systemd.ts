@@ -3,8 +3,8 @@ import { rm } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Context } from '../context.ts';
+import { runManagerCommand, tryRunManagerCommand, writeServiceDefinition } from './service-helpers.ts';
 import type { ServiceManager } from './service-manager.ts';
-import { runManagerCommand, tryRunManagerCommand, writeServiceDefinition } from './tool.ts';
 
 const unitName = 'issue-mesh.service';
 

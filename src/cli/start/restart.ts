@@ -4,12 +4,12 @@ import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts'
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { defaultCommandTimeoutMs } from '../../base/run.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
-import type { NodeJson } from '../../peer/control/shapes.ts';
+import type { NodeJson } from '../../peer/control/schemas.ts';
 import { loadConfig } from '../../peer/home/config.ts';
 import { type Home, locateHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import { findInstalledService, restartService } from '../service/install.ts';
-import { isAlive } from './alive.ts';
+import { isAlive } from './is-alive.ts';
 
 const pollIntervalMs = 100;
 

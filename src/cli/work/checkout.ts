@@ -5,7 +5,7 @@ import { hasCommit, splitNul } from '../../git/git-queries.ts';
 import { type CheckoutResult, checkOut } from '../../git/local/branch.ts';
 import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
-import { type TakeOverReply, takeOverReplySchema, type WorkJson } from '../../peer/control/work-shapes.ts';
+import { type TakeOverReply, takeOverReplySchema, type WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { defaultName, readSavedName } from '../../peer/home/name.ts';
 import type { TaskJson } from '../../view/task-json.ts';

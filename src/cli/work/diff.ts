@@ -6,7 +6,7 @@ import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { initBare } from '../../git/mirror.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
-import type { WorkJson } from '../../peer/control/work-shapes.ts';
+import type { WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';

@@ -6,7 +6,7 @@ import { type GitOptions, git, quietFetchArgs } from '../../git/git.ts';
 import { type BundlePack, splitBundle } from '../../git/local/bundle-pack.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { ControlError } from '../../peer/control/errors.ts';
-import { type WorkJson, workJsonSchema } from '../../peer/control/work-shapes.ts';
+import { type WorkJson, workJsonSchema } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';

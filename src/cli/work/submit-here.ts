@@ -16,7 +16,7 @@ import { findLocalClone, type LocalClone, resolveCommit } from '../../git/local/
 import { packHandover } from '../../git/local/handover.ts';
 import { readDefaultBase } from '../../git/mirror.ts';
 import type { ControlClient, Submitted } from '../../peer/control/client.ts';
-import { handoverReplySchema } from '../../peer/control/work-shapes.ts';
+import { handoverReplySchema } from '../../peer/control/work-schemas.ts';
 import { registerFileSecrets } from '../../project/setup/register-file-secrets.ts';
 import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts';
 import { type Draft, formatRepository, type Repository } from '../../protocol/record.ts';

@@ -10,7 +10,7 @@ import { fetchIssueWithBlockers } from '../../github/blocked/blockers.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { findTask } from '../../peer/control/lookup.ts';
-import type { TaskRequest } from '../../peer/control/shapes.ts';
+import type { TaskRequest } from '../../peer/control/schemas.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import {

@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { isUnpackedCli } from './choice.ts';
+import { isUnpackedCli } from './version-choice.ts';
 
 /** Path of the running CLI's entry point. A build puts `cli.js` in the same folder as this module. */
 const runningCliPath = fileURLToPath(

@@ -10,7 +10,7 @@ import {
   readChoice,
   selectVersionToStart,
   stageOf,
-} from './choice.ts';
+} from './version-choice.ts';
 
 /**
  * Selects the issue-mesh version that runs this command. Returns the import URL of an unpacked update, or null for the

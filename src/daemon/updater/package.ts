@@ -9,7 +9,7 @@ import { parseJson } from '../../base/parse-json.ts';
 import { run } from '../../base/run.ts';
 import { syncFolder } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
-import { cliPathOf, type VersionChoice } from './choice.ts';
+import { cliPathOf, type VersionChoice } from './version-choice.ts';
 
 /** Maximum size of a package tarball. The real package is about 4 MB. */
 export const maxPackageBytes = 64 * 1024 ** 2;

@@ -15,7 +15,6 @@ import { type FileHandler, type Network, RefusedError } from '../../peer/network
 import type { PeerService } from '../../peer/service.ts';
 import type { Verify } from '../../protocol/record.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
-import { buildIdOf, cliPathOf, readChoice, type VersionChoice, writeChoice } from './choice.ts';
 import { cliPath } from './cli-path.ts';
 import { addVersion, hashFile, maxPackageBytes, tarballPathOf } from './package.ts';
 import {
@@ -28,6 +27,7 @@ import {
   type UpdateManifest,
   updateManifestSchema,
 } from './update-manifest.ts';
+import { buildIdOf, cliPathOf, readChoice, type VersionChoice, writeChoice } from './version-choice.ts';
 
 const defaultTiming = {
   /** How often a PC that is waiting to update asks the other PCs for permission. */

@@ -7,8 +7,8 @@ import type { Home } from '../../peer/home/home.ts';
 import type { Sign, Verify } from '../../protocol/record.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { peerIdSchema } from '../../protocol/values/ids.ts';
-import { cliPathOf, ifUnpacked, readJson, writeJson } from './choice.ts';
 import { cliPath } from './cli-path.ts';
+import { cliPathOf, ifUnpacked, readJson, writeJson } from './version-choice.ts';
 
 /**
  * A signed request that all PCs of the mesh run one version. Peers forward it to each other, and the newest manifest

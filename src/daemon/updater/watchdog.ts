@@ -11,6 +11,7 @@ import { ExitCodes } from '../../base/exit.ts';
 import { findNodeExecutable } from '../../base/node-executable.ts';
 import type { Home } from '../../peer/home/home.ts';
 import { socketPath } from '../../peer/home/socket.ts';
+import { ChildExitCodes } from './re-exec.ts';
 import {
   buildIdOf,
   promoteTrial,
@@ -20,8 +21,7 @@ import {
   stageOf,
   type VersionChoice,
   writeChoice,
-} from './choice.ts';
-import { ChildExitCodes } from './re-exec.ts';
+} from './version-choice.ts';
 
 /** A peer that does not answer for this long is considered hung. */
 const hangTimeoutMs = 60_000;

@@ -13,7 +13,7 @@ import type { WebhookDelivery } from '../../github/watch/events.ts';
 import { prepareWatch } from '../../github/watch/prepare-watch.ts';
 import { type Clock, Watcher } from '../../github/watch/watcher.ts';
 import { ControlError } from '../../peer/control/errors.ts';
-import type { WatchJson } from '../../peer/control/watch-shapes.ts';
+import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 import type { WatchService } from '../../peer/control/watches.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';

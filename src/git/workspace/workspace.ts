@@ -18,10 +18,10 @@ import { attemptPaths, makeReadable, removeFolder, sizeOnDisk, withFilesMovedAsi
 import { type Base, hasBranch, type MirrorHandle } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type PristineClone, withPristineClone } from './baseline.ts';
+import { bundleWork } from './bundle-work.ts';
 import { createDisposableClone, type DisposableClone } from './disposable-clone.ts';
-import { bundleWork } from './pack-progress.ts';
-import { removeVisibleFolderIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
+import { removeVisibleFolderIfEmpty } from './visible-folder.ts';
 import {
   type CommitOrigin,
   commitMetadataOf,

@@ -22,8 +22,8 @@ import { prepareWorkTree } from '../pull-branch.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { packRetainedWork } from './pack-retained.ts';
 import { pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
-import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './running-folder.ts';
 import { hasUnsavedWork } from './unsaved.ts';
+import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './visible-folder.ts';
 import { Workspace } from './workspace.ts';
 import type { Attempt, RestoredWork, WorkspaceContext } from './workspace-context.ts';
 

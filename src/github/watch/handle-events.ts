@@ -4,7 +4,6 @@ import type { Watch } from '../../protocol/watch.ts';
 import { ForgeError } from '../api/errors.ts';
 import type { Permission } from '../api/writers.ts';
 import { findRefusalReason } from '../authorization.ts';
-import { replyToUnactionable } from './answer.ts';
 import type { IssueEvent } from './events.ts';
 import type { TriggerHistory } from './history.ts';
 import {
@@ -18,6 +17,7 @@ import {
   type TriggerEvent,
   toTrigger,
 } from './triggers.ts';
+import { replyToUnactionable } from './unactionable-reply.ts';
 
 /** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
 export interface EventContext {

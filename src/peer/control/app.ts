@@ -32,7 +32,7 @@ import {
   retryRequestSchema,
   type TaskRequest,
   taskRequestSchema,
-} from './shapes.ts';
+} from './schemas.ts';
 import { createSubmitResponse, type NoteSentReply, submissionSchema, withLocalHost } from './submission.ts';
 import { addWatchRoutes, stubWatchService, type WatchService } from './watches.ts';
 import { addWorkRoutes } from './work.ts';

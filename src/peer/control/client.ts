@@ -22,12 +22,12 @@ import type {
   RetryRequest,
   StatusJson,
   Submitted,
-} from './shapes.ts';
+} from './schemas.ts';
 import type { Submission } from './submission.ts';
-import type { UnwatchReply, WatchesJson, WatchReply, WatchRequest } from './watch-shapes.ts';
+import type { UnwatchReply, WatchesJson, WatchReply, WatchRequest } from './watch-schemas.ts';
 
 export { ControlError } from './errors.ts';
-export type { Submitted } from './shapes.ts';
+export type { Submitted } from './schemas.ts';
 
 /**
  * Load node:http without `import`, which would evaluate all of its exports. One of them loads Node's `fetch`, and that
@@ -36,10 +36,10 @@ export type { Submitted } from './shapes.ts';
 const { request } = process.getBuiltinModule('node:http');
 
 /** The schemas are loaded lazily: loading takes longer than most requests, and shell completion does not need them. */
-const loadSchemas = () => import('./shapes.ts');
+const loadSchemas = () => import('./schemas.ts');
 const loadTaskSchema = () => import('../../view/task-json.ts');
 const loadCostsSchema = () => import('../../view/costs.ts');
-const loadWatchSchemas = () => import('./watch-shapes.ts');
+const loadWatchSchemas = () => import('./watch-schemas.ts');
 
 /** Must exceed the time that the peer itself waits for a submit or cancel to complete. */
 const requestTimeoutMs = 30_000;

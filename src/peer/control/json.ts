@@ -27,11 +27,11 @@ import type { View } from '../core/view.ts';
 import { formatProblem } from '../problems.ts';
 import type { PeerService } from '../service.ts';
 import type { FoundTask } from './lookup.ts';
-import type { NodeJson, PeersJson, SpendJson, StatusJson } from './shapes.ts';
+import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
 import { refreshStall } from './stall.ts';
 import { stubWatchService, type WatchService, watchesJson, watchProblems } from './watches.ts';
 
-export type { StatusJson } from './shapes.ts';
+export type { StatusJson } from './schemas.ts';
 
 const dayMs = 24 * 3_600_000;
 /**

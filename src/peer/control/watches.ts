@@ -12,7 +12,7 @@ import {
   type WatchReply,
   type WatchRequest,
   watchRequestSchema,
-} from './watch-shapes.ts';
+} from './watch-schemas.ts';
 
 /** The watch operations that the control API needs. This interface keeps the control API independent of GitHub. */
 export interface WatchService {

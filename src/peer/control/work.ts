@@ -14,7 +14,7 @@ import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
 import { ControlError, readJsonBody, validateRequest } from './errors.ts';
 import { submitReplyJson, waitForTask, withLocalHost } from './submission.ts';
-import { handoverRequestSchema, type TakeOverReply, takeOverRequestSchema, type WorkJson } from './work-shapes.ts';
+import { handoverRequestSchema, type TakeOverReply, takeOverRequestSchema, type WorkJson } from './work-schemas.ts';
 
 /** Allows a few seconds for the agent to stop, and a few more to pack and copy a large checkpoint. */
 const takeOverTimeoutMs = 45_000;

@@ -20,7 +20,7 @@ import { Catalogue } from './tasks/catalogue.ts';
 import { Sync } from './tasks/sync.ts';
 import { IncompatiblePeers } from './watches/incompatible-peers.ts';
 import { Pollers } from './watches/pollers.ts';
-import { PullRequestCache } from './watches/pulls.ts';
+import { PullRequestCache } from './watches/pull-request-cache.ts';
 import { Resolutions } from './watches/resolutions.ts';
 import { Watches } from './watches/watches.ts';
 import { Bidder } from './worker/bidder.ts';

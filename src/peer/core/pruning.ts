@@ -14,7 +14,7 @@ import { isAbandoned, isPrunable } from './tasks/age.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
 import { mayHaveSavedWork, shouldKeepWork } from './tasks/saved-work.ts';
 import { findSurplusTasks } from './tasks/surplus.ts';
-import type { PullRequestCache } from './watches/pulls.ts';
+import type { PullRequestCache } from './watches/pull-request-cache.ts';
 import type { Resolutions } from './watches/resolutions.ts';
 import type { Bidder } from './worker/bidder.ts';
 import type { Worker } from './worker/worker.ts';

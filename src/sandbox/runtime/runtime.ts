@@ -13,7 +13,7 @@ import { findPathTools, findToolchains } from '../files/tools.ts';
 import { isWithin, mountSources, tryRealpath } from '../files/visible-files.ts';
 import { HostFaultError } from '../host-fault-error.ts';
 import { AllowList, isLoopback } from '../network/allow-list.ts';
-import { DenialTracker } from '../network/denials.ts';
+import { DenialTracker } from '../network/denial-tracker.ts';
 import { createDialer, formatTarget, type Lookup } from '../network/dial.ts';
 import { ForwardProxy } from '../network/proxy.ts';
 import { proxyVariableNames } from '../network/proxy-variables.ts';

@@ -8,7 +8,7 @@ import {
   readChoice,
   type VersionChoice,
   writeChoice,
-} from '../../../src/daemon/updater/choice.ts';
+} from '../../../src/daemon/updater/version-choice.ts';
 import { locateHome } from '../../../src/peer/home/home.ts';
 import { socketPath } from '../../../src/peer/home/socket.ts';
 import { CliRun, cliPath, runCli } from '../../support/cli.ts';

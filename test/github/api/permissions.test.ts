@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { formatPermissionReport } from '../../../src/cli/github/rights.ts';
+import { formatPermissionReport } from '../../../src/cli/github/permissions.ts';
 import { checkPermissions } from '../../../src/github/api/permissions.ts';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { name, Setup } from '../../agents/forge/github-setup.ts';

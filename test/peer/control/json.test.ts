@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { groupDeclines } from '../../../src/election/placement.ts';
 import { peerJson, statusJson, taskJson, tasksJson } from '../../../src/peer/control/json.ts';
-import { statusJsonSchema } from '../../../src/peer/control/shapes.ts';
+import { statusJsonSchema } from '../../../src/peer/control/schemas.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
 import { formatRepository } from '../../../src/protocol/record.ts';
 import { assign, cancel, endAttempt, initialState, saveCheckpoint } from '../../../src/protocol/state.ts';

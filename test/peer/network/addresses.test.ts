@@ -1,7 +1,7 @@
 import { Socket } from 'node:dgram';
 import os, { type NetworkInterfaceInfo } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
-import { createSubnetMatcher, sortForDialing } from '../../../src/peer/network/dialing/order.ts';
+import { createSubnetMatcher, sortForDialing } from '../../../src/peer/network/dialing/dial-order.ts';
 import { raceDials } from '../../../src/peer/network/dialing/race.ts';
 import type { DialOptions } from '../../../src/peer/network/dialing/transports.ts';
 import { LanSocket, lanInterfaces } from '../../../src/peer/network/discovery/multicast.ts';

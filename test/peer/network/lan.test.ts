@@ -3,10 +3,14 @@ import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { Logger, PrivateKey } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import {
+  appendAuthRecord,
+  type DnsRecords,
+  verifyAuthRecord,
+} from '../../../src/peer/network/discovery/auth-record.ts';
 import { LanDiscovery, type PeerAnnouncement } from '../../../src/peer/network/discovery/mdns.ts';
 import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';
 import { PeerRecords } from '../../../src/peer/network/discovery/peer-records.ts';
-import { appendAuthRecord, type DnsRecords, verifyAuthRecord } from '../../../src/peer/network/discovery/seal.ts';
 import { fromTxtStrings } from '../../../src/peer/network/discovery/txt.ts';
 import { meshServiceName } from '../../../src/peer/network/handshake/mesh-key.ts';
 import { LanConnector } from '../../../src/peer/network/lan.ts';

@@ -20,7 +20,7 @@ import {
   type NoteMessage,
   noteMessageSchema,
   type WireMessage,
-} from './wire.ts';
+} from './wire-protocol.ts';
 
 const stdoutFd = 1;
 

@@ -15,8 +15,8 @@ import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { resolveInstalledFile } from '../../../sandbox/processes/install-snapshot.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
-import { runMeteredMessages } from '../api-proxy/metered.ts';
 import { PriceList } from '../api-proxy/prices.ts';
+import { runMeteredMessages } from '../api-proxy/run-metered.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import {
   commandTimeoutFraction,
@@ -29,7 +29,7 @@ import {
 import { formatSelfHostedModel, isFreeModel } from '../self-hosted-model.ts';
 import { findCodePaths } from './code-paths.ts';
 import { type AnthropicSettings, resolveModelId } from './settings.ts';
-import { type AgentLoopOutcome, type AgentRequest, parseWireMessage } from './wire.ts';
+import { type AgentLoopOutcome, type AgentRequest, parseWireMessage } from './wire-protocol.ts';
 
 const agentScriptPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './agent.ts' : './agent.js', import.meta.url),

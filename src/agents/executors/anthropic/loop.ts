@@ -13,7 +13,7 @@ import {
   maxTextLength,
   type NoteMessage,
   type SendWireMessage,
-} from './wire.ts';
+} from './wire-protocol.ts';
 
 const maxTokens = 32_000;
 /** Minimum time between two heartbeats. */

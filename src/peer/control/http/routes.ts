@@ -17,7 +17,7 @@ import {
   stopReplySchema,
   submitReplySchema,
   taskRequestSchema,
-} from '../shapes.ts';
+} from '../schemas.ts';
 import { submissionSchema } from '../submission.ts';
 import {
   unwatchReplySchema,
@@ -25,7 +25,7 @@ import {
   watchesJsonSchema,
   watchReplySchema,
   watchRequestSchema,
-} from '../watch-shapes.ts';
+} from '../watch-schemas.ts';
 
 /** The request and response schemas, keyed by their names in the OpenAPI document. */
 export const schemas = {

@@ -15,7 +15,7 @@ import type { TaskUpdates } from '../task-updates.ts';
 import { isAbandoned, isOld } from '../tasks/age.ts';
 import { type Catalogue, type CatalogueEntry, endedWithoutResult } from '../tasks/catalogue.ts';
 import { savedWorkOf, shouldKeepWork, unsavedWorkOf } from '../tasks/saved-work.ts';
-import type { PullRequestCache } from '../watches/pulls.ts';
+import type { PullRequestCache } from '../watches/pull-request-cache.ts';
 import type { Bidder } from '../worker/bidder.ts';
 import { createRetryDraft, type RetryCommand } from './next-round.ts';
 

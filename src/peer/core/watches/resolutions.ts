@@ -5,7 +5,7 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import type { PullRequestStatus } from '../../../protocol/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
-import type { PullRequestCache } from './pulls.ts';
+import type { PullRequestCache } from './pull-request-cache.ts';
 
 /**
  * Tracks how users resolved ended tasks, for example by merging or dismissing them. A resolution comes from a command,

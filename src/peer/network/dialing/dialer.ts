@@ -9,7 +9,7 @@ import type { MeshNode } from '../node.ts';
 import { diagnosisDelayMs } from '../obstacles.ts';
 import type { PeerProbeResult } from '../streams/neighbour.ts';
 import { closeInBackground, closeRelayedConnections, connectionsTo, hasDirectConnection } from './connections.ts';
-import { sortForDialing } from './order.ts';
+import { sortForDialing } from './dial-order.ts';
 import { acceptsConnection } from './probe.ts';
 import { raceDials } from './race.ts';
 import { Redialer } from './redialer.ts';

@@ -3,16 +3,16 @@ import type { ResponsePacket } from 'multicast-dns';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { meshServiceName, meshTag } from '../handshake/mesh-key.ts';
-import { answerMeshQueries, parseNearbyMeshes, queryMeshes } from './beacon.ts';
-import { LanSocket, type NetworkInterfaces } from './multicast.ts';
-import { PeerRecords, type PeerRecordsOptions } from './peer-records.ts';
 import {
   type AnnouncementSender,
   appendAuthRecord,
   type DnsRecords,
   extractAuthData,
   verifyAuthRecord,
-} from './seal.ts';
+} from './auth-record.ts';
+import { answerMeshQueries, parseNearbyMeshes, queryMeshes } from './beacon.ts';
+import { LanSocket, type NetworkInterfaces } from './multicast.ts';
+import { PeerRecords, type PeerRecordsOptions } from './peer-records.ts';
 
 const queryIntervalMs = 10_000;
 /** A peer without neighbours uses this shorter interval for its first `maxFastQueries` queries. */

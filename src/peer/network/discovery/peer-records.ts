@@ -4,7 +4,7 @@ import { type MulticastDNSComponents, mdns } from '@libp2p/mdns';
 import { isPrivate } from '@libp2p/utils';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import type { QueryPacket, ResponsePacket } from 'multicast-dns';
-import type { DnsRecords } from './seal.ts';
+import type { DnsRecords } from './auth-record.ts';
 
 /**
  * Maximum number of addresses in an announcement. Each address takes about 140 bytes, so the limit is about two

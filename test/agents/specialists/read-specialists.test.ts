@@ -6,7 +6,7 @@ import {
   readBuiltInSpecialists,
   readRepositorySpecialists,
   readUserSpecialists,
-} from '../../../src/agents/specialists/folder.ts';
+} from '../../../src/agents/specialists/read-specialists.ts';
 import { formatSpecialistProblem } from '../../../src/agents/specialists/specialist.ts';
 import { useFolder } from '../support.ts';
 import { specialistFile } from './files.ts';

@@ -9,7 +9,7 @@ import { badFinding, type Check, goodFinding, warningFinding } from '../../daemo
 import { loadNormalizedConfig } from '../../daemon/config.ts';
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/start-options.ts';
-import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/running-folder.ts';
+import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { noTestsExitCode } from '../../project/checkout.ts';
 import { dryRun } from '../../project/dry-run.ts';

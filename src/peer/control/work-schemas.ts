@@ -3,7 +3,7 @@ import { knownRepositorySchema, localDraftSchema } from '../../protocol/record.t
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 import { nameSchema } from '../../protocol/values/schemas.ts';
 import { timestampSchema } from '../../view/task-json.ts';
-import { submitReplySchema } from './shapes.ts';
+import { submitReplySchema } from './schemas.ts';
 
 /**
  * A task's saved work. The schemas in this file contain local paths, so their routes are served only on the control

@@ -6,7 +6,7 @@ import { budgetSchema, modelSchema, specialtySchema } from '../../protocol/value
 import { peerJsonSchema } from '../../view/peer-json.ts';
 import { costUsdSchema, taskJsonSchema, timestampSchema } from '../../view/task-json.ts';
 import { ControlErrorCodes } from './errors.ts';
-import { watchesJsonSchema } from './watch-shapes.ts';
+import { watchesJsonSchema } from './watch-schemas.ts';
 
 /**
  * Schemas of the control API's requests and responses. The CLI prints the responses with `--json`, and scripts rely on
