@@ -3,6 +3,7 @@ import { usageError } from '../base/exit.ts';
 import { DisposeStack } from '../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
+import { every } from '../base/supervisor.ts';
 import { hasLogin } from '../github/api/access.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
@@ -23,7 +24,6 @@ import { logFailures, watchProblems } from './log/watch-problems.ts';
 import { createFirstMesh } from './mesh/first-mesh.ts';
 import { MeshFileWriter } from './mesh/mesh-file-writer.ts';
 import type { Offer } from './offer.ts';
-import { releaseMemoryHourly } from './release-memory.ts';
 import { restorePause } from './requests/pause.ts';
 import type { RunningPeer } from './running-peer.ts';
 import { createShutdown, handleSignals } from './shutdown.ts';
@@ -32,6 +32,9 @@ import { startService } from './start-service.ts';
 import { announceStart, formatAgents, logWarnings, printReady } from './startup-output.ts';
 import type { RunningWatcher } from './watching/start-watching.ts';
 import { startWebhookListener, webhookPath } from './watching/webhooks.ts';
+
+/** Compaction frees the disk space of deleted tasks. */
+const compactionIntervalMs = 3_600_000;
 
 /** Options and callbacks of the CLI command that runs the peer in its process. */
 export interface PeerHost {
@@ -143,7 +146,7 @@ async function joinMesh(startRequest: StartRequest, options: StartOptions, offer
   const { stop, fail } = createShutdown(service, stopped, log);
   if (!isAlone) crash = fail;
   resources.defer(startLogRotation(home.log));
-  resources.defer(releaseMemoryHourly(store));
+  resources.defer(every('compacting the store', compactionIntervalMs, () => store.compact()));
   resources.defer(watchProblems(service, log, stopped.reject));
   resources.defer(meshFile.stopWhenRemoved(service, stopped.reject));
   if (!isAlone) resources.defer(handleSignals(context, stop, stopped.reject));

@@ -5,12 +5,12 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { getHeapSpaceStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { NoopAgents } from '../../scripts/bench/noop-agents.ts';
 import { openCostLedger } from '../../src/daemon/cost-ledger.ts';
 import { startNotifier } from '../../src/daemon/notify/notifier.ts';
 import { openPeerState } from '../../src/daemon/open-peer-state.ts';
-import { releaseMemory } from '../../src/daemon/release-memory.ts';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { serveControl } from '../../src/peer/control/server.ts';
@@ -134,8 +134,11 @@ const bytesIn = (folder: string): number =>
     );
 
 async function usage(): Promise<Usage> {
-  // As a peer does every hour.
-  await releaseMemory(store);
+  // Only live objects and records count.
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc') as (options: object) => void;
+  collectGarbage({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+  await store.compact();
   const { external, rss } = process.memoryUsage();
   const objects = getHeapSpaceStatistics().filter(({ space_name: name }) => !/code|trusted/.test(name));
   const heapUsed = objects.reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);

@@ -39,17 +39,17 @@ PEER_HOME=${shellQuote(peerHome)}
 export PEER_HOME
 set -- start${startArgs.map((option) => ` ${shellQuote(option)}`).join('')} "$@"
 
-# The PATH of the login shell. If it does not answer in 10 s, its last answer is used.
-here=$(dirname "$0")
-PATH_FILE="$here/${ServiceFiles.path}.new" ${shellQuote(shell)} -lic 'printenv PATH | tee "$PATH_FILE"' </dev/null >/dev/null 2>&1 &
+# Read PATH from the login shell. After 10 s, fall back to the value from the previous start.
+dir=$(dirname "$0")
+PATH_FILE="$dir/${ServiceFiles.path}.new" ${shellQuote(shell)} -lic 'printenv PATH | tee "$PATH_FILE"' </dev/null >/dev/null 2>&1 &
 shell=$!
 (sleep 10; kill -9 $shell) </dev/null >/dev/null 2>&1 &
-limit=$!
-{ wait $shell; kill $limit; wait $limit; } 2>/dev/null
-[ -s "$here/${ServiceFiles.path}.new" ] && mv "$here/${ServiceFiles.path}.new" "$here/${ServiceFiles.path}"
-PATH=$(cat "$here/${ServiceFiles.path}")
+timer=$!
+{ wait $shell; kill $timer; wait $timer; } 2>/dev/null
+[ -s "$dir/${ServiceFiles.path}.new" ] && mv "$dir/${ServiceFiles.path}.new" "$dir/${ServiceFiles.path}"
+PATH=$(cat "$dir/${ServiceFiles.path}")
 
-# NAME=value in each line. People edit the file, so a $ or a space in a value means itself.
+# Export each NAME=value line of the environment file. Values are literal: $ and spaces are not expanded.
 while IFS= read -r line || [ -n "$line" ]; do
   line=$(printf '%s' "$line" | sed -e 's/^ *export  *//' -e 's/[[:space:]]*$//')
   name=\${line%%=*}
@@ -60,7 +60,7 @@ while IFS= read -r line || [ -n "$line" ]; do
     \\"*\\") value=\${value#?} value=\${value%?} ;;
   esac
   export "$name=$value"
-done <"$here/${ServiceFiles.environment}"
+done <"$dir/${ServiceFiles.environment}"
 
 node=${shellQuote(nodePath)}
 [ -x "$node" ] || node=$(command -v node)
