@@ -4,7 +4,7 @@ import { defaultSpecialist } from '../../src/agents/specialists/specialist.ts';
 import { createLog } from '../../src/daemon/log/log.ts';
 import { noticeVariables } from '../../src/daemon/notify/channels.ts';
 import { type Notice, NoticeEvents } from '../../src/daemon/notify/notice.ts';
-import { readyJson } from '../../src/daemon/ready.ts';
+import { readyJson } from '../../src/daemon/startup/ready.ts';
 import { toEventJson } from '../../src/peer/control/events.ts';
 import type { PeerEvent } from '../../src/peer/core/step/io.ts';
 import { originGenerationOf } from '../../src/protocol/generation.ts';

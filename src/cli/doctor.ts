@@ -6,7 +6,7 @@ import { messageOf } from '../base/exit.ts';
 import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
 import { checkStart } from '../daemon/checks/start-checks.ts';
-import type { StartFlags } from '../daemon/start-options.ts';
+import type { StartFlags } from '../daemon/startup/start-options.ts';
 import { freeBytesOf, requireWritableDisk } from '../git/disk-space.ts';
 import { findForeignOwnedFolders } from '../git/folders.ts';
 import { git } from '../git/git.ts';

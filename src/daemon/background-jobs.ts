@@ -3,7 +3,7 @@ import { createCustomChannel, createDesktopChannel } from './notify/channels.ts'
 import { type Channels, startNotifier } from './notify/notifier.ts';
 import { startProgressReporter } from './progress-reporter.ts';
 import type { RunningPeer } from './running-peer.ts';
-import type { StartOptions } from './start-options.ts';
+import type { StartOptions } from './startup/start-options.ts';
 import { importLegacyEndedPulls } from './watching/ended-pulls.ts';
 import { IdlePullCache } from './watching/idle-pull-cache.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';

@@ -9,7 +9,7 @@ import type { Log } from '../peer/driver.ts';
 import { isLoopback } from '../peer/home/address.ts';
 import type { Home } from '../peer/home/home.ts';
 import { lanInterfaces, type NetworkInterfaces } from '../peer/network/discovery/multicast.ts';
-import type { StartOptions } from './start-options.ts';
+import type { StartOptions } from './startup/start-options.ts';
 
 /** Starts the HTTP API if it is enabled. Imports the server lazily, so peers without it never load the code. */
 export async function openHttp(

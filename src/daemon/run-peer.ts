@@ -23,13 +23,13 @@ import { stderrWriter } from './log/stderr-writer.ts';
 import { logFailures, watchProblems } from './log/watch-problems.ts';
 import { createFirstMesh } from './mesh/first-mesh.ts';
 import { MeshFileWriter } from './mesh/mesh-file-writer.ts';
-import type { Offer } from './offer.ts';
 import { restorePause } from './requests/pause.ts';
 import type { RunningPeer } from './running-peer.ts';
 import { createShutdown, handleSignals } from './shutdown.ts';
-import type { StartFlags, StartOptions } from './start-options.ts';
-import { startService } from './start-service.ts';
-import { announceStart, formatAgents, logWarnings, printReady } from './startup-output.ts';
+import type { Offer } from './startup/offer.ts';
+import type { StartFlags, StartOptions } from './startup/start-options.ts';
+import { startService } from './startup/start-service.ts';
+import { announceStart, formatAgents, logWarnings, printReady } from './startup/startup-output.ts';
 import type { RunningWatcher } from './watching/start-watching.ts';
 import { startWebhookListener, webhookPath } from './watching/webhooks.ts';
 

@@ -3,9 +3,9 @@ import type { ProcessContext } from '../base/process-context.ts';
 import type { Log } from '../peer/driver.ts';
 import type { Home } from '../peer/home/home.ts';
 import type { MeshFileWriter } from './mesh/mesh-file-writer.ts';
-import type { Offer } from './offer.ts';
-import type { StartOptions } from './start-options.ts';
-import type { StartedService } from './start-service.ts';
+import type { Offer } from './startup/offer.ts';
+import type { StartOptions } from './startup/start-options.ts';
+import type { StartedService } from './startup/start-service.ts';
 
 /** A started peer, with the dependencies that its background jobs and control API need. */
 export interface RunningPeer extends StartedService {

@@ -12,7 +12,7 @@ import { formatTable } from '../../src/cli/output/table.ts';
 import { parseSubmitFlags, type SubmitFlags } from '../../src/cli/submit-flags.ts';
 import { parseLogLevel } from '../../src/daemon/log/log.ts';
 import { buildDraft, contentFromPrompt } from '../../src/daemon/requests/draft.ts';
-import { resolveStartOptions, type StartFlags } from '../../src/daemon/start-options.ts';
+import { resolveStartOptions, type StartFlags } from '../../src/daemon/startup/start-options.ts';
 import type { Config } from '../../src/peer/home/config.ts';
 import { draftSchema } from '../../src/protocol/record.ts';
 import { defaultMaxThreads } from '../../src/sandbox/limits/limits.ts';

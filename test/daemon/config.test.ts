@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { loadNormalizedConfig } from '../../src/daemon/config.ts';
+import { loadNormalizedConfig } from '../../src/daemon/startup/config.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
 import { World } from '../cli/world.ts';
 

@@ -1,6 +1,6 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { openPeerState } from '../../src/daemon/open-peer-state.ts';
+import { openPeerState } from '../../src/daemon/startup/open-peer-state.ts';
 import { openHome } from '../../src/peer/home/home.ts';
 import { loadIdentity, removeIdentity } from '../../src/peer/home/identity.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';

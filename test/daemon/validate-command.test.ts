@@ -1,7 +1,7 @@
 import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { findCommandProblem } from '../../src/daemon/validate-command.ts';
+import { findCommandProblem } from '../../src/daemon/startup/validate-command.ts';
 import { World } from '../cli/world.ts';
 import { git } from '../support/repository.ts';
 

@@ -10,7 +10,7 @@ import { runInNewContext } from 'node:vm';
 import { NoopAgents } from '../../scripts/bench/noop-agents.ts';
 import { openCostLedger } from '../../src/daemon/cost-ledger.ts';
 import { startNotifier } from '../../src/daemon/notify/notifier.ts';
-import { openPeerState } from '../../src/daemon/open-peer-state.ts';
+import { openPeerState } from '../../src/daemon/startup/open-peer-state.ts';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { serveControl } from '../../src/peer/control/server.ts';

@@ -14,8 +14,8 @@ import {
   type RunLimits,
 } from '../executors/executor.ts';
 import { registerLoginSecrets } from '../executors/login-secrets.ts';
-import { AttemptUsage } from './attempt-usage.ts';
 import type { StepDeps } from './job-deps.ts';
+import { AttemptUsage } from './reporting/attempt-usage.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
 const defaultMaxTurns = 200;

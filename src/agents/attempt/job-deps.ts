@@ -15,7 +15,7 @@ import { readGitIdentity } from '../publish/identity.ts';
 import type { Preflight } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
 import { RepositoryAccess } from './access.ts';
-import { AttemptLogs } from './attempt-log.ts';
+import { AttemptLogs } from './reporting/attempt-log.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
 
 /** The resources that are set up for one attempt. */

@@ -45,10 +45,10 @@ import { AttemptTests } from '../testing/attempt-tests.ts';
 import { withTestProblem } from '../testing/test-problem.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { withAttachments, withPullDescription } from './attachments.ts';
-import { AttemptReporter } from './attempt-reporter.ts';
 import type { AttemptResources, JobDeps, StepDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
+import { AttemptReporter } from './reporting/attempt-reporter.ts';
 import { type FinishedOutcome, WorkLoop, type WorkOutcome, wasSavedBeforeTests } from './work-loop.ts';
 
 /** If an agent fails within this time, its installation on this PC is probably broken. */

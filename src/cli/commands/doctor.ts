@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { ExitCodes } from '../../base/exit.ts';
 import type { Check } from '../../daemon/checks/finding.ts';
-import type { StartFlags } from '../../daemon/start-options.ts';
+import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
-import type { StartFlags } from '../../daemon/start-options.ts';
+import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { LogFormats, SandboxModes } from '../../peer/home/choices.ts';
 import { type Context, clientOf } from '../context.ts';
 import {

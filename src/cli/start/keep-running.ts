@@ -1,7 +1,7 @@
 import { CliError, messageOf } from '../../base/exit.ts';
 import { unwrapSuppressedError } from '../../base/files/dispose-stack.ts';
 import { runPeer } from '../../daemon/run-peer.ts';
-import type { StartFlags } from '../../daemon/start-options.ts';
+import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { waitForDiskSpace } from '../../daemon/updater/full-disk.ts';
 import { reExec, restartAfterCrash } from '../../daemon/updater/re-exec.ts';
 import type { Context } from '../context.ts';

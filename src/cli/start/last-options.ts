@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { shellQuote } from '../../base/console-text.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import type { StartFlags } from '../../daemon/start-options.ts';
+import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import type { Config } from '../../peer/home/config.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';

@@ -1,8 +1,8 @@
 import { rm, writeFile } from 'node:fs/promises';
 import type { ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
 import type { Home } from '../../peer/home/home.ts';
-import type { Offer } from '../offer.ts';
-import type { StartOptions } from '../start-options.ts';
+import type { Offer } from '../startup/offer.ts';
+import type { StartOptions } from '../startup/start-options.ts';
 
 /**
  * Records that this PC has a sandbox, so a later start can detect that it is gone. An update or a reboot can break the

@@ -23,7 +23,7 @@ import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
-import { loadNormalizedConfig } from '../config.ts';
+import { loadNormalizedConfig } from '../startup/config.ts';
 
 /** The options that a user can set when submitting a task. */
 export interface TaskOptions {

@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { addStartCommand } from '../../../src/cli/commands/start.ts';
 import { collectRawOptions, mergeWithSavedOptions, type RawOption } from '../../../src/cli/start/last-options.ts';
-import type { StartFlags } from '../../../src/daemon/start-options.ts';
+import type { StartFlags } from '../../../src/daemon/startup/start-options.ts';
 import { locateHome } from '../../../src/peer/home/home.ts';
 import { answerMeshQueries } from '../../../src/peer/network/discovery/beacon.ts';
 import { LanSocket } from '../../../src/peer/network/discovery/multicast.ts';

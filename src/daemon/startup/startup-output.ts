@@ -1,17 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ChosenAgents, ExecutorChoiceFailure } from '../agents/executors/choose.ts';
-import type { ProcessContext } from '../base/process-context.ts';
-import { spawn } from '../base/supervisor.ts';
-import { checkToken, type TokenCheckResult } from '../github/api/access.ts';
-import type { Log } from '../peer/driver.ts';
-import type { LogFormat } from '../peer/home/choices.ts';
-import type { PeerService } from '../peer/service.ts';
-import type { Check } from './checks/finding.ts';
-import { stderrWriter } from './log/stderr-writer.ts';
-import { createInvitation } from './mesh/routes.ts';
+import type { ChosenAgents, ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
+import type { ProcessContext } from '../../base/process-context.ts';
+import { spawn } from '../../base/supervisor.ts';
+import { checkToken, type TokenCheckResult } from '../../github/api/access.ts';
+import type { Log } from '../../peer/driver.ts';
+import type { LogFormat } from '../../peer/home/choices.ts';
+import type { PeerService } from '../../peer/service.ts';
+import type { Check } from '../checks/finding.ts';
+import { stderrWriter } from '../log/stderr-writer.ts';
+import { createInvitation } from '../mesh/routes.ts';
+import type { RunningPeer } from '../running-peer.ts';
 import { defaultColumns, type HttpApiInfo, overviewText, readyJson, readyText, type StartupOverview } from './ready.ts';
-
-import type { RunningPeer } from './running-peer.ts';
 
 /** How long the startup overview waits for GitHub's token check. */
 const gitHubWaitMs = 3_000;

@@ -1,6 +1,6 @@
-import { stripControlCharacters } from '../../base/lines.ts';
-import type { AgentReport } from '../../protocol/agent.ts';
-import type { ExecutorEvent } from '../executors/executor.ts';
+import { stripControlCharacters } from '../../../base/lines.ts';
+import type { AgentReport } from '../../../protocol/agent.ts';
+import type { ExecutorEvent } from '../../executors/executor.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { UsageReporter } from './attempt-usage.ts';
 import { ProgressThrottle } from './progress.ts';

@@ -1,11 +1,11 @@
-import { parseDurationMs } from '../base/duration.ts';
-import { usageError } from '../base/exit.ts';
-import { type HttpAddress, parseHttpAddress, toMultiaddr } from '../peer/home/address.ts';
-import type { ExecutorSetting, LogFormat, SandboxModes } from '../peer/home/choices.ts';
-import type { Config } from '../peer/home/config.ts';
-import { defaultName } from '../peer/home/name.ts';
-import { defaultVerify } from '../project/settings.ts';
-import { defaultMaxThreads } from '../sandbox/limits/limits.ts';
+import { parseDurationMs } from '../../base/duration.ts';
+import { usageError } from '../../base/exit.ts';
+import { type HttpAddress, parseHttpAddress, toMultiaddr } from '../../peer/home/address.ts';
+import type { ExecutorSetting, LogFormat, SandboxModes } from '../../peer/home/choices.ts';
+import type { Config } from '../../peer/home/config.ts';
+import { defaultName } from '../../peer/home/name.ts';
+import { defaultVerify } from '../../project/settings.ts';
+import { defaultMaxThreads } from '../../sandbox/limits/limits.ts';
 
 /** The flags of `peer start`. */
 export interface StartFlags {

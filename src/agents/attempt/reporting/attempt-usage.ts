@@ -1,7 +1,7 @@
-import type { AgentReport } from '../../protocol/agent.ts';
-import type { AttemptDetails } from '../../protocol/values/attempt-details.ts';
-import { modelPattern } from '../../protocol/values/names.ts';
-import type { ExecutorEvent } from '../executors/executor.ts';
+import type { AgentReport } from '../../../protocol/agent.ts';
+import type { AttemptDetails } from '../../../protocol/values/attempt-details.ts';
+import { modelPattern } from '../../../protocol/values/names.ts';
+import type { ExecutorEvent } from '../../executors/executor.ts';
 
 type Usage = Extract<ExecutorEvent, { type: 'usage' }>;
 

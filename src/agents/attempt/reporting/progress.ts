@@ -1,5 +1,5 @@
-import { oneLine } from '../../base/lines.ts';
-import { Limits } from '../../protocol/values/limits.ts';
+import { oneLine } from '../../../base/lines.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
 
 const intervalMs = 200;
 

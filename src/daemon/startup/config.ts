@@ -1,7 +1,7 @@
-import { normalizeRepositoryName } from '../agents/intake/repository.ts';
-import type { Environment } from '../github/api/settings.ts';
-import { type Config, loadConfig, locateSetting } from '../peer/home/config.ts';
-import type { Home } from '../peer/home/home.ts';
+import { normalizeRepositoryName } from '../../agents/intake/repository.ts';
+import type { Environment } from '../../github/api/settings.ts';
+import { type Config, loadConfig, locateSetting } from '../../peer/home/config.ts';
+import type { Home } from '../../peer/home/home.ts';
 
 /** Settings that hold one value per repository. */
 const perRepositorySettings = ['verify', 'setup', 'lend', 'allowWorkflows', 'signOff'] as const;

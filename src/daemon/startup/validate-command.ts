@@ -2,8 +2,8 @@ import { constants } from 'node:fs';
 import { access, open, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, normalize, resolve } from 'node:path';
-import { run } from '../base/run.ts';
-import { git } from '../git/git.ts';
+import { run } from '../../base/run.ts';
+import { git } from '../../git/git.ts';
 import { mayRunCommand } from './start-options.ts';
 
 /**

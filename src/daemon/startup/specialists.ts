@@ -1,5 +1,5 @@
-import { resolveSpecialists, type SpecialistCatalogue } from '../agents/specialists/catalogue.ts';
-import { findClosestWord } from '../peer/home/closest-word.ts';
+import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
+import { findClosestWord } from '../../peer/home/closest-word.ts';
 
 /**
  * Returns a warning about specialties that have no matching specialist, or null if all match. It is only a warning,

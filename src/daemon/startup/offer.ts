@@ -1,9 +1,9 @@
-import { accountHashOf } from '../agents/executors/account.ts';
-import type { ChosenAgent, ChosenAgents, ExecutorChoiceFailure, Reviewer } from '../agents/executors/choose.ts';
-import type { SpecialistCatalogue } from '../agents/specialists/catalogue.ts';
-import type { Agent, CoreConfig } from '../peer/core/step/io.ts';
-import type { Problem } from '../peer/problems.ts';
-import type { SandboxFactory } from '../sandbox/sandbox.ts';
+import { accountHashOf } from '../../agents/executors/account.ts';
+import type { ChosenAgent, ChosenAgents, ExecutorChoiceFailure, Reviewer } from '../../agents/executors/choose.ts';
+import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
+import type { Agent, CoreConfig } from '../../peer/core/step/io.ts';
+import type { Problem } from '../../peer/problems.ts';
+import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 
 /** The agents, reviewer, specialists and sandboxes that this PC offers to the mesh. */
 export interface Offer {

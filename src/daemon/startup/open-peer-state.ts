@@ -1,11 +1,11 @@
-import { clipText, sanitizeLine } from '../base/console-text.ts';
-import type { Log } from '../peer/driver.ts';
-import type { Home } from '../peer/home/home.ts';
-import { createVerify, type Identity, loadIdentity, readIdentity, removeIdentity } from '../peer/home/identity.ts';
-import { type RestoredState, restoreState } from '../peer/restore.ts';
-import { createLevelStore } from '../peer/store/level-store.ts';
-import type { DataLoss, Store, UnreadableRecord } from '../peer/store/store.ts';
-import type { Verify } from '../protocol/record.ts';
+import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import type { Log } from '../../peer/driver.ts';
+import type { Home } from '../../peer/home/home.ts';
+import { createVerify, type Identity, loadIdentity, readIdentity, removeIdentity } from '../../peer/home/identity.ts';
+import { type RestoredState, restoreState } from '../../peer/restore.ts';
+import { createLevelStore } from '../../peer/store/level-store.ts';
+import type { DataLoss, Store, UnreadableRecord } from '../../peer/store/store.ts';
+import type { Verify } from '../../protocol/record.ts';
 
 /** The peer's identity and its stored state. */
 export interface LocalPeerState {
