@@ -1,6 +1,8 @@
+import { randomUUID } from 'node:crypto';
 import { lstat, mkdir, realpath, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { run } from '../base/run.ts';
+import { spawn } from '../base/supervisor.ts';
 
 /** Returns the paths inside an attempt's root folder, `work/<task>-<attempt>`. */
 export const attemptPaths = (root: string) => ({
@@ -57,6 +59,25 @@ export async function removeFolder(path: string): Promise<void> {
     await makeReadable(path);
     await rm(path, { recursive: true, force: true });
   }
+}
+
+/**
+ * Moves a folder into `trashDir` and returns, while a child process deletes it. Deleting installed dependencies takes
+ * seconds, and `fs.rm` would occupy the thread pool that the store needs.
+ */
+export async function removeFolderInBackground(path: string, trashDir: string): Promise<void> {
+  const trashedPath = join(trashDir, randomUUID());
+  try {
+    await mkdir(trashDir, { recursive: true, mode: 0o700 });
+    await rename(path, trashedPath);
+  } catch {
+    // The trash is on another file system, or the disk is full.
+    return removeFolder(path);
+  }
+  spawn('deleting the folder of an attempt', async () => {
+    const { failed } = await run('nice', ['rm', '-rf', '--', trashedPath]);
+    if (failed) await removeFolder(trashedPath);
+  });
 }
 
 /**

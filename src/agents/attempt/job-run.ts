@@ -189,7 +189,9 @@ export class JobRun {
     try {
       await this.#workLoop?.earlyFetch;
       await this.#tests?.close();
-      this.#unsavedWorkFolder = await workspace.close(shouldDiscard);
+      // Users should not wait until installed dependencies are deleted, unless the disk space is needed now.
+      const inBackground = this.#tests?.checkout.needsSetup === true && !hasFilledDisk;
+      this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
       if (this.#unsavedWorkFolder !== null)
         this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#unsavedWorkFolder}`);
     } catch (error) {

@@ -50,6 +50,8 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly root: string;
   /** Moves the workspace's folder to where unsaved work is kept, and returns the new path. */
   readonly retainFolder: () => Promise<string>;
+  /** Moves the workspace's folder out of the way, and deletes it in the background. */
+  readonly trashFolder: () => Promise<void>;
   readonly base: Base;
   /** The files of the base commit. */
   readonly files: readonly IndexFile[];

@@ -438,13 +438,13 @@ export class Workspace {
 
   /**
    * Removes the folder and returns null. If the folder holds unsaved work and `shouldDiscardWork` is false, keeps the
-   * folder under a new name and returns that path.
+   * folder under a new name and returns that path. With `inBackground`, it does not wait until the files are deleted.
    */
-  async close(shouldDiscardWork: boolean): Promise<string | null> {
-    const { root, retainFolder, mirror, submodules } = this.#context;
+  async close(shouldDiscardWork: boolean, { inBackground = false } = {}): Promise<string | null> {
+    const { root, retainFolder, trashFolder, mirror, submodules } = this.#context;
     try {
       if (!shouldDiscardWork && (await this.#hasUnsavedWork())) return await retainFolder();
-      await removeFolder(root);
+      await (inBackground ? trashFolder() : removeFolder(root));
       return null;
     } finally {
       for (const { release } of [mirror, ...submodules.mirrors]) release();

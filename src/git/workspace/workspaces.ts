@@ -15,7 +15,7 @@ import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
 import { changedPaths, listTreeFiles } from '../commit/staging/index-files.ts';
 import { markUnmodified } from '../commit/staging/unmodified.ts';
 import { cloneSubmodules } from '../commit/submodules.ts';
-import { attemptPaths, removeFolder, tryRemoveFolder } from '../folders.ts';
+import { attemptPaths, removeFolder, removeFolderInBackground, tryRemoveFolder } from '../folders.ts';
 import { GitError, type GitRemote } from '../git.ts';
 import { fetchCommit, type Mirror, type Mirrors } from '../mirror.ts';
 import { prepareWorkTree } from '../pull-branch.ts';
@@ -126,6 +126,8 @@ export class Workspaces {
       await request.onFetched?.(mirror);
       const workspace = await this.#populate(root, mirror, request, {
         retainFolder: () => retainWorkspace(this.#workFolder, root),
+        // The peer empties `tmp` at every start, which completes an interrupted deletion.
+        trashFolder: () => removeFolderInBackground(root, join(this.#stateDir, 'tmp')),
       });
       await workspace.writeRecord();
       return workspace;
@@ -146,7 +148,7 @@ export class Workspaces {
     root: string,
     mirror: Mirror,
     request: OpenWorkspaceRequest,
-    callbacks: Pick<WorkspaceContext, 'retainFolder'>,
+    callbacks: Pick<WorkspaceContext, 'retainFolder' | 'trashFolder'>,
   ): Promise<Workspace> {
     const { task, attempt, eventId, identity, coAuthor, sessionFormat, remote, signal } = request;
     const { clone, executorDir, sessionDir, savedWorkDir } = attemptPaths(root);
