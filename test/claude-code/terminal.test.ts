@@ -116,7 +116,7 @@ describe.each(Object.entries(inject('claudePaths')))('Claude Code %s', (_, path)
     'is refused with %s, and says the way out',
     async (name) => {
       expect(await realExecutor('http://127.0.0.1:9', { [name]: '1' }, path).checkUsability()).toMatchObject({
-        usable: false,
+        isUsable: false,
         fixes: expect.arrayContaining([`unset ${name}`]),
       });
     },

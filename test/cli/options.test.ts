@@ -76,7 +76,7 @@ describe('the options of a peer', () => {
       mdns: true,
       takeUpdates: true,
       keepAwake: true,
-      notify: { desktop: true, own: null },
+      notify: { desktop: true, customTarget: null },
       http: null,
       webhook: null,
       logFormat: 'text',
@@ -123,13 +123,16 @@ describe('the options of a peer', () => {
       checkpointEveryMs: 300_000,
       verify,
       setup: { commands: steps.setup, lend: steps.lend },
-      notify: { desktop: true, own: 'tell-me' },
+      notify: { desktop: true, customTarget: 'tell-me' },
       http: { host: '127.0.0.1', port: 8080 },
       webhook: { host: '127.0.0.1', port: 8081 },
       logFormat: 'text',
     });
     expect(resolveStartOptions({ ...flags, http: null }, asConfig).http).toBeNull();
-    expect(resolveStartOptions(flags, { desktopNotifications: false }).notify).toEqual({ desktop: false, own: null });
+    expect(resolveStartOptions(flags, { desktopNotifications: false }).notify).toEqual({
+      desktop: false,
+      customTarget: null,
+    });
     const given = {
       name: 'given',
       capacity: 0,
@@ -149,7 +152,7 @@ describe('the options of a peer', () => {
       peers: ['/ip4/10.0.0.2/tcp/1'],
       command: 'agent',
       mdns: false,
-      notify: { desktop: false, own: null },
+      notify: { desktop: false, customTarget: null },
       logFormat: 'json',
     });
   });

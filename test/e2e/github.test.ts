@@ -68,6 +68,15 @@ it('five peers submit one issue at the same moment: one task survives, with one 
   expect(scene.pullsFor(8)).toBe(1);
 });
 
+it('an issue gets a second pull request only if a person asks for it', async () => {
+  const submit = (...flags: string[]) => scene.peer('alpha').cli(['submit', '8', '--repo', slug, '--follow', ...flags]);
+  await submit();
+  expect(scene.pullsFor(8)).toBe(1);
+  const again = await submit('--again');
+  expect(again, again.stderr).toMatchObject({ code: 0 });
+  expect(scene.pullsFor(8)).toBe(2);
+});
+
 it('a prompt becomes a branch of a plain git repository', async () => {
   const bare = makeBareRepository(join(scene.mesh.folder, 'plain.git'), { 'greeting.txt': 'helo world\n' });
   const followed = await scene.peer('alpha').cli(['submit', '--prompt', 'Greet', '--repo', bare, '--follow', '--json']);

@@ -30,7 +30,7 @@ test('tests that a commit deletes or leaves out are named, also in other languag
   person(repository, 'commit', '--quiet', '-m', 'less');
   const to = person(repository, 'rev-parse', 'HEAD') as CommitId;
   expect(await findWeakenedTests(from, to, { gitDir: join(repository, '.git') })).toEqual({
-    deleted: ['d_test.go'],
-    skipped: ['b.spec.js', 'test_c.py'],
+    deletedFiles: ['d_test.go'],
+    filesWithNewSkips: ['b.spec.js', 'test_c.py'],
   });
 });

@@ -80,7 +80,7 @@ describe('changes to workflows', () => {
     agent(workspace, 'mkdir -p .github/workflows; echo x > .github/workflows/x.yml');
     expect(await publishable(workspace)).toMatchObject({
       commit: null,
-      leftOut: { files: ['.github/workflows/x.yml'] },
+      excludedChanges: { files: ['.github/workflows/x.yml'] },
     });
   });
 

@@ -93,7 +93,7 @@ describe('the start of a peer', () => {
     disk.entries.set(taskKey(), encodeCbor({ v: 1, data: change(task.signed) }));
     const { tasks, unreadableRecords } = await start();
     expect(tasks).toEqual([]);
-    expect(unreadableRecords).toEqual([{ key: taskKey(), why: expect.stringMatching(/./) }]);
+    expect(unreadableRecords).toEqual([{ key: taskKey(), reason: expect.stringMatching(/./) }]);
   });
 
   test('with a new identity drops the old votes for good, but keeps everything else', async () => {

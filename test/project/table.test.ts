@@ -242,8 +242,8 @@ describe('the version that a repository names', () => {
     [{ '.nvmrc': 'lts/*', '.tool-versions': 'golang 1\nnodejs 9.0.0' }, 'v9.0.0'],
   ])('in %j is %s', async (files, version) => {
     expect(await findToolchain([treeOf(files)], home())).toEqual({
-      folders: [join(home(), '.nvm/versions/node', version, 'bin')],
-      missing: null,
+      binFolders: [join(home(), '.nvm/versions/node', version, 'bin')],
+      missingVersion: null,
     });
   });
 

@@ -50,7 +50,7 @@ it('agents get the variables, paths and limits that the user sets, and the certi
   expect(seen).toMatchObject([
     {
       command: { env: { OPENAI_API_KEY: 'k', HOME: '/own' }, limits },
-      needs: { readable: ['/a', tools, certificate] },
+      needs: { readablePaths: ['/a', tools, certificate] },
     },
   ]);
   expect(seen[0]?.command.env).not.toHaveProperty('GITHUB_TOKEN');

@@ -18,6 +18,7 @@ import { defaultTiming, type Timing } from '../../src/protocol/timing.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import type { BlobId, CommandId, Now, PeerId, RunId, TaskId, TaskKey } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
+import type { WatchKey } from '../../src/protocol/watch.ts';
 import { ScriptedAgents, type VirtualAgents } from './agents.ts';
 import type { DiskImage } from './disk.ts';
 import { membersText } from './doors.ts';
@@ -343,6 +344,10 @@ export class World implements Records {
     const view = this.#view(name);
     if (view === null) throw new Error(`${name} is down`);
     return view.spend();
+  }
+
+  watchesBy(name: string, editor: string): readonly WatchKey[] {
+    return this.#view(name)?.watchesBy(peerIdOf(editor)) ?? [];
   }
 
   #view(name: string): View | null {

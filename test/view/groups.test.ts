@@ -104,8 +104,8 @@ it.each([
 ])('a question is shown whole: %j', (question, saidLines) => {
   const lines = question.split('\n');
   expect(splitQuestion(question)).toEqual({
-    said: lines.slice(0, saidLines),
-    asked: lines.slice(saidLines).join(' / '),
+    introLines: lines.slice(0, saidLines),
+    questionText: lines.slice(saidLines).join(' / '),
   });
 });
 

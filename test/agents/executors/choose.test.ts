@@ -21,7 +21,7 @@ test.each([
 ] as const)('%s', async (_, config, name, why) => {
   expect(await chooseExecutor(config)).toEqual({
     executor: expect.objectContaining({ name }),
-    why: expect.stringMatching(why),
+    choiceReason: expect.stringMatching(why),
   });
 });
 
@@ -29,8 +29,8 @@ test('auto prefers an installed Claude Code to the API', async () => {
   const env = { ...key, CLAUDE_CODE_PATH: standIn(folder.path), HOME: folder.path };
   expect(await chooseExecutor({ executor: 'auto', command: null, env })).toEqual({
     executor: expect.objectContaining({ name: 'claude-code' }),
-    about: 'Claude Code 2.1.356, with ANTHROPIC_API_KEY',
-    why: expect.stringMatching(/^chosen automatically$/),
+    description: 'Claude Code 2.1.356, with ANTHROPIC_API_KEY',
+    choiceReason: expect.stringMatching(/^chosen automatically$/),
   });
 });
 
@@ -41,8 +41,8 @@ test('auto uses Codex only if there is nothing of Anthropic’s', async () => {
   expect(await chosen(key)).toMatchObject({ executor: { name: 'anthropic' } });
   expect(await chosen({})).toMatchObject({
     executor: { name: 'codex' },
-    about: 'Codex 0.177.3, with the login of `codex`',
-    why: expect.stringMatching(/^chosen automatically; claude-code cannot run: .*; anthropic cannot run: /),
+    description: 'Codex 0.177.3, with the login of `codex`',
+    choiceReason: expect.stringMatching(/^chosen automatically; claude-code cannot run: .*; anthropic cannot run: /),
   });
 });
 
@@ -87,10 +87,10 @@ test('several agents keep their order, and those that cannot run here are left o
   const config = { command: 'true', env: key };
   expect(await chooseAgents(['anthropic', 'claude-code', 'command'], config)).toEqual({
     agents: [
-      { executor: expect.objectContaining({ name: 'anthropic' }), why: 'as asked', env: key },
-      { executor: expect.objectContaining({ name: 'command' }), why: 'as asked', env: key },
+      { executor: expect.objectContaining({ name: 'anthropic' }), choiceReason: 'as asked', env: key },
+      { executor: expect.objectContaining({ name: 'command' }), choiceReason: 'as asked', env: key },
     ],
-    missing: [expect.objectContaining({ reason: expect.stringMatching(/^claude-code: no `claude` on the PATH/) })],
+    unavailable: [expect.objectContaining({ reason: expect.stringMatching(/^claude-code: no `claude` on the PATH/) })],
   });
 });
 
@@ -108,16 +108,16 @@ test.each([
 ])('Claude Code before the API uses %s', async (_, isLoggedIn, login) => {
   const env = { ...key, CLAUDE_CODE_PATH: standIn(folder.path, { isLoggedIn }), HOME: folder.path };
   expect(await chooseAgents(['claude-code', 'anthropic'], { command: null, env })).toMatchObject({
-    agents: [{ about: `Claude Code 2.1.356, ${login}` }, { executor: { name: 'anthropic' } }],
+    agents: [{ description: `Claude Code 2.1.356, ${login}` }, { executor: { name: 'anthropic' } }],
   });
   const alone = await chooseAgents(['claude-code'], { command: null, env });
-  expect(alone).toMatchObject({ agents: [{ about: 'Claude Code 2.1.356, with ANTHROPIC_API_KEY' }] });
+  expect(alone).toMatchObject({ agents: [{ description: 'Claude Code 2.1.356, with ANTHROPIC_API_KEY' }] });
 });
 
 test('auto is a single agent, so nobody pays for another one by surprise', async () => {
   const env = { ...key, CLAUDE_CODE_PATH: standIn(folder.path), HOME: folder.path };
   expect(await chooseAgents(['auto'], { command: null, env })).toMatchObject({
     agents: [{ executor: { name: 'claude-code' } }],
-    missing: [],
+    unavailable: [],
   });
 });

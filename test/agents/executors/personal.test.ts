@@ -36,7 +36,7 @@ test('an agent gets the instructions for its own program, and all skills', async
   expect((await read('claude-code', 'instructions')).instructions).toBe('For Claude.');
   expect(await read('codex', 'instructions', 'skills')).toMatchObject({
     instructions: 'For Codex.',
-    skills: [join(home.path, '.codex/skills/b'), join(home.path, '.claude/skills/a')],
+    skillDirs: [join(home.path, '.codex/skills/b'), join(home.path, '.claude/skills/a')],
   });
 });
 

@@ -26,7 +26,10 @@ describe('the anthropic executor with a model at home', () => {
   it('needs no key, asks for that model in place of Claude, and reports tokens but no cost', async () => {
     await using server = await serverOf('echo hello > b.txt');
     const executor = new AnthropicExecutor(anthropicSettings(envOf(server.url)));
-    expect(await executor.checkUsability()).toEqual({ usable: true, about: `${model} at ${new URL(server.url).host}` });
+    expect(await executor.checkUsability()).toEqual({
+      isUsable: true,
+      description: `${model} at ${new URL(server.url).host}`,
+    });
     const specialist = { model: 'claude-sonnet-5-5' };
     // An attempt with a price would end before its first call.
     const outcome = await bench.run(executor, { specialist, limits: { costUsd: 0 } });
@@ -58,7 +61,7 @@ test('Claude Code gets the same model for everything, and neither a budget nor t
   const env = { ...envOf(server.url), HOME: folder.path, CLAUDE_CODE_PATH: cli, CLAUDE_CODE_OAUTH_TOKEN: 'a-plan' };
   const executor = new ClaudeCodeExecutor(readClaudeCodeSettings(env));
   expect(await executor.checkUsability()).toMatchObject({
-    about: expect.stringContaining(`with ${model} at 127.0.0.1:`),
+    description: expect.stringContaining(`with ${model} at 127.0.0.1:`),
   });
   expect(await bench.run(executor, { specialist: { model: 'opus' } })).toMatchObject({ type: 'finished' });
   const call = callsOf(folder.path).find(({ args }) => args.includes('--model'));

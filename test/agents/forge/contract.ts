@@ -97,7 +97,7 @@ export function forgeContract(
       const commit = publisher.commitOn(publisher.commitOn(ours));
       await push(commit, null);
       const nobody = { task: null, attempt: null, event: null, ...unchecked };
-      expect(await forge.fetchTip(branch)).toEqual({ commit, ...nobody, below: { task, event: 'ab' } });
+      expect(await forge.fetchTip(branch)).toEqual({ commit, ...nobody, meshAncestor: { task, event: 'ab' } });
     });
 
     test('a push replaces the expected tip', async () => {

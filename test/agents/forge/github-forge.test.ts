@@ -250,7 +250,7 @@ test.each([false, true])('the pictures of an issue are loaded (private repositor
   const issues = [{ number: 7, title: 'The button', body }];
   await using setup = await Setup.start({ isPrivate, issues, pictures: { [id]: bytes } });
   // GitHub says that it is a PNG, because of its name.
-  expect(await setup.forge().fetchImage(7, id)).toEqual({ bytes, type: 'gif' });
+  expect(await setup.forge().fetchImage(7, id)).toEqual({ bytes, extension: 'gif' });
   expect(await setup.forge().fetchImage(7, 'ffff')).toBeNull();
 });
 
@@ -266,7 +266,7 @@ test('the pictures of a review and of its comments on lines are loaded in a priv
   setup.github.discussion().comment({ ...said('a1'), path: 'a.txt', replyTo: null });
   setup.github.discussion().review({ ...said('b2'), state: 'COMMENTED' });
   for (const id of ['a1', 'b2'])
-    expect(await setup.forge().fetchImage(pullRequest?.number ?? 0, id)).toEqual({ bytes, type: 'gif' });
+    expect(await setup.forge().fetchImage(pullRequest?.number ?? 0, id)).toEqual({ bytes, extension: 'gif' });
 });
 
 test.each([false, true])('the files of an issue are loaded (private repository: %s)', async (isPrivate) => {

@@ -12,7 +12,7 @@ describe('a job whose agent adds a workflow', () => {
     const { job, published, log } = start({ executor, body: { verify: 'test ! -e .github' } });
     expect(await published()).toMatchObject({ verified: true });
     expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
-    expect(pc.forge.pulls).toMatchObject([{ draft: false, body: expect.stringMatching(patch) }]);
+    expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringMatching(patch) }]);
     expect(await log()).toMatch(
       /not published without --allow-workflows: \.github\/workflows\/new\.yml\n[\s\S]*\n\+on: push\n/,
     );

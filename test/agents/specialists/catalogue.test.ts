@@ -32,14 +32,14 @@ describe('a task', () => {
     expect((await choose()).specialist.name).toBe('general');
     expect(await choose('mobile')).toMatchObject({
       specialist: { name: 'general' },
-      notes: ['neither this PC nor the task has a specialist for mobile', 'specialist general (built in)'],
+      logLines: ['neither this PC nor the task has a specialist for mobile', 'specialist general (built in)'],
     });
   });
 
   it('gets an empty specialist if there are none at all', async () => {
     expect(await chooseSpecialist(taskFor('/r'), noSpecialists, repository())).toEqual({
       specialist: defaultSpecialist,
-      notes: ['no specialist'],
+      logLines: ['no specialist'],
     });
   });
 });
@@ -57,7 +57,7 @@ describe('if specialists have the same name', () => {
     ofRepository({ 'api.md': specialistFile('backend', 'Theirs.'), 'g.md': specialistFile('general', 'All theirs.') });
     expect(await choose('backend')).toMatchObject({
       specialist: { prompt: 'Theirs.' },
-      notes: ['specialist backend (.claude/agents/api.md)'],
+      logLines: ['specialist backend (.claude/agents/api.md)'],
     });
     expect((await choose()).specialist.prompt).toBe('All theirs.');
     expect((await choose('testing')).logLines).toEqual(['specialist testing (built in)']);
@@ -81,7 +81,7 @@ describe('if specialists have the same name', () => {
     });
     expect(await choose('backend')).toMatchObject({
       specialist: { name: 'backend', origin: 'built-in' },
-      notes: [
+      logLines: [
         expect.stringMatching(/^left out: \.claude\/agents\/backend\.md:3: tools: names expected/),
         'specialist backend (built in)',
       ],
@@ -125,7 +125,7 @@ describe('a specialist of one’s own', () => {
   it('travels with the task to a PC that lacks it', async () => {
     expect(await onServer('Mine.')).toMatchObject({
       specialist: { name: 'opus', prompt: 'Mine.', model: 'opus' },
-      notes: ['specialist opus (sent with the task)'],
+      logLines: ['specialist opus (sent with the task)'],
     });
   });
 

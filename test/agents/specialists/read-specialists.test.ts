@@ -57,7 +57,7 @@ describe('the built-in specialists', () => {
 
 describe('a folder of specialists', () => {
   it('that does not exist has no specialists and no problems', async () => {
-    const none = { specialists: [], problems: [], skipped: [] };
+    const none = { specialists: [], problems: [], skippedFiles: [] };
     expect(await readUserSpecialists(join(folder.path, 'no-home'))).toEqual(none);
     expect(await readRepositorySpecialists(outside)).toEqual(none);
   });
@@ -154,7 +154,7 @@ describe('a symbolic link', () => {
     expect(await readRepositorySpecialists(other)).toEqual({
       specialists: [],
       problems: [{ path: '.claude/agents', line: null, message: left }],
-      skipped: [],
+      skippedFiles: [],
     });
   });
 

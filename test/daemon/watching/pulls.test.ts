@@ -126,8 +126,15 @@ test('only the open follow-ups of a pull request are cancelled', async () => {
   const issues = issuesOf(service);
   expect(issues.listMeshPulls(repository)).toMatchObject([{ number: 12, issue: null }]);
   expect(issues.listFollowUps('github:acme/widgets!12:')).toEqual([
-    { key, hasEnded: true, cancelledAt: null, commit, answered: [], threads: [] },
-    { key: running.task.body.key, hasEnded: false, cancelledAt: null, commit: null, answered: [], threads: [] },
+    { key, hasEnded: true, cancelledAt: null, commit, answeredCommentIds: [], threadIds: [] },
+    {
+      key: running.task.body.key,
+      hasEnded: false,
+      cancelledAt: null,
+      commit: null,
+      answeredCommentIds: [],
+      threadIds: [],
+    },
   ]);
   await issues.cancelFollowUps('github:acme/widgets!12:', 'it was closed');
   expect(service.commands).toEqual([{ type: 'cancel', task: running.task.id, reason: 'it was closed' }]);
@@ -200,5 +207,5 @@ test('what an agent has heard needs no follow-up', () => {
   const first = firstWith(null);
   const notes = [{ key: 'comment-101' }, { key: 'abc' }];
   const service = new FakeService({ ...first, state: { ...first.state, notes } });
-  expect(issuesOf(service).listMeshPulls(repository)).toMatchObject([{ heard: [101] }]);
+  expect(issuesOf(service).listMeshPulls(repository)).toMatchObject([{ acknowledgedCommentIds: [101] }]);
 });

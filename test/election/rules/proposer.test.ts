@@ -124,7 +124,7 @@ describe('P4, leading', () => {
     proposer.onAccepted(carl, accepted(version(ballot(1, anna, 2), 0)), at(2));
     proposer.onAccepted('stranger' as typeof anna, own, at(2));
     expect(proposer.isLeader(at(2))).toBe(false);
-    expect(proposer.onAccepted(carl, own, at(3))).toMatchObject({ type: 'committed', won: true });
+    expect(proposer.onAccepted(carl, own, at(3))).toMatchObject({ type: 'committed', isNewLeader: true });
     expect(proposer.isLeader(at(3))).toBe(true);
   });
 

@@ -162,7 +162,7 @@ describe('the GitHub settings', () => {
     const urls = { apiUrl: 'https://api.github.com', serverUrl: 'https://github.com' };
     expect(gitHubSettings({})).toMatchObject(urls);
     const empty = gitHubSettings({ GITHUB_TOKEN: '', GITHUB_API_URL: '', GITHUB_SERVER_URL: '', GITHUB_APP_ID: '' });
-    expect(empty).toMatchObject({ ...urls, login: { type: 'gh', exists: false } });
+    expect(empty).toMatchObject({ ...urls, login: { type: 'gh', isAvailable: false } });
   });
 
   test.each([

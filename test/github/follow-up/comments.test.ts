@@ -14,10 +14,10 @@ test('a comment tells which lines it is about', async () => {
   const read = await new PullClient(setup.api().octokit, Date.now).read(name, pull, () => false);
   expect(read).toMatchObject({
     comments: [
-      { place: 'lines 3 to 5' },
-      { place: 'line 2 before the change' },
-      { place: 'lines that have changed since' },
-      { place: 'the whole file' },
+      { position: 'lines 3 to 5' },
+      { position: 'line 2 before the change' },
+      { position: 'lines that have changed since' },
+      { position: 'the whole file' },
     ],
   });
 });

@@ -172,7 +172,7 @@ describe('after `/peer`', () => {
   test.each(['', 'please', 'continue', 'Retry!', 'go on', 'restart the task'])(
     '%j says nothing about what to do',
     (line) => {
-      expect(classifyIntent(line)).toMatchObject({ type: 'start', isPlain: true });
+      expect(classifyIntent(line)).toMatchObject({ type: 'start', isBareCommand: true });
     },
   );
 });

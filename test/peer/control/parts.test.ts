@@ -26,8 +26,8 @@ describe('the log of events', () => {
     const log = new EventLog();
     for (const event of [{ type: 'task', task } as const, up, { type: 'task', task } as const]) log.append(event);
     expect(log.eventsAfter(0)).toEqual([
-      { number: 2, event: up },
-      { number: 3, event: { type: 'task', task } },
+      { sequence: 2, event: up },
+      { sequence: 3, event: { type: 'task', task } },
     ]);
     expect(log.eventsAfter(2)).toHaveLength(1);
     expect(log.eventsAfter(3)).toEqual([]);

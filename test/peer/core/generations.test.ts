@@ -105,15 +105,18 @@ describe('the electors of a generation', () => {
 });
 
 describe('PCs that are switched off', () => {
-  it('one after another, a minute apart, leave the task to the last one, which finishes it', () => {
-    const world = new World(five, { agent: slowAgent(400_000) });
-    const task = firstTask(world);
-    for (const name of names.slice(0, 4)) {
-      world.runFor(60_000);
-      world.kill(name);
-    }
-    world.until('done', () => phaseAt(world, 'epsilon', task) === 'done', 600_000);
-  });
+  it.each([1, 2, 3, 4, 5])(
+    'one after another, a minute apart, leave the task to the last one (seed %i)',
+    (seed) => {
+      const world = new World(five, { agent: slowAgent(400_000), seed });
+      const task = firstTask(world);
+      for (const name of names.slice(0, 4)) {
+        world.runFor(30_000);
+        world.kill(name);
+      }
+      world.until('done', () => phaseAt(world, 'epsilon', task) === 'done', 600_000);
+    },
+  );
 
   it('properly, one after another, each hand over the task within a second', () => {
     const world = new World(five, { agent: slowAgent(5_000) });
@@ -177,7 +180,7 @@ describe('two PCs', () => {
     const isForced = (name: string): boolean => world.task(name, task)?.generation.forced === true;
     world.runFor(25_000);
     expect([isForced('alpha'), isForced('beta')]).toEqual([false, false]);
-    world.until('both continue', () => isForced('alpha') && isForced('beta'), 90_000);
+    world.until('both continue', () => isForced('alpha') && isForced('beta'), 15_000);
     world.until('both work', () => world.running('alpha').length + world.running('beta').length === 2, 30_000);
     world.heal();
     world.until('one works', () => world.running('alpha').length + world.running('beta').length === 1, 30_000);
@@ -229,6 +232,18 @@ describe('adopt', () => {
     world.runFor(20_000);
     world.command('alpha', { type: 'drain' });
     expect(world.reply(world.command('alpha', { type: 'adopt', task }))).toMatchObject({ type: 'refused' });
+  });
+
+  it('is not needed if the missing majority comes back', () => {
+    const world = new World(five, { agent: slowAgent(3_000) });
+    const task = firstTask(world);
+    world.runFor(500);
+    const majority = ['alpha', 'beta', 'gamma'];
+    for (const name of majority) world.kill(name);
+    world.runFor(600_000);
+    expect(phaseAt(world, 'delta', task)).not.toBe('done');
+    for (const name of majority) world.start(name);
+    untilPhase(world, task, 'done');
   });
 
   it('starts a new generation if a majority is gone for good', () => {

@@ -83,6 +83,18 @@ describe('the state of a pull request', () => {
     expect(world.task('gamma', task)?.resolution).toEqual(resolution);
   });
 
+  it('survives, as a dismissal, a crash right after the command', () => {
+    const fails = { type: 'failed', reason: 'no way', final: true, costUsd: null } as const;
+    const world = new World([{ name: 'alpha' }], { agent: () => [[5, fails]] });
+    const task = submitted(world, world.submit('alpha'));
+    untilPhase(world, task, 'failed');
+    const resolution = { state: 'dismissed', at: wallMs(5_000), by: 'alpha' } as const;
+    world.reply(world.command('alpha', { type: 'resolve', task, resolution }));
+    world.kill('alpha');
+    world.start('alpha');
+    expect(world.task('alpha', task)?.resolution).toEqual(resolution);
+  });
+
   it('keeps the time of a merge over a restart, and forgets a close when the pull request is opened again', () => {
     const world = new World(five, { publish: opensPull });
     world.runFor(100);

@@ -31,6 +31,14 @@ function running(): World {
 }
 
 describe('a watched repository', () => {
+  it('is attributed to the PC that added it, so that `peer remove` can name it', () => {
+    const world = running();
+    watch(world, 'alpha', watchOf('Tools'));
+    watch(world, 'beta', watchOf('Widgets'));
+    world.runFor(200);
+    expect(world.watchesBy('gamma', 'alpha')).toEqual([key]);
+  });
+
   it('is known to every peer at once, and so is its removal', () => {
     const world = running();
     expect(watch(world, 'alpha', watchOf('Tools'))).toBe('watched');

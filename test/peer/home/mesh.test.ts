@@ -61,7 +61,7 @@ describe('the mesh of a home', () => {
   test('joining the same mesh again only adds addresses, the new ones first', async () => {
     const mesh = await initMesh(temporary.home, { name: 'cellar' });
     for (const address of ['/a', '/b', '/a']) {
-      expect(await joinByCode(temporary.home, encodeKeyJoinCode(mesh, [address]))).toMatchObject({ already: true });
+      expect(await joinByCode(temporary.home, encodeKeyJoinCode(mesh, [address]))).toMatchObject({ wasMember: true });
     }
     const loaded = await loadMesh(temporary.home, {});
     expect(loaded).toMatchObject({ name: 'cellar', addresses: ['/a', '/b'] });

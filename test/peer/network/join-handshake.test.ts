@@ -78,7 +78,7 @@ it('a peer with the old key is led to the door, and connects once it has the new
   });
   late.network.addPeer(member.network.self, [member.address]);
   await until('they are connected', () => member.heard.has(`up ${late.network.self}`));
-  expect(visitors[0]).toMatchObject({ peer: late.network.self, opens: 'known-key' });
+  expect(visitors[0]).toMatchObject({ peer: late.network.self, keyScope: 'known-key' });
 });
 
 it('a peer that is shut out gets what was sent to it before, and then nothing, also with the right key', async () => {

@@ -65,7 +65,7 @@ describe('the store on disk', () => {
     await plant(`task!${taskOf('b')}`, encodeCbor({ v: 1, data: someRecord(1) }));
     await plant(key, value);
     const { stored, unreadable } = await find();
-    expect(unreadable).toEqual([{ key, why: expect.stringMatching(/./) }]);
+    expect(unreadable).toEqual([{ key, reason: expect.stringMatching(/./) }]);
     expect(stored.tasks).toEqual([{ task: taskOf('b'), record: someRecord(1) }]);
   });
 
@@ -173,7 +173,7 @@ describe('the store on disk', () => {
       await writeFile(join(folder, 'CURRENT'), 'rubbish');
       const movedTo = `${folder}.damaged-4`;
       const found = await find();
-      expect(found).toEqual({ stored: nothing, unreadable: [], loss: { type: 'damaged', movedTo } });
+      expect(found).toEqual({ stored: nothing, unreadable: [], dataLoss: { type: 'damaged', movedTo } });
       expect(await readFile(join(movedTo, 'CURRENT'), 'utf8')).toBe('rubbish');
       await isFound({ type: 'missing' });
     });

@@ -98,5 +98,5 @@ test.each(['sha1', 'sha256'])('a copy of a lent file is recognized in a reposito
   person(pc.folder, 'init', '--quiet', `--object-format=${format}`, clone);
   mkdirSync(join(clone, '.git', 'info'), { recursive: true });
   const { files } = await lendFiles(clone, { '.env': from() });
-  expect(files).toEqual([{ path: '.env', blob: person(clone, 'hash-object', from()) }]);
+  expect(files).toEqual([{ path: '.env', blobId: person(clone, 'hash-object', from()) }]);
 });

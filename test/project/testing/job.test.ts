@@ -16,7 +16,7 @@ describe('work whose tests pass', () => {
     const { job, published, log } = start({ executor: 'echo b > b.txt', body: { verify: 'grep b b.txt' } });
     expect(await published()).toMatchObject({ verified: true, pullRequest: { number: 1 } });
     expect(pc.forge.pulls).toMatchObject([
-      { draft: false, body: expect.stringContaining('Verified: `grep b b.txt` passes.') },
+      { isDraft: false, body: expect.stringContaining('Verified: `grep b b.txt` passes.') },
     ]);
     expect(pc.trailerOf(job.task, verifyTrailer)).toBe('passed');
     expect(await log()).toContain('verified: `grep b b.txt` passed');
@@ -28,7 +28,7 @@ describe('work whose tests pass', () => {
     const { published, log } = start({ executor: agent, body: { verify } });
     expect(await published()).toMatchObject({ verified: true });
     expect(pc.forge.pulls).toMatchObject([
-      { draft: false, body: expect.stringMatching(/\nfirst\n\n[\s\S]*\nsecond\n/) },
+      { isDraft: false, body: expect.stringMatching(/\nfirst\n\n[\s\S]*\nsecond\n/) },
     ]);
     const text = await log();
     expect(text).toMatch(/Your change is not ready: .* ended with exit code 3/);
@@ -40,7 +40,7 @@ test('a test command that this PC does not have is not reported to the agent', a
   const { published, log } = start({ executor: 'echo b > b.txt; echo once', body: { verify: 'no-such-program-here' } });
   expect(await published()).not.toHaveProperty('verified');
   expect(pc.forge.pulls).toMatchObject([
-    { draft: false, body: expect.stringContaining('is not on the PC that did the work') },
+    { isDraft: false, body: expect.stringContaining('is not on the PC that did the work') },
   ]);
   expect((await log()).match(/once/g)).toHaveLength(1);
 });
@@ -51,7 +51,7 @@ describe('work whose tests keep failing', () => {
   test('is a draft that says what fails, after the configured number of rounds', async () => {
     const { job, published } = start(fails);
     expect(await published()).toMatchObject({ verified: false });
-    expect(pc.forge.pulls).toMatchObject([{ draft: true }]);
+    expect(pc.forge.pulls).toMatchObject([{ isDraft: true }]);
     expect(pc.forge.pulls[0]?.body).toContain('ended with exit code 7.**\n\n```text\none is @wrong\n```');
     expect(pc.onBranch(job.task, 'show', '--format=', '--name-only').trim()).toBe('b.txt');
     expect(pc.fileOf(job.task, 'b.txt')).toBe('3');
@@ -79,7 +79,7 @@ describe('work whose tests keep failing', () => {
     });
     expect(await next.published()).toMatchObject({ verified: false });
     expect(pc.forge.pulls).toMatchObject([
-      { draft: true, body: expect.stringContaining('failed in an earlier attempt') },
+      { isDraft: true, body: expect.stringContaining('failed in an earlier attempt') },
     ]);
   });
 
@@ -93,7 +93,7 @@ describe('work whose tests keep failing', () => {
     await next.reports.wait('ready');
     next.agents.publish(next.job.run, 'open', validMs);
     expect((await next.reports.wait('done')).result).toMatchObject({ commit, verified: false });
-    expect(pc.forge.pulls).toMatchObject([{ draft: true }]);
+    expect(pc.forge.pulls).toMatchObject([{ isDraft: true }]);
   });
 
   test('is published as it was before the agent gave up', async () => {

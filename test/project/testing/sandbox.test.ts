@@ -71,6 +71,13 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
     expect(await work('node > b.txt; grep 98 b.txt')).toMatchObject({ verified: true });
   });
 
+  test('find the package manager that corepack has downloaded', async () => {
+    const files = ['.cache/node/corepack/v1/pnpm/9.0.0/bin/pnpm.cjs', '.cache/node/corepack/lastKnownGood.json'];
+    writeTree(home(), Object.fromEntries(files.map((path) => [path, '{}'])));
+    pc.personPushes(testedBy(files.map((path) => `cat ~/${path}`).join(' && ')));
+    expect(await work()).toMatchObject({ verified: true, runs: 1 });
+  });
+
   test('reach a server that the setup has started, as the agent does, and it ends with the attempt', async () => {
     pc.personPushes(testedBy(connecting(4567)));
     const serve = `require("net").createServer((c) => { console.log("asked"); c.end(); }).listen(4567, () => require("fs").writeFileSync("/tmp/up", ""))`;

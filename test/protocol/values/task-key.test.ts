@@ -29,7 +29,7 @@ describe('the key of a task', () => {
       type: 'pull',
       repository: 'acme/widgets',
       number: 12,
-      event: { need: 'checks', id: 'ab'.repeat(20) },
+      event: { kind: 'checks', id: 'ab'.repeat(20) },
     };
     expect([checks, renewKey(checks, 1)].map(parsePullKey)).toEqual([pull, pull]);
     expect([parseIssueKey(checks), parsePullKey(issueKey(widgets, 7))]).toEqual([null, null]);

@@ -10,9 +10,9 @@ test('a process whose name contains parentheses is parsed correctly', () => {
   expect(parseStat(`42 (a) R 1 1 1) S 7 42 41 ${fields}`)).toEqual({
     pid: 42,
     ppid: 7,
-    group: 42,
-    session: 41,
-    started: '98765',
+    groupId: 42,
+    sessionId: 41,
+    startTime: '98765',
   });
 });
 
@@ -28,8 +28,8 @@ test('the output of ps is parsed, without its zombies', () => {
     '',
   ].join('\n');
   expect(parsePs(table)).toEqual([
-    { pid: 1, ppid: 0, group: 1, session: null, started: 'Mon Nov  2 09:00:00 2026' },
-    { pid: 812, ppid: 811, group: 810, session: null, started: 'Mon Nov  2 09:10:11 2026' },
+    { pid: 1, ppid: 0, groupId: 1, sessionId: null, startTime: 'Mon Nov  2 09:00:00 2026' },
+    { pid: 812, ppid: 811, groupId: 810, sessionId: null, startTime: 'Mon Nov  2 09:10:11 2026' },
   ]);
 });
 

@@ -254,7 +254,7 @@ describe('an executor', () => {
       headers: {},
     });
     expect(await executor.checkUsability()).toEqual({
-      usable: false,
+      isUsable: false,
       problem: 'no key',
       fixes: ['set ANTHROPIC_API_KEY'],
     });

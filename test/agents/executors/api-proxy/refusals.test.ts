@@ -27,25 +27,25 @@ describe('a refusal of this PC by the API is recognized', () => {
     [`You have reached your specified API usage limits. ${regain}`, nextMonth],
     [`You have reached your specified workspace API usage limits. ${regain}`, nextMonth],
   ])('by the message: %s', (message, until) => {
-    expect(said(message)).toEqual({ until });
+    expect(said(message)).toEqual({ resetsAt: until });
   });
 
   test('but an end in the distant future is ignored', () => {
     for (const day of ['2099-12-31', '2026-99-99']) {
       expect(said(`You have reached your specified API usage limits. ${regain.replace('2026-12-01', day)}`)).toEqual({
-        until: null,
+        resetsAt: null,
       });
     }
     const headers = {
       'anthropic-ratelimit-unified-status': 'rejected',
       'anthropic-ratelimit-unified-reset': '4102444800',
     };
-    expect(detectRefusal({ status: 429, headers, errorBody: '' }, now)).toEqual({ until: null });
+    expect(detectRefusal({ status: 429, headers, errorBody: '' }, now)).toEqual({ resetsAt: null });
   });
 
   test('by some status codes alone, and by 403 only if the API itself sent it', () => {
-    for (const status of [401, 402, 429]) expect(said('no', status)).toEqual({ until: null });
-    expect(said('no', 403)).toEqual({ until: null });
+    for (const status of [401, 402, 429]) expect(said('no', status)).toEqual({ resetsAt: null });
+    expect(said('no', 403)).toEqual({ resetsAt: null });
     expect(
       detectRefusal({ status: 403, headers: {}, errorBody: '<html>Sorry, you have been blocked</html>' }, now),
     ).toBeNull();

@@ -47,7 +47,7 @@ test('a version that is too old is reported in one sentence, with the fix', asyn
     expect(await ask().get(program({ version }))).toEqual({
       problem: `Claude Code ${version} is older than ${claudeCode.minVersion}`,
       fixes: ['update Claude Code'],
-      how: 'claude update',
+      fixCommand: 'claude update',
     });
   }
   expect(await ask().get(program({ version: claudeCode.minVersion }))).toMatchObject({

@@ -23,7 +23,7 @@ test('the program is found on the PATH, also behind a link, and needs to read it
   mkdirSync(at('bin'));
   symlinkSync(file, at('bin', 'claude'));
   const found = await findAgentExecutable(claudeCode, settings({ PATH: [at('none'), at('bin')].join(delimiter) }));
-  expect(found).toEqual({ file, readable: [realpathSync(at('share', 'versions'))] });
+  expect(found).toEqual({ file, readablePaths: [realpathSync(at('share', 'versions'))] });
 });
 
 test('CLAUDE_CODE_PATH wins over the PATH', async () => {
@@ -44,7 +44,7 @@ test('a program that is a script also needs to read its package and Node', async
   symlinkSync(node, at('bin', 'node'));
   const found = await findAgentExecutable(claudeCode, settings({ PATH: at('bin'), CLAUDE_CODE_PATH: file }));
   const own = [realpathSync(at('lib', 'claude-code', 'bin')), realpathSync(at('lib', 'claude-code'))];
-  expect(found).toMatchObject({ readable: [...own, at('bin', 'node'), node] });
+  expect(found).toMatchObject({ readablePaths: [...own, at('bin', 'node'), node] });
 });
 
 /** Chooses the program by its own name, and says `which` one that is. */

@@ -25,7 +25,7 @@ test.each([
 ])('is usable with %s', async (_, plan, env, about) => {
   logIn(folder.path);
   const text = typeof about === 'string' ? about : expect.stringMatching(about);
-  expect(await executor(plan, env).checkUsability()).toEqual({ usable: true, about: text });
+  expect(await executor(plan, env).checkUsability()).toEqual({ isUsable: true, description: text });
 });
 
 test.each([
@@ -36,7 +36,7 @@ test.each([
   [{}, { ...key, CODEX_PATH: '', PATH: '/nowhere' }, 'no `codex` on the PATH', ['install Codex']],
 ])('is not usable with %j and %j', async (plan, env, problem, fixes) => {
   const text = typeof problem === 'string' ? problem : expect.stringMatching(problem);
-  expect(await executor(plan, env).checkUsability()).toMatchObject({ usable: false, problem: text, fixes });
+  expect(await executor(plan, env).checkUsability()).toMatchObject({ isUsable: false, problem: text, fixes });
 });
 
 test('the CLI gets a pass instead of the key, the prompt, and settings of its own', async () => {

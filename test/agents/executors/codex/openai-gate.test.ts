@@ -107,7 +107,7 @@ test('an API in maintenance for an hour is not waited for', () => {
   const why = { code: 'api-down', said: 'Back soon' };
   const text = JSON.stringify({ error: { message: 'Back soon' } });
   expect(endAfter(503, { 'retry-after': '3600' }, text)).toEqual({ type: 'quota', until: null, why });
-  expect(endAfter(503, { 'retry-after': '60' }, text)).toMatchObject({ type: 'again', afterMs: 60_000 });
+  expect(endAfter(503, { 'retry-after': '60' }, text)).toMatchObject({ type: 'again', minDelayMs: 60_000 });
 });
 
 test.each([

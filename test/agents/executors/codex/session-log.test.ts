@@ -15,7 +15,12 @@ const keep = (lines: readonly string[]): string => {
 test('each call of the model counts once, and a finished turn has no reason to fail', () => {
   const log = new SessionLog(keep(recorded('finished-session')));
   expect(log.poll()).toBe(true);
-  expect(log).toMatchObject({ calls: 2, tokens: { input: 200, output: 40 }, reason: null, resetsAtSeconds: null });
+  expect(log).toMatchObject({
+    callCount: 2,
+    tokens: { input: 200, output: 40 },
+    failureReason: null,
+    resetsAtSeconds: null,
+  });
   expect(log.poll()).toBe(false);
 });
 
@@ -23,8 +28,8 @@ test('the end of a plan has a reason and a time', () => {
   const log = new SessionLog(keep(recorded('limit-midway-session')));
   log.poll();
   expect(log).toMatchObject({
-    calls: 1,
-    reason: { name: 'usage_limit_exceeded', status: null },
+    callCount: 1,
+    failureReason: { name: 'usage_limit_exceeded', status: null },
     resetsAtSeconds: 1_798_026_102,
   });
 });
@@ -38,14 +43,19 @@ test('a rejected login has its status', () => {
 test('a conversation that goes on tells only what is new, also if a line comes in two parts', () => {
   const file = keep(recorded('limit-midway-session'));
   const log = SessionLog.resume(file);
-  expect(log).toMatchObject({ calls: 0, tokens: { input: 0, output: 0 }, reason: null, resetsAtSeconds: null });
+  expect(log).toMatchObject({
+    callCount: 0,
+    tokens: { input: 0, output: 0 },
+    failureReason: null,
+    resetsAtSeconds: null,
+  });
   const line = recorded('finished-session').at(-2) ?? '';
   appendFileSync(file, line.slice(0, 100));
   log.poll();
   expect(log.callCount).toBe(0);
   appendFileSync(file, `${line.slice(100)}\n`);
   log.poll();
-  expect(log).toMatchObject({ calls: 1, tokens: { input: 100, output: 20 } });
+  expect(log).toMatchObject({ callCount: 1, tokens: { input: 100, output: 20 } });
 });
 
 test('what an agent puts in its place is not read', () => {
@@ -54,6 +64,6 @@ test('what an agent puts in its place is not read', () => {
   expect(new SessionLog(link).poll()).toBe(false);
   expect(new SessionLog(folder.path).poll()).toBe(false);
   expect(new SessionLog(keep(['{"type":"event_msg","payload":{"type":"token_count","info":{}}', '{']))).toMatchObject({
-    calls: 0,
+    callCount: 0,
   });
 });

@@ -14,7 +14,7 @@ function hear(lines: readonly string[]) {
 
 test('a finished turn has a last message, and its log reads like a terminal', () => {
   const { transcript, progress, log } = hear(recorded('finished'));
-  expect(transcript).toMatchObject({ end: { type: 'completed' }, lastMessage: 'all done', hasStarted: true });
+  expect(transcript).toMatchObject({ turnEnd: { type: 'completed' }, lastMessage: 'all done', hasStarted: true });
   expect(progress).toEqual(['I shall look.', 'echo b > b.txt; ls; exit 3', 'all done']);
   expect(log).toEqual([
     expect.stringMatching(/^session [0-9a-f-]{36}$/),
@@ -28,7 +28,7 @@ test('a finished turn has a last message, and its log reads like a terminal', ()
 
 test('further tries to reach the API are shown, but are no progress', () => {
   const { transcript, progress } = hear(recorded('rejected'));
-  expect(transcript.turnEnd).toEqual({ type: 'failed', said: expect.stringContaining('401 Unauthorized') });
+  expect(transcript.turnEnd).toEqual({ type: 'failed', message: expect.stringContaining('401 Unauthorized') });
   expect(progress[0]).toMatch(/^Reconnecting/);
   const [retry = ''] = recorded('rejected').filter((line) => line.includes('Reconnecting'));
   transcript.push(retry, 'stdout');
