@@ -43,7 +43,7 @@ export async function runDoctorChecks(
     runCheck(name, async () =>
       homeCheck?.state === 'bad' ? warningFinding('see the state folder') : checkFunction(home),
     );
-  const startOptions = { context: { env, cwd }, home: home, flags, isAlone: false, log: () => {} };
+  const startOptions = { context: { env, cwd }, home, flags, isAlone: false, log: () => {} };
   const checks = await Promise.all([
     runCheck('node', async () => goodFinding(process.versions.node)),
     runCheck('git', async () => goodFinding((await git(['--version'])).stdout.trim().replace(/^git version /, ''))),

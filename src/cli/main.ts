@@ -15,7 +15,7 @@ import { wrapLines } from './output/table.ts';
 
 type ProcessIo = Omit<Context, 'setExitCode' | 'version' | 'printUnredacted'>;
 
-/** The CLI's entry point. No other module calls `process.exit`. */
+/** The CLI's entry point. */
 export async function main(args: readonly string[]): Promise<void> {
   process.stdout.on('error', (error) => exitOnStdoutError(error));
   // A closed stderr must not stop the command.

@@ -8,17 +8,27 @@ import { importLegacyEndedPulls } from './watching/ended-pulls.ts';
 import { IdlePullCache } from './watching/idle-pull-cache.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';
 
-/** Starts the jobs that poll watched repositories, update progress comments on issues, and notify the user. */
-export async function startWatchersAndNotifier(peer: RunningPeer): Promise<RunningWatcher> {
-  const { context, home, service, options, offer, log, resources } = peer;
+/** Starts the jobs that poll watched repositories and update progress comments on issues. */
+export async function startGitHubJobs(peer: RunningPeer): Promise<RunningWatcher> {
+  const { context, home, service, offer, log, resources } = peer;
   await importLegacyEndedPulls(service, home.legacyPulls);
   const watcher = startWatching(context, service, offer.catalogue, log, new IdlePullCache(home.idlePulls));
   resources.defer(() => watcher.close());
   resources.defer(startProgressReporter(context, service, watcher.nextRequestAt));
+  return watcher;
+}
+
+export async function startNotifications({
+  context,
+  home,
+  service,
+  options,
+  log,
+  resources,
+}: RunningPeer): Promise<void> {
   resources.defer(
     await startNotifier(service, { path: home.sentNotifications, channels: createChannels(options, context), log }),
   );
-  return watcher;
 }
 
 const createChannels = ({ notify }: StartOptions, { env }: ProcessContext): Channels => ({

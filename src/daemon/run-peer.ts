@@ -11,7 +11,7 @@ import { createMesh, loadMesh } from '../peer/home/mesh.ts';
 import { saveName, saveNameAfterConflict } from '../peer/home/name.ts';
 import type { PeerService } from '../peer/service.ts';
 import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts';
-import { startWatchersAndNotifier } from './background-jobs.ts';
+import { startGitHubJobs, startNotifications } from './background-jobs.ts';
 import { recordSandboxState } from './checks/lost-sandbox.ts';
 import { checkStart } from './checks/start-checks.ts';
 import { serveControlApi } from './control-api.ts';
@@ -69,7 +69,10 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
 
   const { peer, isNewMesh, stop, crash, stopped } = await joinMesh(startRequest, options, offer, resources);
   const { service, rollout } = peer;
-  if (!host.isAlone) watcher = await startWatchersAndNotifier(peer);
+  if (!host.isAlone) {
+    watcher = await startGitHubJobs(peer);
+    await startNotifications(peer);
+  }
   const costLedger = resources.use(await openCostLedger(service, { path: home.costs, log }));
   if (rollout !== null) resources.defer(rollout.start(service, () => stop(true)));
   await serveControlApi(peer, { httpApi, watcher, costs: costLedger.rows, stop });

@@ -74,10 +74,9 @@ export async function removeFolderInBackground(path: string, trashDir: string): 
     // The trash is on another file system, or the disk is full.
     return removeFolder(path);
   }
-  spawn('deleting the folder of an attempt', async () => {
-    const { failed } = await run('nice', ['rm', '-rf', '--', trashedPath]);
-    if (failed) await removeFolder(trashedPath);
-  });
+  // One process does all of it, so that it finishes even if the peer exits first.
+  const script = 'rm -rf -- "$1" || { chmod -R u+rwX "$1"; rm -rf -- "$1"; }';
+  spawn('deleting the folder of an attempt', () => run('nice', ['sh', '-c', script, 'sh', trashedPath]));
 }
 
 /**

@@ -208,7 +208,7 @@ async function selectComments(
       ? []
       : [`${formatCommentCount(lateCount)} left out, written or edited after this work was requested.`]),
   ];
-  return { selectedComments: selectedComments, notes, strangers: untrustedCount };
+  return { selectedComments, notes, strangers: untrustedCount };
 }
 
 const formatCommentCount = (count: number): string => (count === 1 ? '1 comment' : `${count} comments`);

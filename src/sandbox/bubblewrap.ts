@@ -250,7 +250,7 @@ export class Bubblewrap implements Sandbox {
     const shellScriptPath = join(stateDir, 'shell');
     await writeFile(
       shellScriptPath,
-      buildInnerShellScript({ ...login, bubblewrapPath: canNest ? bwrapPath : null, proxyEnv: proxyEnv }),
+      buildInnerShellScript({ ...login, bubblewrapPath: canNest ? bwrapPath : null, proxyEnv }),
       {
         mode: 0o755,
       },
@@ -289,7 +289,7 @@ async function configureProxies({ hosts, login }: SandboxNeeds, gateway: Gateway
     login === undefined
       ? childProxyEnv
       : { ...childProxyEnv, ...proxyVariables(await gateway.allowWithPassword(hosts)) };
-  return { commandProxyEnv: commandProxyEnv, childProxyEnv: childProxyEnv };
+  return { commandProxyEnv, childProxyEnv };
 }
 
 const passwdFile = '/etc/passwd';

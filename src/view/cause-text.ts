@@ -120,7 +120,7 @@ function describeCause(
       const detail = hasFreeSlots
         ? 'its free slots are offered to other tasks'
         : `${cause.running} of ${cause.capacity} slots`;
-      return { summary: `${name} ${is} busy`, detail: detail };
+      return { summary: `${name} ${is} busy`, detail };
     }
     case 'no-capacity':
       return { summary: `${name} ${has} a capacity of 0` };

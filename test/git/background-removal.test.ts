@@ -13,8 +13,9 @@ test('a workspace with installed dependencies closes before they are deleted', a
   const bin = join(folder.path, 'bin');
   const release = join(folder.path, 'release');
   mkdirSync(bin);
-  // It deletes nothing, like an `rm` that meets the read-only folders of Go's module cache.
-  writeFileSync(join(bin, 'rm'), `#!/bin/sh\nuntil [ -e '${release}' ]; do sleep 0.05; done; exit 1`, { mode: 0o755 });
+  writeFileSync(join(bin, 'rm'), `#!/bin/sh\nuntil [ -e '${release}' ]; do sleep 0.05; done; exec /bin/rm "$@"`, {
+    mode: 0o755,
+  });
   const workspace = await workspacesIn(home).open(requestFor(makeRepository(folder.path)));
   agent(workspace, 'mkdir -p node_modules/a; touch node_modules/a/index.js; chmod a-w node_modules/a');
   vi.stubEnv('PATH', [bin, process.env.PATH].join(delimiter));

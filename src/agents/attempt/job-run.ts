@@ -189,8 +189,9 @@ export class JobRun {
     try {
       await this.#workLoop?.earlyFetch;
       await this.#tests?.close();
-      // Users should not wait until installed dependencies are deleted, unless the disk space is needed now.
-      const inBackground = this.#tests?.checkout.needsSetup === true && !hasFilledDisk;
+      // Users should not wait until installed dependencies are deleted. A full disk, which throws or sets
+      // `hasFilledDisk`, needs the space before the next attempt starts.
+      const inBackground = this.#tests?.checkout.needsSetup === true && result !== null && !hasFilledDisk;
       this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
       if (this.#unsavedWorkFolder !== null)
         this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#unsavedWorkFolder}`);
@@ -338,7 +339,7 @@ export class JobRun {
     return new Checkpointer({
       job: this.#job,
       workspace,
-      sessionFormat: sessionFormat,
+      sessionFormat,
       files,
       intervalMs,
       report: this.#report,

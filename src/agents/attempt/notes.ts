@@ -83,7 +83,7 @@ export class Notes implements NoteChannel {
     const acknowledgedText = this.acknowledgedText;
     const pendingText = formatNotes(this.#task, this.#pending);
     for (const { key } of this.#pending) this.acknowledge(key);
-    return { acknowledgedText: acknowledgedText, pendingText };
+    return { acknowledgedText, pendingText };
   }
 
   subscribe(listener: Parameters<NoteChannel['subscribe']>[0]): () => void {

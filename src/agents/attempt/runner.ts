@@ -116,7 +116,7 @@ export class Runner implements AgentRunner {
     const controller = new AbortController();
     const signal = AbortSignal.any([callerSignal, controller.signal]);
     const review = this.#cleanupDone.then(() =>
-      reviewForPeer(this.#deps, { task, request, requester: from, executor: executor, onUpdate: onUpdate, signal }),
+      reviewForPeer(this.#deps, { task, request, requester: from, executor, onUpdate, signal }),
     );
     this.#reviews.set(review, controller);
     return review.finally(() => this.#reviews.delete(review));

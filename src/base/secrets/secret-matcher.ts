@@ -46,8 +46,8 @@ export class SecretMatcher {
   #add(variant: SecretVariant, affixOffset: number): void {
     const affix = variant.text.slice(affixOffset, affixOffset + affixLength);
     const entries = this.#variantsByAffix.get(affix);
-    if (entries === undefined) this.#variantsByAffix.set(affix, [{ variant: variant, at: affixOffset }]);
-    else entries.push({ variant: variant, at: affixOffset });
+    if (entries === undefined) this.#variantsByAffix.set(affix, [{ variant, at: affixOffset }]);
+    else entries.push({ variant, at: affixOffset });
     for (let i = 0; i < stride; i += 1) this.#gramFilter[hashGramAt(affix, i)] = 1;
   }
 

@@ -63,5 +63,5 @@ function repairLineEnds(originalLines: readonly string[]) {
     }
     if (line.trim() !== '') nextLine = line;
   }
-  return { lines, lineEndProblems: lineEndProblems };
+  return { lines, lineEndProblems };
 }

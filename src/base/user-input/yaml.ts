@@ -23,7 +23,7 @@ export function parseYaml(yaml: string, firstLine = 1): ParsedYaml {
   const lineCounter = new LineCounter();
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line + firstLine - 1;
   // Disable the parser's duplicate key check, which takes quadratic time. `findInvalidKeys` replaces it.
-  const options = { lineCounter: lineCounter, prettyErrors: false, logLevel: 'error', uniqueKeys: false } as const;
+  const options = { lineCounter, prettyErrors: false, logLevel: 'error', uniqueKeys: false } as const;
   const document = parseDocument(yaml, options);
   const errors = document.errors.toSorted((a, b) => a.pos[0] - b.pos[0]);
   // Only a bad escape is recoverable. After any other error, the parser may misread the rest of the file.
@@ -43,7 +43,7 @@ export function parseYaml(yaml: string, firstLine = 1): ParsedYaml {
     return offset === null ? null : lineAt(offset);
   };
   try {
-    return { value: document.toJS({ maxAliasCount: maxAliasCount }), lineOf, problems, firstUnreliableLine };
+    return { value: document.toJS({ maxAliasCount }), lineOf, problems, firstUnreliableLine };
   } catch (thrown) {
     const isUnresolvedAlias = thrown instanceof ReferenceError && /unresolved/i.test(thrown.message);
     const message = isUnresolvedAlias ? 'a value that begins with * needs quotes' : 'its aliases stand for too much';

@@ -60,6 +60,6 @@ const issueReferenceOf = ({ key }: TaskCandidate): string | undefined =>
   (parseIssueKey(key) && formatTaskKey(key)) ?? undefined;
 
 const toCandidate = ({ id, title, state }: TaskCandidate, value = id.slice(0, 8)): Candidate => ({
-  value: value,
+  value,
   description: `${clipText(sanitizeLine(title), 60)} (${state})`,
 });

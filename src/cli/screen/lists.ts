@@ -18,7 +18,7 @@ export function renderPeerTable(state: ScreenState, width: number, height: numbe
   const visibleRows = rows.slice(scrollTop, scrollTop + height);
   const nameWidth = Math.min(18, Math.max(4, ...rows.map((row) => widthOf(peerRowName(row)))));
   const columns: PeerColumns = {
-    nameWidth: nameWidth,
+    nameWidth,
     hasAgentColumn: width >= 70,
     hasCostColumn: rows.some((row) => 'peer' in row && !isCostUnknown(row.peer)),
   };

@@ -45,7 +45,7 @@ export async function excludeLeftovers(
   const unchangedResult = { work, excludedPaths: [] };
   if (tree === baseTree) return unchangedResult;
   const { baseFiles } = work.staged;
-  const candidates = await findLeftoverCandidates({ request, work, agentPaths, baseFiles: baseFiles });
+  const candidates = await findLeftoverCandidates({ request, work, agentPaths, baseFiles });
   if (candidates.length === 0) return unchangedResult;
   const files = await listTreeFiles(tree, publishGitOptions(request));
   const reducedTree = await revertFiles(candidates, request, work, baseFiles);

@@ -185,7 +185,7 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
     history: headInfo.history,
     staged,
     nestedRepoPaths: repositories.filter((path) => agentPaths.has(path)),
-    cloneObjectsEnv: cloneObjectsEnv,
+    cloneObjectsEnv,
   };
 }
 

@@ -47,7 +47,7 @@ export async function readUncommittedChanges({ root, options }: LocalClone): Pro
       else writtenFileSizes.set(path, file.size);
     }
   }
-  return { writtenFileSizes, deletedPaths, conflictedPaths, excludedPaths: excludedPaths };
+  return { writtenFileSizes, deletedPaths, conflictedPaths, excludedPaths };
 }
 
 export const countChangedFiles = ({ writtenFileSizes, deletedPaths, conflictedPaths }: UncommittedChanges): number =>

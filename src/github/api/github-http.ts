@@ -95,7 +95,7 @@ const isWrite = ({ method, url }: { readonly method: string; readonly url: strin
 const isGraphql = (url: string): boolean => url.endsWith('/graphql');
 
 /**
- * Detects a malformed response body. GitHub answers every read, except for logs, with an object or an array. Octokit
+ * Whether a response body is valid. GitHub answers every read, except for logs, with an object or an array. Octokit
  * returns malformed JSON as a string.
  */
 const isValidBody = (options: { readonly method: string; readonly url: string }, data: unknown): boolean =>

@@ -140,7 +140,7 @@ export class Follower {
       lastBroadcast !== null &&
       JSON.stringify({ ...lastBroadcast.status, at: 0 }) === JSON.stringify({ ...status, at: 0 });
     if (isUnchanged && now - lastBroadcast.at < rebroadcastIntervalMs) return false;
-    pollState.lastBroadcast = { status: status, at: now };
+    pollState.lastBroadcast = { status, at: now };
     return true;
   }
 
@@ -240,7 +240,7 @@ export class Follower {
       if (await canRequestWork(login)) writers.add(login);
     return {
       pull,
-      trackedPull: trackedPull,
+      trackedPull,
       tasks,
       writers,
       mergeRules: await client.checks.fetchMergeRulesCached(repoParamsOf(pull), pull.base),

@@ -100,7 +100,7 @@ async function readOtherMeshFiles({ folder }: Home): Promise<readonly MeshFile[]
 
 const meshFromKey = (key: Uint8Array): MeshCredentials => ({
   name: `mesh-${meshId(key).slice(0, 4)}`,
-  key: key,
+  key,
   addresses: [],
 });
 

@@ -24,7 +24,7 @@ export const python: Ecosystem = {
     /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
   isImplicitRootProject: (root) => root.matching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
   isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
-  findInstallCommand: findInstallCommand,
+  findInstallCommand,
   findSuites: async (project) => [await findSuite(project)].filter((suite) => suite !== null),
 };
 
@@ -203,9 +203,9 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
         `uv run ${runner.name}`,
         `uv run --no-sync ${customRunner === null ? '--with pytest ' : ''}${runner.line}`,
       ),
-      noTestsCheck: noTestsCheck,
+      noTestsCheck,
     };
   // Put the clone first on PYTHONPATH, so the tests do not import another installed copy of the package.
   const pythonPath = project.matching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
-  return { ...runner, line: `export PYTHONPATH="${pythonPath}"; ${runner.line}`, noTestsCheck: noTestsCheck };
+  return { ...runner, line: `export PYTHONPATH="${pythonPath}"; ${runner.line}`, noTestsCheck };
 }

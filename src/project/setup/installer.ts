@@ -235,7 +235,7 @@ export class Installer {
     let state: InstallState = {
       inputHash: hashInputs(project),
       failure: primaryFailure,
-      neededFallbackCount: neededFallbackCount,
+      neededFallbackCount,
     };
     for (const [index, fallback] of allowedFallbacks.entries()) {
       // Stop on success, or if the command was killed: a fallback would hang too.

@@ -146,7 +146,7 @@ export class Shell {
         cwd: join(paths.clone, command.folder),
         // Without CI=true, some tools prompt for input or start in watch mode.
         env: { ...buildAgentEnvironment(this.#tempDir ?? '/tmp'), CI: 'true', ...noBytecodeEnv },
-        processTag: processTag,
+        processTag,
         stdin: '/dev/null',
         mayLeaveServers,
       },
@@ -179,7 +179,7 @@ export class Shell {
         : {
             stage,
             command: command.name,
-            exitDescription: exitDescription,
+            exitDescription,
             exitCode: exit.type === 'exited' ? exit.code : null,
             tail: tail.text,
             summary: failureCollector.end(),

@@ -105,18 +105,15 @@ describe('the electors of a generation', () => {
 });
 
 describe('PCs that are switched off', () => {
-  it.each([1, 2, 3, 4, 5])(
-    'one after another, a minute apart, leave the task to the last one (seed %i)',
-    (seed) => {
-      const world = new World(five, { agent: slowAgent(400_000), seed });
-      const task = firstTask(world);
-      for (const name of names.slice(0, 4)) {
-        world.runFor(30_000);
-        world.kill(name);
-      }
-      world.until('done', () => phaseAt(world, 'epsilon', task) === 'done', 600_000);
-    },
-  );
+  it.each([1, 2, 3, 4, 5])('one after another, a minute apart, leave the task to the last one (seed %i)', (seed) => {
+    const world = new World(five, { agent: slowAgent(400_000), seed });
+    const task = firstTask(world);
+    for (const name of names.slice(0, 4)) {
+      world.runFor(60_000);
+      world.kill(name);
+    }
+    world.until('done', () => phaseAt(world, 'epsilon', task) === 'done', 600_000);
+  });
 
   it('properly, one after another, each hand over the task within a second', () => {
     const world = new World(five, { agent: slowAgent(5_000) });

@@ -119,7 +119,7 @@ export class AnthropicExecutor implements Executor {
       args: [resolveInstalledFile(agentScriptPath), requestFile],
       cwd,
       env,
-      processTag: processTag,
+      processTag,
       stdin,
     };
   }

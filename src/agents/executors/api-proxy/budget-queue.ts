@@ -27,7 +27,7 @@ export class BudgetQueue {
   /** Resolves when a call that may cost up to `maxUsd` can start. */
   reserve(maxUsd: number): Promise<BudgetReservation> {
     const { promise, resolve } = Promise.withResolvers<BudgetReservation>();
-    this.#queuedCalls.push({ maxUsd, resolve: resolve });
+    this.#queuedCalls.push({ maxUsd, resolve });
     this.#startQueued();
     return promise;
   }

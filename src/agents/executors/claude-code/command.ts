@@ -133,7 +133,7 @@ export async function buildClaudeCommand(
     ...(contextTokens !== null && { CLAUDE_CODE_MAX_CONTEXT_TOKENS: String(contextTokens) }),
   };
   const { needs, cleanup } = access;
-  return { command: { file: cli.file, args, cwd, env, processTag: processTag, stdin }, needs, cleanup };
+  return { command: { file: cli.file, args, cwd, env, processTag, stdin }, needs, cleanup };
 }
 
 /**

@@ -16,8 +16,7 @@ export class ProbeCache<Answer extends object> {
   async get(file: string): Promise<Answer | UnusableReason> {
     const { ino, size, mtimeMs } = await stat(file);
     const fingerprint = [file, ino, size, mtimeMs].join(' ');
-    if (this.#cached?.fingerprint !== fingerprint)
-      this.#cached = { fingerprint: fingerprint, result: this.#probe(file) };
+    if (this.#cached?.fingerprint !== fingerprint) this.#cached = { fingerprint, result: this.#probe(file) };
     const result = await this.#cached.result;
     // Do not cache a failure: the executable may have been in the middle of an update.
     if ('problem' in result) this.#cached = null;

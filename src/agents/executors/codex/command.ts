@@ -55,7 +55,7 @@ export async function buildCodexCommand(
         ...access.env,
         CODEX_HOME: home,
       },
-      processTag: processTag,
+      processTag,
       stdin,
     },
     needs: access.needs,

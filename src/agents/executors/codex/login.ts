@@ -113,5 +113,5 @@ function resolveProviderLogin(
   const headerEntries = [...Object.entries(provider.http_headers), ...envHeaders].filter(([, value]) => value !== '');
   const headers = Object.fromEntries(headerEntries.map(([header, value]) => [header.toLowerCase(), value]));
   const origin = `the provider ${providerName} at ${new URL(baseUrl).host}`;
-  return { type: 'api-key', key, origin: origin, baseUrl, headers, ...(model !== undefined && { model }) };
+  return { type: 'api-key', key, origin, baseUrl, headers, ...(model !== undefined && { model }) };
 }

@@ -84,7 +84,7 @@ export class ResponsesApi implements ApiDialect {
       code: code ?? type ?? null,
       message,
       retryAfterSeconds,
-      resetsAtSeconds: resetsAtSeconds,
+      resetsAtSeconds,
     };
   };
 

@@ -36,7 +36,7 @@ export function guessSpecialty(title: string, text: string): SpecialtyGuess | nu
   const ranked = keywordSpecialties
     .map((specialty) => {
       const hits = matches.filter((entry) => entry.specialty === specialty);
-      return { specialty, hits: hits, score: hits.reduce((sum, { weight }) => sum + weight, 0) };
+      return { specialty, hits, score: hits.reduce((sum, { weight }) => sum + weight, 0) };
     })
     .filter(({ score }) => score > 0)
     .sort((a, b) => b.score - a.score || compareStrings(a.specialty, b.specialty));

@@ -66,8 +66,8 @@ async function copyIndex(
 const unsafePathPattern = /(?:^|\/)(?:\.\.?|\.git)?(?:\/|$)/i;
 
 /**
- * Clears the `assume-unchanged` and `skip-worktree` flags, which hide changes from git. Files that a sparse checkout
- * omitted keep `skip-worktree`, so they are not staged as deleted. Returns the paths of those files.
+ * Clears the `assume-unchanged` and `skip-worktree` flags, because files are published as they are in the clone. Files
+ * that a sparse checkout omitted keep `skip-worktree`, so they are not staged as deleted. Returns their paths.
  */
 export async function clearSkipFlags(
   clone: string,

@@ -64,7 +64,7 @@ export function buildRoster(
     electorCandidates: [...neighbours, self].filter((peer) => !leavingPeers.has(peer)).sort(compareStrings),
     livePeers,
     directRecipients: canSendDirectly ? sortedEntries.map(([peer]) => peer) : null,
-    membershipHash: membershipHash,
+    membershipHash,
     isFullyConnected:
       membershipHash !== null && peerEntries.every(([, { advert }]) => advert.circle === membershipHash),
     pollerCandidates: peerEntries.flatMap(

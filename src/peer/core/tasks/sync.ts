@@ -168,7 +168,7 @@ export class Sync {
     const cached = this.#inventories.get(includePruned);
     if (cached?.revision === revision) return cached;
     const stamps = this.#catalogue.listStamps(includePruned);
-    const inventory: Inventory = { revision, stamps: stamps, digest: digestOf(stamps, cached?.digest) };
+    const inventory: Inventory = { revision, stamps, digest: digestOf(stamps, cached?.digest) };
     this.#inventories.set(includePruned, inventory);
     return inventory;
   }
