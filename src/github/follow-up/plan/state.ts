@@ -58,8 +58,8 @@ export interface PullQuery {
   readonly checks: readonly PullCheck[];
 }
 
-/** A side effect on GitHub or the mesh. Each `id` is performed only once. */
-export type PullAction = { readonly id: string } /** Posts a comment on the pull request. */ & (
+/** A side effect on GitHub or the mesh. Each `id` is performed only once. `say` posts a comment. */
+export type PullAction = { readonly id: string } & (
   | { readonly type: 'say'; readonly text: string }
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
@@ -116,15 +116,15 @@ export const recordPoll = (cache: PullCache, { head: commit }: OpenPull, now: Wa
   head: cache.head?.commit === commit ? cache.head : { commit, since: now },
 });
 
-export const recordQueryResult = (
+export function recordQueryResult(
   cache: PullCache,
   { topic, cacheKey }: PullQuery,
   value: unknown,
   at: WallMs,
-): PullCache => ({
-  ...cache,
-  queryResults: { ...cache.queryResults, [topic]: { version: cacheKey, poll: cache.pollCount, at, value } },
-});
+): PullCache {
+  const result: CachedResult<unknown> = { cacheKey, pollNumber: cache.pollCount, fetchedAt: at, value };
+  return { ...cache, queryResults: { ...cache.queryResults, [topic]: result } };
+}
 
 export const recordAction = (cache: PullCache, { id }: PullAction, outcome: ActionResult, at: WallMs): PullCache =>
   outcome === 'later'
