@@ -5,7 +5,7 @@ import type { Cause } from '../protocol/causes.ts';
  * agent.
  */
 export class HostFaultError extends Error {
-  override readonly name = 'PcTrouble';
+  override readonly name = 'HostFaultError';
   readonly faultCause: Cause;
 
   constructor(faultCause: Cause, message: string) {

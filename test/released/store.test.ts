@@ -85,10 +85,11 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
       { kind: 'watch', key: someWatch.key, entry: someWatch },
     ]);
     const store = await released(release);
-    const { stored, unreadable, dataLoss } = await store.open();
+    const contents = await store.open();
     await store.close();
-    expect({ unreadable, loss: dataLoss }).toEqual({ unreadable: [], loss: null });
-    for (const list of Object.values(stored)) expect(list).toHaveLength(1);
+    // Released versions call the field `loss`.
+    expect(contents).toMatchObject({ unreadable: [], loss: null });
+    for (const list of Object.values(contents.stored)) expect(list).toHaveLength(1);
   });
 
   const { accepted } = someRegister(1);

@@ -14,7 +14,7 @@ const agent = (behaviour: string, text = '') =>
 contractOf('acp', async () => ({ executor: agent, close: async () => {} }));
 
 const bench = useBench();
-const limit = (code: string) => ({ type: 'quota', until: null, reason: { code } });
+const limit = (code: string) => ({ type: 'quota', until: null, why: { code } });
 
 test.each([
   ['wantsLogin', '', limit('no-executor')],

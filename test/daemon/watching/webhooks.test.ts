@@ -26,14 +26,17 @@ describe("GitHub's own payloads", () => {
   test.each([
     ['issues labeled', { ...event, type: 'labeled', label: 'bug', at: Date.parse('2019-05-15T15:20:18Z') }],
     ['issues unlabeled', { ...event, type: 'unlabeled', label: 'bug' }],
-    ['issue_comment created', { ...event, type: 'comment', body: expect.stringContaining('right!'), before: null }],
+    [
+      'issue_comment created',
+      { ...event, type: 'comment', body: expect.stringContaining('right!'), previousBody: null },
+    ],
     [
       'issue_comment edited',
       {
         ...event,
         type: 'comment',
         body: "You are totally right! I'll get this fixed today.",
-        before: "You are totally right! I'll get this fixed right away.",
+        previousBody: "You are totally right! I'll get this fixed right away.",
       },
     ],
   ])('the event "%s" is understood', async (name, expected) => {

@@ -238,7 +238,7 @@ describe('an open pull request of the mesh', () => {
     nowMs += 3 * minute;
     await look();
     meanwhile = () => {
-      tasks = tasks.map((task) => ({ ...task, hasEnded: true, answered: task.source.reviews ?? [] }));
+      tasks = tasks.map((task) => ({ ...task, hasEnded: true, answeredCommentIds: task.source.reviews ?? [] }));
     };
     await look();
     expect(tasks).toHaveLength(1);

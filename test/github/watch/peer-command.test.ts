@@ -34,7 +34,9 @@ describe('a comment with /peer', () => {
 
   test('is plain if it has no instruction', () => {
     const lines = ['/peer', '/peer:', '/peer backend', '/peer use it'];
-    expect(lines.map((line) => read(line))).toMatchObject([true, true, false, false].map((isPlain) => ({ isPlain })));
+    expect(lines.map((line) => read(line))).toMatchObject(
+      [true, true, false, false].map((isBareCommand) => ({ isBareCommand })),
+    );
   });
 
   test.each([

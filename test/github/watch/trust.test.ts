@@ -207,7 +207,7 @@ describe('closing an issue', () => {
     ['stops its task if its author closes it, who may not write', [open], [closed(stranger)], { type: 'stopped' }],
     ['stops the work on its pull request', [done], [closed(owner)], { type: 'stopped' }],
     ['ends a request that nobody has seen yet', [], [labeled(owner), closed(stranger, day(16))], nothing],
-    ['does not stop a later task', [{ ...open, askedAt: day(16) }], [closed(owner)], nothing],
+    ['does not stop a later task', [{ ...open, requestedAt: day(16) }], [closed(owner)], nothing],
     ['matters no more once the label is put on again', [], [closed(owner), labeled(owner, day(16))], started],
   ])('%s', async (_, tasks, events, outcome) => {
     const desk = new FakeDesk(tasks);

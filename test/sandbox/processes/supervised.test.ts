@@ -139,7 +139,7 @@ describe('a command', () => {
   test('whose program was removed from this PC does not count as a failed attempt', async () => {
     const why = { code: 'no-executor', fixes: ['install bwrap again, then restart the peer'] };
     const run = supervise({ ...command(''), file: '/does/not/exist/bwrap' }, () => {});
-    await expect(run).rejects.toMatchObject({ name: 'PcTrouble', why });
+    await expect(run).rejects.toMatchObject({ name: 'HostFaultError', faultCause: why });
   });
 
   test('has a supervisor that does not inherit the peer’s environment', async () => {

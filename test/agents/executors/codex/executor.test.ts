@@ -69,13 +69,13 @@ test.each([
   [
     provider('env_key = "OPENAI_API_KEY"'),
     { OPENAI_API_KEY: 'k' },
-    { about: /with the provider own at llm\.example$/ },
+    { description: /with the provider own at llm\.example$/ },
   ],
   [provider('env_key = "OWN_KEY"'), key, { problem: /^no key for the provider own$/ }],
   [provider('query_params = { v = "1" }'), key, { problem: /uses query_params/ }],
   ['profile = "p"\n[profiles.p]\nmodel_provider = "amazon-bedrock"', key, { problem: /amazon-bedrock .* no base_url/ }],
   ['model = ', key, { problem: /config\.toml is not valid$/ }],
-  ['', {}, { about: /with the key that `codex` has stored$/ }],
+  ['', {}, { description: /with the key that `codex` has stored$/ }],
   ['', { OPENAI_BASE_URL: 'https://llm.example' }, { problem: /may not be meant for OPENAI_BASE_URL/ }],
 ])('beside a stored key, the config.toml %j with %j means %o', async (config, env, expected) => {
   logIn(folder.path);

@@ -113,8 +113,8 @@ test('an API in maintenance for an hour is not waited for', () => {
 test.each([
   ['rate_limit_exceeded', { type: 'again' }],
   ['server_error', { type: 'again' }],
-  ['insufficient_quota', { type: 'quota', reason: { code: 'no-credit' } }],
-  ['credit_balance_exhausted', { type: 'quota', reason: { code: 'no-credit' } }],
+  ['insufficient_quota', { type: 'quota', why: { code: 'no-credit' } }],
+  ['credit_balance_exhausted', { type: 'quota', why: { code: 'no-credit' } }],
   ['invalid_prompt', { type: 'failed', reason: 'Please try again in 11.054s.' }],
 ])('the error %s in the middle of an answer means the same as in its place', (code, outcome) => {
   const error = { code, message: 'Please try again in 11.054s.' };

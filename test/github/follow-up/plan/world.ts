@@ -114,7 +114,7 @@ export class PullWorld {
     const all = [...new Set(this.pull.comments.map(({ thread }) => thread))];
     for (const thread of threads) this.comment('mesh', all.indexOf(thread), reply);
     for (const id of task.events.map(Number).filter(Boolean)) this.answers.set(id, (this.answers.get(id) ?? 0) + 1);
-    const ended = { ...task, hasEnded: true, commit: pushes ? this.push() : null, answered: reviews };
+    const ended = { ...task, hasEnded: true, commit: pushes ? this.push() : null, answeredCommentIds: reviews };
     this.tasks = this.tasks.map((one) => (one === task ? ended : one));
   }
 
