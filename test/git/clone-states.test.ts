@@ -133,29 +133,29 @@ describe('the agent is told about', () => {
     [
       'a commit on another branch',
       'git switch -qc fix; echo b > a.txt; git commit -qam b; git switch -q -',
-      { code: 'work-elsewhere', places: ['the branch `fix`'] },
+      { code: 'work-elsewhere', locations: ['the branch `fix`'] },
     ],
-    ['a stash', 'echo b > a.txt; git stash -q', { code: 'work-elsewhere', places: ['the stash'] }],
+    ['a stash', 'echo b > a.txt; git stash -q', { code: 'work-elsewhere', locations: ['the stash'] }],
     [
       'a tag',
       'echo b > a.txt; git commit -qam b; git tag t; git reset -q --hard HEAD~1',
-      { code: 'work-elsewhere', places: ['the tag `t`'] },
+      { code: 'work-elsewhere', locations: ['the tag `t`'] },
     ],
     [
       'a commit on no branch',
       'git switch -q --detach; echo b > a.txt; git commit -qam b; git switch -q -',
-      { code: 'work-elsewhere', places: [expect.stringMatching(/^the commit [0-9a-f]{10}$/)] },
+      { code: 'work-elsewhere', locations: [expect.stringMatching(/^the commit [0-9a-f]{10}$/)] },
     ],
     [
       'a commit on another branch, even if a log file is left in the clone',
       'git switch -qc fix; echo b > a.txt; git commit -qam b; git switch -q -; echo x > debug.log',
-      { code: 'work-elsewhere', places: ['the branch `fix`'] },
+      { code: 'work-elsewhere', locations: ['the branch `fix`'] },
     ],
-    ['a stash of new files', 'echo b > b.txt; git stash -qu', { code: 'work-elsewhere', places: ['the stash'] }],
+    ['a stash of new files', 'echo b > b.txt; git stash -qu', { code: 'work-elsewhere', locations: ['the stash'] }],
     [
       'another worktree',
       'git worktree add -q ../other; echo b > ../other/a.txt',
-      { code: 'work-elsewhere', places: [expect.stringMatching(/^the worktree `.*\/other`$/)] },
+      { code: 'work-elsewhere', locations: [expect.stringMatching(/^the worktree `.*\/other`$/)] },
     ],
   ])('%s', async (_, script, complaint) => {
     const workspace = await at.open();
