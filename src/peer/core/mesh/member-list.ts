@@ -135,13 +135,22 @@ function acceptedEntries(
 }
 
 /**
- * Returns the removed peers of `list` whose admission is in neither list, because an older release dropped it. The
- * merge trusts these peers, so that the members they once admitted stay in the mesh.
+ * Returns the removed peers whose admission is missing from `list`, because an older release kept only the last entry
+ * per peer. The merge trusts these peers, so that the members they once admitted stay in the mesh.
+ *
+ * The founder of a mesh may have no admission either. Once `otherList` knows the removal, a peer is therefore trusted
+ * only if it wrote admissions with an older release. Otherwise the two lists would never converge.
  */
-const peersWithoutAdmission = (list: MemberList, otherList: MemberList): readonly PeerId[] =>
-  [...list.entryByPeer.keys()].filter(
-    (peer) => ![...list.entries, ...otherList.entries].some(({ body }) => body.peer === peer && body.isMember),
+function peersWithoutAdmission(list: MemberList, otherList: MemberList): readonly PeerId[] {
+  const admits = ({ entries }: MemberList, peer: PeerId): boolean =>
+    entries.some(({ body }) => body.isMember && body.peer === peer);
+  const usedOlderRelease = (peer: PeerId): boolean =>
+    list.entries.some(({ body }) => body.isMember && body.edit.by === peer && body.overrides === undefined);
+  return [...list.entryByPeer.keys()].filter(
+    (peer) =>
+      !admits(list, peer) && !admits(otherList, peer) && (!otherList.entryByPeer.has(peer) || usedOlderRelease(peer)),
   );
+}
 
 function entriesOnlyIn(list: MemberList, otherList: MemberList): readonly Member[] {
   const otherHashes = new Set(otherList.entries.map(hashOf));

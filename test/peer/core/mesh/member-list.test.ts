@@ -71,7 +71,12 @@ it('an invitation by an older version brings a removed PC back', () => {
 it('a PC stays whose inviter an older version has removed, also once the other side knows of that removal', () => {
   const known = [ada, bea].map((peer) => entry(peer, true, ada, 1));
   // That version kept one entry for each PC, so the admission of dan is gone.
-  const older = roll(ada, 3, ...known, entry(eva, true, dan, 2), entry(dan, false, ada, 3));
+  // Its admissions have no `overrides`.
+  const byOlderVersion = signMember(
+    { peer: eva, name: eva, isMember: true, edit: { count: 2, by: dan }, at: wallMs(2) },
+    sign,
+  );
+  const older = roll(ada, 3, ...known, byOlderVersion, entry(dan, false, ada, 3));
   const wasOff = mergeMemberLists(roll(ada, 1, ...known), older);
   expect(textOf(mergeMemberLists(older, wasOff))).toContain('+eva');
 });
