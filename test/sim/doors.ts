@@ -55,10 +55,10 @@ export class Doors {
   }
 
   keepMesh(node: Node, mesh: MeshState): void {
-    const isSame = textOfKey(node.mesh) === textOfKey(mesh);
     node.mesh = mesh;
     node.keys.add(textOfKey(mesh));
-    if (!isSame) this.#queue.after(doorMs, () => this.#driver.network.connect(node.id));
+    // The real redialer never gives up. Here a node redials when a new key or member list can change the result.
+    this.#queue.after(doorMs, () => this.#driver.network.connect(node.id));
   }
 
   /** A removed PC is told so, and by whom. Nothing else is meant for it. */

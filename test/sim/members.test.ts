@@ -104,3 +104,13 @@ it('no removed PC comes back, whatever people and thieves do while PCs are cut o
 it.each([160, 1111])('all PCs agree on a PC whose inviter was removed and has no admission (seed %i)', (seed) => {
   expect(run({ profile: 'members', peers: 0, tasks: 0, durationMs: 30 * 60_000, seed }).violations).toEqual([]);
 });
+
+it('two PCs with different keys connect once each has learned that the other is a member', () => {
+  const options = { profile: 'members', peers: 0, tasks: 0, durationMs: 30 * 60_000, seed: 1195 } as const;
+  expect(run(options).violations).toEqual([]);
+});
+
+it('a PC that hears of its own removal does not drop the members that it had admitted', () => {
+  const options = { profile: 'members', peers: 0, tasks: 0, durationMs: 30 * 60_000, seed: 1550 } as const;
+  expect(run(options).violations).toEqual([]);
+});

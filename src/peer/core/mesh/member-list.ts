@@ -12,8 +12,8 @@ import { Limits } from '../../../protocol/values/limits.ts';
  * R1: A removal applies until an admission names it in `overrides`. A removal therefore wins over every concurrent
  * admission.
  *
- * R2: A list accepts a new admission only if it trusts the author. It trusts its own members, and the peers that they
- * admitted. Removing a PC therefore also excludes the peers that it admitted without the remover's knowledge.
+ * R2: An admission survives a merge only if the other list trusts its author. A list trusts its members, and any peer
+ * that a trusted peer admitted. A removal therefore also excludes the removed PC's invitees, unless the remover knew them.
  *
  * R3: A removal is void if its author had already been removed, according to the timestamps of the two removals.
  */
@@ -64,13 +64,24 @@ export function mergeMemberLists(local: MemberList, remote: MemberList): MemberL
   const validLocal = dropVoidRemovals(local, voidEntries);
   const validRemote = dropVoidRemovals(remote, voidEntries);
   const entries = [
-    ...acceptedEntries(validLocal, validRemote, peersWithoutAdmission(validLocal, validRemote)),
+    ...acceptedEntries(validLocal, validRemote, legacyInviters(validLocal, validRemote)),
     ...acceptedEntries(validRemote, validLocal, []),
   ];
   const mergedList = createMemberList(local.key, entries);
   const key = isBetterKey(remote.key, local.key, mergedList) ? remote.key : local.key;
   const isUnchanged = key === local.key && mergedList.entries.map(hashOf).join() === local.entries.map(hashOf).join();
   return isUnchanged ? local : { ...mergedList, key };
+}
+
+/**
+ * Merges removals that arrived without their author's list. Only R1 and R3 apply: R2 needs to know which admissions the
+ * author had seen, so all local admissions stay.
+ */
+export function mergeRemovals(local: MemberList, removals: readonly Member[]): MemberList {
+  return mergeMemberLists(
+    local,
+    createMemberList({ ...local.key, change: null }, [...admissionsOf(local), ...removals]),
+  );
 }
 
 /**
@@ -94,8 +105,8 @@ function findVoidEntries(local: MemberList, remote: MemberList): ReadonlySet<Mem
 }
 
 /**
- * Drops a list's void removals. If an already removed PC set the list's key, also resets the key's `change` to null.
- * The list then trusts every unlisted peer, so it cannot reject the other list's admissions.
+ * Drops a list's void removals. If an already removed PC rotated the list's key, the rotation is void too: the list
+ * counts as open again, so that the removed PC's view cannot exclude the other list's members.
  */
 function dropVoidRemovals(list: MemberList, voidEntries: ReadonlySet<Member>): MemberList {
   const voidEntriesInList = list.entries.filter((entry) => voidEntries.has(entry));
@@ -135,22 +146,19 @@ function acceptedEntries(
 }
 
 /**
- * Returns the removed peers whose admission is missing from `list`, because an older release kept only the last entry
- * per peer. The merge trusts these peers, so that the members they once admitted stay in the mesh.
- *
- * The founder of a mesh may have no admission either. Once `otherList` knows the removal, a peer is therefore trusted
- * only if it wrote admissions with an older release. Otherwise the two lists would never converge.
+ * Returns the peers that admitted members and were then removed under an older release. Such a release keeps only the
+ * last entry per peer, so the removal erased the inviter's own admission. Without that admission, R2 would exclude the
+ * members that the inviter admitted.
  */
-function peersWithoutAdmission(list: MemberList, otherList: MemberList): readonly PeerId[] {
-  const admits = ({ entries }: MemberList, peer: PeerId): boolean =>
-    entries.some(({ body }) => body.isMember && body.peer === peer);
-  const usedOlderRelease = (peer: PeerId): boolean =>
-    list.entries.some(({ body }) => body.isMember && body.edit.by === peer && body.overrides === undefined);
-  return [...list.entryByPeer.keys()].filter(
-    (peer) =>
-      !admits(list, peer) && !admits(otherList, peer) && (!otherList.entryByPeer.has(peer) || usedOlderRelease(peer)),
-  );
+function legacyInviters(local: MemberList, remote: MemberList): readonly PeerId[] {
+  const admittedPeers = new Set([...admissionsOf(local), ...admissionsOf(remote)].map(({ body }) => body.peer));
+  return admissionsOf(local)
+    .filter(({ body }) => body.overrides === undefined)
+    .map(({ body }) => body.edit.by)
+    .filter((inviter) => local.entryByPeer.has(inviter) && !admittedPeers.has(inviter));
 }
+
+const admissionsOf = ({ entries }: MemberList): readonly Member[] => entries.filter(({ body }) => body.isMember);
 
 function entriesOnlyIn(list: MemberList, otherList: MemberList): readonly Member[] {
   const otherHashes = new Set(otherList.entries.map(hashOf));

@@ -10,7 +10,14 @@ import type { Edit } from '../../../protocol/values/edits.ts';
 import type { CommandId, PeerId, WallMs } from '../../../protocol/values/ids.ts';
 import type { CoreConfig, MembersMessage, MemberView } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import { createMemberList, digestOf, type MemberList, mergeMemberLists, removalHashesOf } from './member-list.ts';
+import {
+  createMemberList,
+  digestOf,
+  type MemberList,
+  mergeMemberLists,
+  mergeRemovals,
+  removalHashesOf,
+} from './member-list.ts';
 import type { Membership } from './membership.ts';
 
 interface NamedPeer {
@@ -141,8 +148,7 @@ export class Members {
    */
   #onRemovalClaim(members: readonly Member[], step: Step): void {
     const removalsOfSelf = members.filter(({ body }) => body.peer === this.#config.self && !body.isMember);
-    if (removalsOfSelf.length > 0)
-      this.#applyList(mergeMemberLists(this.#list, createMemberList(initialKey, removalsOfSelf)), step);
+    if (removalsOfSelf.length > 0) this.#applyList(mergeRemovals(this.#list, removalsOfSelf), step);
   }
 
   #applyList(list: MemberList, step: Step): void {
