@@ -34,7 +34,7 @@ export class NoopAgents implements LiveAgents {
 
   onTaskEnded(): void {}
 
-  aptitude() {
+  fitness() {
     return { noAccess: null, warm: false };
   }
 

@@ -8,7 +8,7 @@ import {
 } from '../../src/cli/github/peer-queries.ts';
 import {
   gitHubRoutes,
-  issueSchema as issueQuestionSchema,
+  fetchIssueRequestSchema as issueQuestionSchema,
   repositoryNameSchema,
   targetRequestSchema,
 } from '../../src/daemon/requests/github.ts';

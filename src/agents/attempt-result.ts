@@ -77,9 +77,9 @@ export function describeAttemptResult(result: AttemptResult): string {
  * Converts an error into the attempt's result. A `HostFaultError` always becomes a refusal, which does not count
  * against the task.
  *
- * Other PC-specific or transient errors become refusals only if `isRetryFree` is true: no agent has started yet, or its
- * finished work is saved. An agent that caused the error itself, for example by filling the disk, would otherwise be
- * rerun and billed on one peer after another.
+ * Other PC-specific or transient errors become refusals only if `isRetryFree` is true. A retry is free if no agent has
+ * started yet, or if the finished work is saved. Otherwise the error is a failure: the agent may have caused it, for
+ * example by filling the disk, and would be rerun and billed on one peer after another.
  */
 export function errorToAttemptResult(error: unknown, costUsd: number | null, isRetryFree = true): AttemptResult {
   const remedy = remedyFor(error);

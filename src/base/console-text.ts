@@ -13,25 +13,23 @@ export const sanitizeLine = (text: string): string =>
     character === '\t' ? character : ' ',
   );
 
-export const clipText = clip;
-
 /** Matches East Asian characters and emoji, which are two terminal columns wide. */
 const wideCharacterPattern =
   /^[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}]|\p{Emoji_Presentation}|\ufe0f/u;
 const characterWidth = (character: string): number => (wideCharacterPattern.test(character) ? 2 : 1);
 
 /**
- * Returns the approximate width of text in terminal columns. Avoids an exact Unicode width library, which takes as long
- * to load as Node itself.
+ * Returns the approximate width of text in terminal columns. `width.ts` is exact, but its library takes as long to load
+ * as Node itself.
  */
-export const widthOf = (text: string): number =>
+export const estimateWidth = (text: string): number =>
   /^[ -~]*$/.test(text)
     ? text.length
     : [...graphemesOf(text)].reduce((sum, { segment }) => sum + characterWidth(segment), 0);
 
 /** Truncates text to at most `width` terminal columns. A command in backticks is either kept whole or dropped. */
 export function truncateToWidth(text: string, width: number): string {
-  if (widthOf(text) <= width) return text;
+  if (estimateWidth(text) <= width) return text;
   let prefix = '';
   let usedWidth = 1;
   for (const { segment } of graphemesOf(text)) {
@@ -39,13 +37,13 @@ export function truncateToWidth(text: string, width: number): string {
     if (usedWidth > width) break;
     prefix += segment;
   }
-  const isInCommand = prefix.split('`').length % 2 === 0 && text.includes('`', prefix.length);
-  const visibleText = isInCommand ? dropUnclosedParenthesis(prefix.slice(0, prefix.lastIndexOf('`'))) : prefix;
+  const cutsInsideBackticks = prefix.split('`').length % 2 === 0 && text.includes('`', prefix.length);
+  const visibleText = cutsInsideBackticks ? dropUnclosedParenthesis(prefix.slice(0, prefix.lastIndexOf('`'))) : prefix;
   return `${visibleText.trimEnd()}…`;
 }
 
 /** Sanitizes and truncates the name of a mesh or peer, which is untrusted. */
-export const sanitizeName = (name: string): string => clipText(sanitizeLine(name), 40);
+export const sanitizeName = (name: string): string => clip(sanitizeLine(name), 40);
 
 /** Quotes text for a POSIX shell. */
 export const shellQuote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;

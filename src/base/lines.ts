@@ -35,7 +35,7 @@ export class LineSplitter {
   }
 }
 
-/** Removes control characters and terminal escape sequences. */
+/** Removes terminal escape sequences, and all control characters except tabs. */
 export const stripControlCharacters = (line: string): string =>
   stripVTControlCharacters(line).replaceAll(/[^\P{Cc}\t]/gu, '');
 

@@ -5,5 +5,5 @@ export const asFlag: OptionNameFormatter = (option) =>
   `--${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 export const asField: OptionNameFormatter = (option) => `"${option}"`;
 
-/** A user-facing message that mentions options, rendered with the given formatter. */
+/** A user-facing message that mentions options. The caller passes the formatter that suits the audience. */
 export type OptionText = (formatOption: OptionNameFormatter) => string;

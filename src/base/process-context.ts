@@ -17,8 +17,9 @@ export interface ProcessContext {
 
 /**
  * Returns the watchdog (the parent process that restarts the peer), or null if there is none. Parses `PEER_WATCHDOG`,
- * which has the form `<pid>:<program>`. `program` identifies the build to run, and is null for the installed build. The
- * values `background` and `crashed` only request a watchdog, so they yield null.
+ * which has the form `<pid>:<program>`. `program` is the hash of the update package to run, or null for the installed
+ * version. The variable can also be `background` or `crashed`. These values ask for a watchdog to be started, so the
+ * result is null.
  */
 export function watchdogOf(
   env: ProcessContext['env'],

@@ -20,8 +20,8 @@ export async function withRetries<T>(
 }
 
 /**
- * Maximum wait before a retry. If the server demands a longer wait, the error is rethrown, so that the PC is free for
- * other tasks in the meantime.
+ * Maximum wait before a retry. If the server demands a longer wait, the error is rethrown. The PC is then free for
+ * other tasks, and a later attempt continues the work.
  */
 const maxWaitMs = 90_000;
 
@@ -30,10 +30,10 @@ const maxWaitMs = 90_000;
  * transient or the wait exceeds `maxWaitMs`.
  */
 export async function waitBeforeRetry(error: unknown, delayMs: number, signal: AbortSignal): Promise<void> {
-  const waitMs = error instanceof Error && 'waitMs' in error ? Number(error.waitMs) : 0;
-  if (!isTransient(error) || waitMs > maxWaitMs) throw error;
+  const serverWaitMs = error instanceof Error && 'waitMs' in error ? Number(error.waitMs) : 0;
+  if (!isTransient(error) || serverWaitMs > maxWaitMs) throw error;
   // Add `delayMs` to the server's wait as a margin, because a timer can fire slightly early.
-  await sleep(waitMs > 0 ? waitMs + delayMs : delayMs, undefined, { signal });
+  await sleep(serverWaitMs > 0 ? serverWaitMs + delayMs : delayMs, undefined, { signal });
 }
 
 /** Whether the error is a network failure, a timeout or a rate limit. */

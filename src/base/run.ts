@@ -13,7 +13,7 @@ export interface RunOptions {
   /** Receives stdout as it arrives. `RunResult.stdout` is then empty. */
   readonly onOutput?: ((bytes: Buffer) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Set this for a long-running command. The default is meant for commands that finish at once. */
+  /** Set this for a long-running command. The default only catches hangs in quick commands. */
   readonly timeoutMs?: number | undefined;
 }
 

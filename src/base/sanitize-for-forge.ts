@@ -33,8 +33,8 @@ export const sanitizeForForge = (text: string): string =>
   );
 
 /**
- * Sanitizes code for GitHub. Changes only issue-closing phrases, so that the code can still be copied. A squash merge
- * turns a pull request's description into a commit message, where `fixes #45` takes effect even inside a code block.
+ * Sanitizes code for GitHub. Changes only issue-closing phrases, so that the code can still be copied. A code block
+ * does not neutralize `fixes #45`, because a squash merge turns the pull request's description into a commit message.
  */
 export const sanitizeCodeForForge = (code: string): string =>
   code.replaceAll(

@@ -20,7 +20,7 @@ const maxInitialDelayMs = 30_000;
 const maxDelayMs = 5 * 60_000;
 /** A job counts as persistently failing after this many consecutive failures. */
 const persistentFailureThreshold = 3;
-/** A failure stops being reported if its job has not run for this long. */
+/** `persistentFailures` omits a job that has not run for this long. */
 const failureExpiryMs = 2 * maxDelayMs;
 
 const failures = new Map<string, Failure & { readonly atMs: number }>();

@@ -34,13 +34,13 @@ export function shorten(text: string, width: number): string {
   if (!exceedsWidth(text, width)) return text;
   if (width < 1) return '';
   const head = takeColumns(text, width - 1);
-  const command = findCommandAt(text, head.length);
-  if (command === null) return `${head}…`;
-  return `${dropUnclosedParenthesis(head.slice(0, command.start))}…`;
+  const codeSpan = findCodeSpanAt(text, head.length);
+  if (codeSpan === null) return `${head}…`;
+  return `${dropUnclosedParenthesis(head.slice(0, codeSpan.start))}…`;
 }
 
-/** Returns the range of the command in backticks that contains `offset`, or null. */
-function findCommandAt(text: string, offset: number): { readonly start: number; readonly end: number } | null {
+/** Returns the range of the code span (text in backticks) that contains `offset`, or null. */
+function findCodeSpanAt(text: string, offset: number): { readonly start: number; readonly end: number } | null {
   const start = text.slice(0, offset).split('`').length % 2 === 0 ? text.lastIndexOf('`', offset - 1) : -1;
   const end = start < 0 ? -1 : text.indexOf('`', offset);
   return end < 0 ? null : { start, end: end + 1 };
@@ -53,14 +53,14 @@ export function wrap(text: string, width: number): readonly string[] {
   while (exceedsWidth(remaining, width)) {
     const head = takeColumns(remaining, width) || remaining.slice(0, 1);
     const spaceIndex = remaining[head.length] === ' ' ? head.length : head.lastIndexOf(' ');
-    const command = findCommandAt(remaining, head.length);
-    const breaksBeforeCommand =
-      command !== null && command.start > 0 && !exceedsWidth(remaining.slice(command.start, command.end), width);
+    const codeSpan = findCodeSpanAt(remaining, head.length);
+    const breaksBeforeCodeSpan =
+      codeSpan !== null && codeSpan.start > 0 && !exceedsWidth(remaining.slice(codeSpan.start, codeSpan.end), width);
     // Do not split a long word, such as a path or URL, if it fits on the next line.
     const [word = ''] = remaining.slice(spaceIndex + 1, spaceIndex + 1 + 4 * width).split(' ', 1);
     const hasTextBeforeSpace = remaining.slice(0, Math.max(0, spaceIndex)).trim() !== '';
     const breaksAtSpace = spaceIndex > width / 2 || (hasTextBeforeSpace && !exceedsWidth(word, width));
-    const end = breaksBeforeCommand ? command.start : breaksAtSpace ? spaceIndex : head.length;
+    const end = breaksBeforeCodeSpan ? codeSpan.start : breaksAtSpace ? spaceIndex : head.length;
     lines.push(remaining.slice(0, end).trimEnd());
     remaining = remaining.slice(end).trimStart();
   }

@@ -6,8 +6,8 @@ import { isWsl, windowsOpenUrlCommand } from '../base/systems/wsl.ts';
 import type { Context } from './context.ts';
 
 /**
- * The command that opens the browser counts as successful if it still runs after this time. On some systems, it does
- * not exit until the browser is closed.
+ * If the command that opens the browser is still running after this time, assume success. On some systems, the command
+ * does not exit until the browser is closed.
  */
 const openerTimeoutMs = 2_000;
 

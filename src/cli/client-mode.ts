@@ -64,11 +64,11 @@ export async function joinAsClient(
   const listPeers = () => service.view().peers();
   if (await waitUntil(service, () => listPeers().length > 0, discoveryTimeoutMs)) {
     if (needsTasks) {
-      // Import the merged and dismissed pull requests that older versions saved only in a file on this PC. Other peers
-      // may not know about them.
+      // Older versions recorded merged and dismissed pull requests only in a file on this PC. Import that file, because
+      // other peers may not know about those pull requests.
       await importLegacyEndedPulls(service, locateHome(context.env).legacyPulls);
       await waitForTaskSync(service);
-      // By now, the first connected peer has sent its list of peers. Wait until all of them are connected, or the
+      // By now, the first connected peer has sent its list of peers. Wait until all listed peers are connected, or the
       // output would show them as unreachable.
       await waitUntil(service, () => listPeers().every(({ connected }) => connected), maxSyncWaitMs);
     }
@@ -122,7 +122,10 @@ async function startClient(context: Context, mesh: MeshCredentials, folder: stri
   });
 }
 
-/** Adds this PC to the restored peer list, so that the output can show its name although no peer is running here. */
+/**
+ * Sets the restored peer list to this PC alone, so that the output can show its name even though no peer is running
+ * here.
+ */
 async function withLocalPeerName(restored: RestoredState, { env }: Context): Promise<RestoredState> {
   const home = locateHome(env);
   const peer = (await readIdentity(home))?.peer;
@@ -152,7 +155,7 @@ const noopAgents: ReturnType<PeerOptions['createAgentRunner']> = {
   deliverNote: () => {},
   stop: () => {},
   onTaskEnded: () => {},
-  aptitude: () => ({ noAccess: { code: 'no-capacity' }, warm: false }),
+  fitness: () => ({ noAccess: { code: 'no-capacity' }, warm: false }),
   readLog: async () => ({ unavailable: 'a client has no logs' }),
   close: async () => {},
 };

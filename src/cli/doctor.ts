@@ -164,14 +164,14 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
 }
 
 /**
- * Reports the running peer's GitHub login. Also warns if GitHub rejects the login in this shell's environment, because
- * a peer started from this shell would use that login.
+ * Reports the running peer's GitHub login, or this shell's if no peer responds. Also warns if GitHub rejects this
+ * shell's login, because the next `peer start` from this shell would use it.
  */
 async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);
   if (peerLogin === null) return [loginFinding(await readShellLogin(env), '', '')];
   const peerFinding = loginFinding(peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
-  // Do not check a login from the `gh` CLI again: it is the same in every shell.
+  // Skip the second check if the login comes from the `gh` CLI: that login is the same in every shell.
   const shellLogin = gitHubSettings(env).login.type === 'gh' ? null : await readShellLogin(env);
   return shellLogin?.type === 'refused'
     ? [peerFinding, warningFinding(`this terminal: ${shellLogin.reason}`)]

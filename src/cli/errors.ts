@@ -27,16 +27,16 @@ const setupErrors = [HomeError, StoreError, NetworkError, ForgeError, TextError]
 export function toExitReport(thrown: unknown, command: string): ExitReport {
   const error = unwrapSuppressedError(thrown);
   if (error instanceof CommanderError) return commanderExitReport(error, command);
-  if (error instanceof CliError) return { exitCode: error.exitCode, message: oneLine(error.message) };
+  if (error instanceof CliError) return { exitCode: error.exitCode, message: joinLines(error.message) };
   if (error instanceof ControlError)
-    return { exitCode: controlErrorExitCodes[error.code], message: oneLine(error.message) };
+    return { exitCode: controlErrorExitCodes[error.code], message: joinLines(error.message) };
   if (setupErrors.some((type) => error instanceof type) || hasErrorName(error, 'RepositoryError')) {
-    return { exitCode: ExitCodes.usage, message: oneLine(messageOf(error)) };
+    return { exitCode: ExitCodes.usage, message: joinLines(messageOf(error)) };
   }
-  if (hasErrorName(error, 'GitError')) return { exitCode: ExitCodes.failed, message: oneLine(messageOf(error)) };
+  if (hasErrorName(error, 'GitError')) return { exitCode: ExitCodes.failed, message: joinLines(messageOf(error)) };
   return {
     exitCode: ExitCodes.failed,
-    message: `unexpected: ${oneLine(messageOf(error))}; run it again with LOG_LEVEL=debug for details`,
+    message: `unexpected: ${joinLines(messageOf(error))}; run it again with LOG_LEVEL=debug for details`,
   };
 }
 
@@ -73,7 +73,7 @@ function commanderExitReport(error: CommanderError, command: string): ExitReport
   if (error.exitCode === 0) return { exitCode: ExitCodes.done, message: null };
   // `peer service` without a subcommand has already printed its help.
   if (error.code === 'commander.help') return { exitCode: ExitCodes.usage, message: null };
-  return { exitCode: ExitCodes.usage, message: oneLine(formatUsageError(error, command)) };
+  return { exitCode: ExitCodes.usage, message: joinLines(formatUsageError(error, command)) };
 }
 
-const oneLine = (text: string): string => text.trim().replaceAll(/\s*\n\s*/g, ' ');
+const joinLines = (text: string): string => text.trim().replaceAll(/\s*\n\s*/g, ' ');

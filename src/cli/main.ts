@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
 import { Command } from 'commander';
-import { clipText, sanitizeLine } from '../base/console-text.ts';
+import { sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
+import { clip } from '../base/lines.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { normalizeEnv } from '../base/user-input/variables.ts';
 import { stderrWriter } from '../daemon/log/stderr-writer.ts';
@@ -64,8 +65,8 @@ const terminalWidth = ({ isTTY, columns }: NodeJS.WriteStream): number | null =>
 const diskFullCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG'];
 
 /**
- * Exits after a write error on stdout. A full disk is reported as a failure. A closed pipe (`peer tasks | head`) or
- * terminal is not.
+ * Exits after a write error on stdout. A full disk is reported as a failure. A closed pipe (`peer tasks | head`) or a
+ * closed terminal exits silently with `code`.
  */
 function exitOnStdoutError(error: Error, code: ExitCode = ExitCodes.done): void {
   if (!('code' in error && diskFullCodes.includes(error.code))) process.exit(code);
@@ -130,7 +131,10 @@ export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<Ex
   }
 }
 
-/** Accepts command names that users know from other tools, such as `ls`. */
+/**
+ * Aliases for command names that users know from other tools, such as `ls`. Ambiguous names belong in
+ * `suggestedCommands`.
+ */
 export const aliases: Readonly<Record<string, string>> = {
   ls: 'tasks',
   list: 'tasks',
@@ -182,8 +186,8 @@ function resolveAliases([firstArg, ...rest]: readonly string[]): readonly string
 }
 
 /**
- * Returns the command name if it is unknown, otherwise null. Without this check, Commander would answer `peer nonsense
- * --help` with the general help.
+ * Returns the requested command name if no such command exists, otherwise null. Without this check, Commander would
+ * answer `peer nonsense --help` with the general help.
  */
 function findUnknownCommand([firstArg, secondArg]: readonly string[]): string | null {
   const name = firstArg === 'help' ? secondArg : firstArg;
@@ -195,23 +199,23 @@ function unknownCommandError(name: string): CliError {
   const closestCommand =
     (Object.hasOwn(suggestedCommands, name) && suggestedCommands[name]) || findClosestWord(name, Object.keys(commands));
   const suggestion = closestCommand === null ? '' : ` (Did you mean ${closestCommand}?)`;
-  return usageError(`unknown command '${clipText(sanitizeLine(name), 60)}'${suggestion}: see \`peer --help\``);
+  return usageError(`unknown command '${clip(sanitizeLine(name), 60)}'${suggestion}: see \`peer --help\``);
 }
 
 type RegisterCommand = (program: Command, context: Context) => void;
 type CommandLoaders = Readonly<Record<string, () => Promise<RegisterCommand>>>;
 
 /**
- * Lazy loaders for the commands, in the order of `peer --help`. To keep the help fast, a command must import slow
- * dependencies (libp2p, git, GitHub, YAML) only when it runs.
+ * Lazy loaders for the commands, in the order of `peer --help`. The help loads all of these modules, so a command must
+ * import slow dependencies (libp2p, git, GitHub, YAML) only when it runs.
  */
 const commandGroups: Readonly<Record<string, CommandLoaders>> = {
   'Connect your PCs:': {
     init: async () => (await import('./commands/mesh.ts')).addInitCommand,
     invite: async () => (await import('./commands/mesh.ts')).addInviteCommand,
     join: async () => (await import('./commands/mesh.ts')).addJoinCommand,
-    members: async () => (await import('./members/command.ts')).addMembers,
-    remove: async () => (await import('./members/command.ts')).addRemove,
+    members: async () => (await import('./members/command.ts')).addMembersCommand,
+    remove: async () => (await import('./members/command.ts')).addRemoveCommand,
     start: async () => (await import('./commands/start.ts')).addStartCommand,
     pause: async () => (await import('./commands/pause.ts')).addPauseCommand,
     resume: async () => (await import('./commands/pause.ts')).addResumeCommand,

@@ -1,7 +1,8 @@
 import { InvalidArgumentError } from 'commander';
-import { clipText, sanitizeLine } from '../base/console-text.ts';
+import { sanitizeLine } from '../base/console-text.ts';
 import { invalidDurationMessage, parseDurationMs } from '../base/duration.ts';
 import { invalidFolderMessage, parseSubfolder } from '../base/files/subfolder.ts';
+import { clip } from '../base/lines.ts';
 import { parseUsd } from '../base/user-input/amount.ts';
 import { parseList } from '../base/user-input/list.ts';
 import { cleanPastedText, parseReference } from '../base/user-input/reference.ts';
@@ -31,7 +32,7 @@ export function parseSpecialties(text: string, previous: readonly string[] = [])
     const prefix =
       invalidName === undefined || list.length === 1
         ? ''
-        : `'${clipText(sanitizeLine(invalidName), 60)}' is not a specialty, `;
+        : `'${clip(sanitizeLine(invalidName), 60)}' is not a specialty, `;
     throw new InvalidArgumentError(
       `${prefix}expected names of up to 40 lowercase letters, digits and dashes, separated by commas, such as backend,testing`,
     );

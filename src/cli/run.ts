@@ -63,18 +63,24 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
   const fetchNewOpenTasks = async (): Promise<readonly TaskJson[]> =>
     (await client.tasks()).filter((task) => !isEnded(task) && !preexistingIds.has(task.id));
   const isFromThisCommand = ({ id }: TaskJson): boolean => submittedTaskIds.includes(id);
-  const exit = (exitCode: ExitCode): void => {
+  const recordExitCode = (exitCode: ExitCode): void => {
     finalExitCode = exitCode;
     context.setExitCode(exitCode);
   };
   try {
     await resumeIfRecoverable(client);
     preexistingIds = new Set((await client.tasks()).map(({ id }) => id));
-    const checkTask = (task: TaskJson): Promise<void> => {
+    const onTaskUpdate = (task: TaskJson): Promise<void> => {
       hasQuestion ||= task.question !== null;
       return assertNotBlocked(client, task);
     };
-    await submitRequests({ ...context, setExitCode: exit }, submitFlags, requests, checkTask, submittedTaskIds);
+    await submitRequests(
+      { ...context, setExitCode: recordExitCode },
+      submitFlags,
+      requests,
+      onTaskUpdate,
+      submittedTaskIds,
+    );
   } catch (error) {
     if (!(error instanceof CliError) || error.exitCode === ExitCodes.noPeer) throw error;
     const isCancelled = await cancelPromptTasks(client, (await fetchNewOpenTasks()).filter(isFromThisCommand));
@@ -143,7 +149,8 @@ async function assertNotBlocked(client: ControlClient, task: TaskJson): Promise<
 
 /**
  * Returns the problem that the user must fix before this PC can take the task, or null. `unavailableCause` says why
- * this PC accepts no work. It takes precedence over `task.waiting`, which may be stale.
+ * this PC accepts no work, and takes precedence because `task.waiting` may be stale. An unreachable model API counts
+ * only if no attempt has made progress, because the API's address is then probably wrong.
  */
 export function findBlockingCause(
   task: Pick<TaskJson, 'waiting' | 'attempts'>,
@@ -190,8 +197,8 @@ const isPromptTask = ({ key }: TaskJson): boolean => parseTaskKey(key)?.type ===
 const isOpenIssueTask = (task: TaskJson): boolean => !isEnded(task) && !isPromptTask(task);
 
 /**
- * Cancels the tasks that were created from a prompt, and returns whether any was cancelled. Tasks created from an issue
- * stay open, so that rerunning the command resumes them.
+ * Cancels the tasks that were created from a prompt, and returns whether any was cancelled. Users do not expect a later
+ * command to continue an old prompt. Tasks created from an issue stay open, so that rerunning the command resumes them.
  */
 async function cancelPromptTasks(client: ControlClient, submittedTasks: readonly TaskJson[]): Promise<boolean> {
   let isCancelled = false;

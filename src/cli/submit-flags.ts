@@ -30,28 +30,29 @@ export interface SubmitFlags extends TaskOptions {
 }
 
 /**
- * Converts the flags of `peer submit` into one request per task.
+ * Converts the flags of `peer submit` into one request per task. With `--session` and no issue, prompt or file, uses a
+ * default prompt.
  * @throws CliError or RepositoryError for invalid or conflicting flags.
  */
 export async function parseSubmitFlags(context: Context, flags: SubmitFlags): Promise<readonly SubmitRequest[]> {
-  const { issue = [], file = [], here, session } = flags;
+  const { issue: issues = [], file: files = [], here, session } = flags;
   if (session !== undefined && here !== true)
     throw usageError('--session needs --here: a conversation goes with its work');
-  const skipsDefaultPrompt = session === undefined || issue.length + file.length > 0;
-  const prompt = flags.prompt ?? (skipsDefaultPrompt ? [] : ['Finish the work of this conversation']);
-  const nonEmptySources = [issue, prompt, file].filter(({ length }) => length > 0);
+  const hasOnlySession = session !== undefined && issues.length + files.length === 0;
+  const prompts = flags.prompt ?? (hasOnlySession ? ['Finish the work of this conversation'] : []);
+  const nonEmptySources = [issues, prompts, files].filter(({ length }) => length > 0);
   if (nonEmptySources.length === 0) {
     throw usageError('say what to do: give an issue, --prompt or --file, such as `peer submit 7`');
   }
-  if (prompt.length > 0 && issue.some((text) => !/\d/.test(text))) {
+  if (prompts.length > 0 && issues.some((text) => !/\d/.test(text))) {
     throw usageError("put the whole prompt in quotes, such as --prompt 'Fix the typo'");
   }
   if (nonEmptySources.length > 1) throw usageError('give only one of issues, --prompt and --file');
   const requests: SubmitRequest[] = [];
-  for (const text of issue.flatMap(splitIssueList)) requests.push(await createIssueRequest(context, text, flags));
-  for (const text of prompt)
+  for (const text of issues.flatMap(splitIssueList)) requests.push(await createIssueRequest(context, text, flags));
+  for (const text of prompts)
     requests.push(await createPromptRequest(context, text === '-' ? await readPrompt(context, text) : text, flags));
-  for (const path of file) requests.push(await createPromptRequest(context, await readPrompt(context, path), flags));
+  for (const path of files) requests.push(await createPromptRequest(context, await readPrompt(context, path), flags));
   if (here === true && requests.length > 1)
     throw usageError('--here hands your work to one task: give one issue or prompt');
   return requests;

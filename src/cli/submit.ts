@@ -20,8 +20,8 @@ export async function submit(context: Context, flags: SubmitFlags): Promise<void
 }
 
 /**
- * Submits a task for each request. With `--follow`, then follows the tasks and calls `abortCheck` whenever one changes.
- * Appends the ids of the followed tasks to `followedIds`.
+ * Submits a task for each request. With `--follow`, also follows the tasks, appends their ids to `followedIds`, and
+ * calls `abortCheck` whenever a task changes.
  */
 export async function submitRequests(
   context: Context,
@@ -75,11 +75,11 @@ async function buildDrafts(
   flags: SubmitFlags,
   requests: readonly SubmitRequest[],
 ): Promise<readonly Draft[]> {
-  const sources = createSubmissionLookups(client, context.env);
+  const lookups = createSubmissionLookups(client, context.env);
   const drafts = new Map<string, Draft>();
   const origin: RequestOrigin = { ...context, warn: (text) => context.err(`note: ${text(asFlag)}`) };
   for (const request of requests) {
-    const draft = await buildCheckedDraft(origin, flags, request, sources);
+    const draft = await buildCheckedDraft(origin, flags, request, lookups);
     drafts.set(draft.key, draft);
   }
   return [...drafts.values()];

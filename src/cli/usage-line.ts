@@ -1,5 +1,6 @@
 import type { CommanderError } from 'commander';
-import { clipText, sanitizeLine } from '../base/console-text.ts';
+import { sanitizeLine } from '../base/console-text.ts';
+import { clip } from '../base/lines.ts';
 
 /** Formats a commander error as a one-line usage message. Pure. */
 export function formatUsageError({ code, message }: CommanderError, command: string): string {
@@ -13,15 +14,15 @@ export function formatUsageError({ code, message }: CommanderError, command: str
   switch (code) {
     case 'commander.invalidArgument':
       // `expected` is the error message of a value parser in values.ts.
-      return `${subject} '${clipText(sanitizeLine(value), 60)}' is not valid: ${expected}`;
+      return `${subject} '${clip(sanitizeLine(value), 60)}' is not valid: ${expected}`;
     case 'commander.optionMissingArgument':
       return `${subject} needs a value, ${/<.+>/.exec(flags)?.[0] ?? ''}: ${help}`;
     case 'commander.missingArgument':
       return `${subject} is missing: ${help}`;
     default:
       if (command === 'watch' && value.includes('/'))
-        return `name the repository with --repo: \`peer watch --repo ${clipText(sanitizeLine(value), 60)}\``;
-      return `too many arguments (${clipText(sanitizeLine(value), 60)}), expected ${expected === '0' ? 'none' : expected}: ${help}`;
+        return `name the repository with --repo: \`peer watch --repo ${clip(sanitizeLine(value), 60)}\``;
+      return `too many arguments (${clip(sanitizeLine(value), 60)}), expected ${expected === '0' ? 'none' : expected}: ${help}`;
   }
 }
 

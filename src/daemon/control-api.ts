@@ -24,7 +24,7 @@ export async function serveControlApi(
   { httpApi, watcher, costs, stop }: ControlApiOptions,
 ): Promise<void> {
   const { context, home, service, meshFile, rollout, isAlone, log, resources } = peer;
-  const extend: ControlAppDeps['addExtraRoutes'] = (app) => {
+  const addExtraRoutes: ControlAppDeps['addExtraRoutes'] = (app) => {
     gitHubRoutes(context.env)(app);
     if (!isAlone) memberRoutes(service, meshFile, rollout)(app);
     if (rollout !== null) updateRoutes(service, rollout)(app);
@@ -34,7 +34,7 @@ export async function serveControlApi(
     ...stubControlDeps,
     log,
     readCosts: costs,
-    addExtraRoutes: extend,
+    addExtraRoutes,
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: watcher, persistPause: createPauseSaver(home, log) }),
   });

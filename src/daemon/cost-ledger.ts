@@ -112,8 +112,8 @@ function recoverMissedCosts({ gaps }: Ledger, tombstones: readonly Tombstone[], 
 }
 
 /**
- * Lowers the brotli quality. At the default, compressing a large ledger blocks the event loop for seconds, and the peer
- * would lose its leases.
+ * A lower brotli quality than the default. With the default, compressing a large ledger blocks the event loop for
+ * seconds, and the peer would lose its leases.
  */
 const fastBrotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
 

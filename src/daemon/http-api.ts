@@ -64,7 +64,10 @@ const externalInterfaces = (): NetworkInterfaces =>
 export const tokenLocation = ({ apiToken }: Home, env: ProcessContext['env']): string =>
   env.PEER_API_TOKEN ? 'PEER_API_TOKEN' : apiToken;
 
-/** Warns if the API listens on a non-loopback address. */
+/**
+ * Warns if the API listens on a non-loopback address. This is not an error: a container must listen on all its
+ * addresses, and its host decides who can reach them.
+ */
 export function warnIfApiExposed(url: string, log: Log): void {
   if (!isLoopback(new URL(url).hostname)) log('warn', 'http', { reason: noTlsWarning });
 }

@@ -22,7 +22,7 @@ const checkIntervalMs = 30_000;
  * Delay before the comment cache is invalidated after a peer connects or the watches change. The previous poller may
  * still be writing a comment until the delay ends.
  */
-const recheckDelayMs = 10_000;
+const cacheInvalidationDelayMs = 10_000;
 
 const jobName = 'updating comments on GitHub';
 
@@ -30,19 +30,19 @@ const jobName = 'updating comments on GitHub';
  * Keeps the progress comments on issues up to date, in the repositories that this PC polls. Returns a function that
  * stops reporting.
  *
- * `rateLimitFreeAt` returns the time at which the GitHub rate limit allows requests again.
+ * `nextRequestAt` returns the time at which the GitHub rate limit allows requests again.
  */
 export function startProgressReporter(
   { env }: ProcessContext,
   service: PeerService,
-  rateLimitFreeAt: () => WallMs,
+  nextRequestAt: () => WallMs,
 ): () => void {
   const github = new GitHub(gitHubSettings(env));
   const comments = new ProgressComments(
     github,
     supervisedClock(jobName),
     wallMs(service.startedAt.getTime()),
-    rateLimitFreeAt,
+    nextRequestAt,
   );
   const updateComments = (key: TaskKey | null): void => {
     const view = service.view();
@@ -59,17 +59,17 @@ export function startProgressReporter(
     const nameOf = (peer: string): string => names.get(peer) ?? 'another PC';
     for (const { watch } of polledWatches) spawn(jobName, () => comments.report(watch, tasks, nameOf));
   };
-  let recheckAt = Number.POSITIVE_INFINITY;
+  let invalidateCacheAt = Number.POSITIVE_INFINITY;
   const unsubscribe = service.subscribe((event) => {
-    if (event.type === 'watches' || event.type === 'peer-up') recheckAt = Date.now() + recheckDelayMs;
+    if (event.type === 'watches' || event.type === 'peer-up') invalidateCacheAt = Date.now() + cacheInvalidationDelayMs;
     if (event.type === 'watches') updateComments(null);
     if (event.type !== 'task') return;
     const { source, key, repository } = service.view().task(event.task)?.task.body ?? {};
     if (source?.type === 'issue' && repository?.type === 'github' && key !== undefined) updateComments(key);
   });
   const stopTimer = every(jobName, checkIntervalMs, () => {
-    if (Date.now() >= recheckAt && rateLimitFreeAt() <= Date.now()) {
-      recheckAt = Number.POSITIVE_INFINITY;
+    if (Date.now() >= invalidateCacheAt && nextRequestAt() <= Date.now()) {
+      invalidateCacheAt = Number.POSITIVE_INFINITY;
       comments.invalidateCache();
     }
     updateComments(null);

@@ -40,7 +40,10 @@ const compactionIntervalMs = 3_600_000;
 export interface PeerHost {
   /** True for `peer run`: the peer connects to no other PC, watches no repository and installs no signal handlers. */
   readonly isAlone: boolean;
-  /** Called once the peer is ready. The `crash` callback stops the peer and makes `runPeer` throw the given error. */
+  /**
+   * Called once the peer is ready. The `crash` callback makes `runPeer` throw the given error. Unless `isAlone` is set,
+   * the peer first hands over its work.
+   */
   readonly onReady: (crash: (error: unknown) => void) => void;
 }
 
@@ -61,13 +64,13 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   await using resources = new DisposeStack();
   resources.defer(logFailures(log));
   let watcher: RunningWatcher | null = null;
-  // Bind the ports first, so a port conflict fails the start before the peer joins the mesh.
+  // Bind the ports first, so a port conflict fails the start before other peers see this peer.
   const httpApi = await openHttp(options, home, context.env);
   resources.defer(() => httpApi?.close());
   const webhooks = await startWebhookListener(context, options, (delivery) => watcher?.handleWebhook(delivery));
   resources.defer(() => webhooks?.close());
 
-  const { peer, isNewMesh, stop, crash, stopped } = await joinMesh(startRequest, options, offer, resources);
+  const { peer, isNewMesh, stop, crash, stopped } = await launchPeer(startRequest, options, offer, resources);
   const { service, rollout } = peer;
   if (!host.isAlone) {
     watcher = await startGitHubJobs(peer);
@@ -123,7 +126,7 @@ async function openMesh({ context, home, flags, isAlone }: StartRequest, { mdns 
  * Starts the peer service and installs its shutdown handlers. The returned `stopped` promise resolves to true if the
  * peer should restart.
  */
-async function joinMesh(startRequest: StartRequest, options: StartOptions, offer: Offer, resources: DisposeStack) {
+async function launchPeer(startRequest: StartRequest, options: StartOptions, offer: Offer, resources: DisposeStack) {
   const { context, home, flags, isAlone, log } = startRequest;
   // Cache the GitHub login now: the peer needs it to bid for tasks, and `gh` is slow.
   await hasLogin(context.env);
@@ -159,8 +162,8 @@ async function joinMesh(startRequest: StartRequest, options: StartOptions, offer
 }
 
 /**
- * Saves the options for the next start. Call this only once no other peer can be running in the state folder, or it
- * would overwrite that peer's options.
+ * Saves the options for the next start. Do not call this while another peer may be running in the state folder: the
+ * call would overwrite that peer's options.
  */
 async function saveOptions(home: Home, { name, savedOptions }: StartFlags): Promise<void> {
   if (name !== undefined) await saveName(home, name);

@@ -19,8 +19,8 @@ interface ShutdownControls {
 }
 
 /**
- * Creates the functions that hand running work over to other peers and stop this peer. When the shutdown ends, they
- * resolve `stopped` with true if the peer should restart.
+ * Creates the functions that hand running work over to other peers and stop this peer. When the shutdown ends,
+ * `stopped` resolves to whether the peer should restart.
  */
 export function createShutdown(
   service: PeerService,

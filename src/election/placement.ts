@@ -19,22 +19,24 @@ export interface BidInput {
   readonly running: number;
   /** Whether this peer has already cloned the repository (a warm cache). */
   readonly warm: boolean;
-  /** The number of this peer's attempts that succeeded. */
-  readonly attemptsDone: number;
+  readonly attemptsSucceeded: number;
   /** The number of this peer's attempts that ended, successfully or not. */
   readonly attemptsEnded: number;
 }
 
 export interface Requirement {
   readonly specialties: readonly string[];
-  /** If true, a peer must have all the specialties to bid. If false, they only affect the score. */
+  /**
+   * Whether the specialties are mandatory. True if the user named them: a peer must then have all of them to bid. False
+   * if they were inferred: they then only affect the score.
+   */
   readonly explicit: boolean;
 }
 
 /**
- * Returns this peer's bid for a task, or its reason to decline. `obstacle` is a current reason why the peer cannot work
- * at all, or not in this repository. Permanent reasons, such as a missing specialty, are reported in preference to
- * `obstacle`.
+ * Returns this peer's bid for a task, or its reason to decline. `obstacle` is a condition that currently blocks this
+ * peer, either for all tasks or for this task's repository. A permanent reason, such as a missing specialty, takes
+ * precedence over `obstacle`.
  */
 export function computeBid(requirement: Requirement, bidder: BidInput, obstacle: Decline | null = null): BidAnswer {
   const { running, capacity } = bidder;
@@ -48,7 +50,7 @@ export function computeBid(requirement: Requirement, bidder: BidInput, obstacle:
     freeSlots: (capacity - running) / capacity,
     warm: bidder.warm ? 1 : 0,
     // Laplace smoothing: a peer without any attempts gets a success rate of 0.5.
-    success: (bidder.attemptsDone + 1) / (bidder.attemptsEnded + 2),
+    success: (bidder.attemptsSucceeded + 1) / (bidder.attemptsEnded + 2),
   };
   return { type: 'bid', score: scoreOf(scoreParts), parts: scoreParts };
 }
@@ -108,7 +110,10 @@ export interface Decliner {
   readonly decline: Decline;
 }
 
-/** Groups the declining peers by cause. The groups whose peers lack the fewest specialties come first. */
+/**
+ * Groups the declining peers by cause. The groups that come closest to meeting the task's required specialties are
+ * listed first.
+ */
 export function groupDeclines(decliners: readonly Decliner[]): DeclineGroup[] {
   const groups = [...Map.groupBy(decliners, ({ decline }) => causeKeyOf(decline.why)).entries()]
     .sort(

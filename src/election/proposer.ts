@@ -73,7 +73,7 @@ export type ProposerEvent =
   | { readonly type: 'committed'; readonly committed: CommittedWrite; readonly isNewLeader: boolean }
   /**
    * A majority has acknowledged the seal: the final write, which closes the register and names the next generation
-   * (M2). The proposer is idle again.
+   * (rule M2 in docs/protocol.md). The proposer is idle again.
    */
   | { readonly type: 'sealed'; readonly value: TaskState }
   /** The ballot lost to a competing ballot or lease. The proposer is idle again. */
@@ -253,16 +253,16 @@ export class Proposer {
     }
     if (!this.#isBeforeInFlightDeadline(now)) return noEvent;
 
-    const won = this.#phase === 'accepting';
+    const isNewLeader = this.#phase === 'accepting';
     this.#phase = 'leading';
     this.#leaseDeadline = this.#inFlightDeadline;
     this.#committed = { version: lastWrite.version, valueVersion: lastWrite.valueVersion, value: lastWrite.value };
-    return { type: 'committed', committed: this.#committed, isNewLeader: won };
+    return { type: 'committed', committed: this.#committed, isNewLeader };
   }
 
   /**
-   * Handles a rejected `accept`. If the elector only lacks the value, resends it with the same version and deadline.
-   * Any other rejection counts against the ballot, which is lost only once a majority is impossible.
+   * Handles a rejected `accept`. If the elector only lacks the value, resends the value with the same version and
+   * deadline. Any other rejection counts against the ballot. The ballot is lost once a majority is impossible.
    */
   onAcceptReject(from: PeerId, message: MessageOf<'accept-reject'>): ProposerEvent {
     if (message.promised !== null) this.observeBallotNumber(message.promised.number);

@@ -32,7 +32,10 @@ export interface PackRequest {
   readonly remoteCommits?: readonly CommitId[];
   /** The work commit. Equal to `base` if no file has changed yet. */
   readonly commit: CommitId;
-  /** The commit from `commitSession`, or null if there is no session. Create it before the work commit. */
+  /**
+   * The commit from `commitSession`, or null if there is no session. The caller must create this commit before the work
+   * commit.
+   */
   readonly sessionCommit: CommitId | null;
   /** The path of the bundle to write. */
   readonly file: string;
@@ -43,8 +46,8 @@ export interface PackRequest {
 export interface PackedCheckpoint {
   readonly hasSession: boolean;
   /**
-   * The size that the bundle would have had with the session. Null unless the size limit caused the session to be
-   * omitted.
+   * If the size limit forced the session to be omitted, the size that the bundle would have had with it. Otherwise
+   * null.
    */
   readonly sizeWithSessionBytes: number | null;
   /** A fingerprint that changes whenever the work's files or the session change. */

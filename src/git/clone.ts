@@ -8,12 +8,12 @@ import { lfsDisabledConfig } from './commit/checks/lfs.ts';
 import type { GitIdentity } from './commit/commit.ts';
 import { markUnmodified } from './commit/staging/unmodified.ts';
 import { WorkspaceError } from './errors.ts';
-import { type GitRemote, git, quietFetchArgs, redact } from './git.ts';
+import { type GitRemote, git, quietFetchArgs, redactUrlCredentials } from './git.ts';
 import type { Base } from './mirror.ts';
 
 /**
- * Returns the options for running git in a clone. Never use them once an agent has touched the clone: it could have
- * added hooks or config that run code.
+ * Returns the options for running git in a clone. Never use them once an agent has touched the clone: the agent could
+ * have added hooks or config that run code.
  */
 export const cloneGitOptions = (clone: string, signal: AbortSignal) => ({
   cwd: clone,
@@ -96,7 +96,7 @@ export async function checkOutBase(
   const gitOptions = cloneGitOptions(clone, signal);
   await awaitAll([
     // Restore the real URL: `git clone` set it to the mirror's path.
-    git(['config', 'remote.origin.url', redact(remote.url)], gitOptions),
+    git(['config', 'remote.origin.url', redactUrlCredentials(remote.url)], gitOptions),
     // `checkout.workers=0` checks out in parallel on all cores, if there are more than 100 files.
     git(
       ['-c', 'checkout.workers=0', 'checkout', '--quiet', '--no-track', '-B', resultBranchOf(task), base.commit],

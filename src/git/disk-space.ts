@@ -111,10 +111,10 @@ export class DiskSpaceMonitor {
 }
 
 /**
- * Whether an attempt whose folder has this size is to blame for a full disk. An attempt starts only with 1 GiB free, so
- * a smaller folder cannot have filled the disk alone.
+ * Whether an attempt is to blame for a full disk, given the size of its folder. At least 1 GiB was free when the
+ * attempt started, so a smaller folder cannot have filled the disk alone.
  */
-export const hasFilledDisk = (bytes: number): boolean => bytes > minFreeBytesToStart;
+export const hasFilledDisk = (folderBytes: number): boolean => folderBytes > minFreeBytesToStart;
 
 /** Returns the size of a bare repository's packfiles in bytes. The other files are negligible. */
 export async function readPackfileBytes(gitDir: string): Promise<number> {

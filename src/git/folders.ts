@@ -13,7 +13,7 @@ export const attemptPaths = (root: string) => ({
   sessionDir: join(root, 'session'),
   /** The bare repository from which the finished commit is pushed. */
   publishDir: join(root, 'publish.git'),
-  /** Path prefix of the packfiles that hold files as they were before the tests changed them. */
+  /** Path prefix of the packfiles with the original versions of files that tests changed. */
   originalsPackPrefix: join(root, 'before'),
   /** The bare repository into which an earlier attempt's saved work is unpacked. */
   savedWorkDir: join(root, 'saved.git'),
@@ -62,8 +62,8 @@ export async function removeFolder(path: string): Promise<void> {
 }
 
 /**
- * Moves a folder into `trashDir` and returns, while a child process deletes it. Deleting installed dependencies takes
- * seconds, and `fs.rm` would occupy the thread pool that the store needs.
+ * Moves a folder into `trashDir` and starts a child process that deletes it. Deleting installed dependencies takes
+ * seconds, and `fs.rm` would occupy the thread pool that the peer's database needs.
  */
 export async function removeFolderInBackground(path: string, trashDir: string): Promise<void> {
   const trashedPath = join(trashDir, randomUUID());
@@ -74,7 +74,7 @@ export async function removeFolderInBackground(path: string, trashDir: string): 
     // The trash is on another file system, or the disk is full.
     return removeFolder(path);
   }
-  // One process does all of it, so that it finishes even if the peer exits first.
+  // Use a single shell script, so that the deletion finishes even if the peer exits first.
   const script = 'rm -rf -- "$1" || { chmod -R u+rwX "$1"; rm -rf -- "$1"; }';
   spawn('deleting the folder of an attempt', () => run('nice', ['sh', '-c', script, 'sh', trashedPath]));
 }

@@ -97,8 +97,8 @@ async function findUnsupportedVersion(): Promise<string | null> {
 /**
  * Runs git without hooks or prompts, and returns stdout without trailing newlines.
  *
- * A local command sees only our config, because an agent may have written the repository's config. A remote command
- * also loads the user's config, for proxies, certificates, `insteadOf` and SSH.
+ * By default, a local command ignores the user's config. A remote command loads it, for proxies, certificates,
+ * `insteadOf` and SSH. `baseSettings` always override the repository's config, which an agent may have written.
  *
  * @throws GitError.
  */
@@ -137,9 +137,9 @@ export async function git(args: readonly string[], options: GitOptions = {}): Pr
         : result.errno === 'ENOENT'
           ? 'no-git'
           : await classifyFailure(options, trace);
-    const stderr = redact(result.stderr);
-    const message = `git ${subcommandOf(args)}: ${extractErrorLine(stderr) ?? redact(result.reason)}`;
-    throw new GitError(code, message, stderr, result.exitCode, redact(result.stdout));
+    const stderr = redactUrlCredentials(result.stderr);
+    const message = `git ${subcommandOf(args)}: ${extractErrorLine(stderr) ?? redactUrlCredentials(result.reason)}`;
+    throw new GitError(code, message, stderr, result.exitCode, redactUrlCredentials(result.stdout));
   } finally {
     trace?.remove();
   }
@@ -155,8 +155,8 @@ async function classifyFailure({ remote }: GitOptions, trace: GitTrace | null): 
 /**
  * Adds an `--upload-pack` or `--receive-pack` wrapper if the remote is a local folder that another user owns.
  *
- * git tells users to add the work tree to `safe.directory`, but these two commands require its `.git` folder in that
- * list. The wrapper skips their ownership check if git already trusts the work tree.
+ * Users add the work tree to `safe.directory`, as git advises. But upload-pack and receive-pack look for the `.git`
+ * folder in that list. The wrapper skips their ownership check if git already trusts the work tree.
  */
 async function withSafeDirectoryWrapper(args: readonly string[], { remote }: GitOptions): Promise<readonly string[]> {
   if (remote === undefined || !isAbsolute(remote.url)) return args;
@@ -276,8 +276,8 @@ const sshVariables = (): Record<string, string> => ({
 });
 
 /**
- * Returns the git settings that send the Authorization header. They limit the header to the remote's origin and disable
- * redirects, so that the token never reaches another host.
+ * Returns the git settings that send the Authorization header. The settings limit the header to the remote's origin and
+ * disable redirects, so that the token never reaches another host.
  */
 function authSettings(remote: GitRemote | undefined): readonly (readonly [string, string])[] {
   if (remote === undefined || remote.authorization === null) return [];
@@ -314,4 +314,4 @@ function findSshError(lines: readonly string[], fatalIndex: number): string | un
  * Removes credentials from URLs: `https://user:secret@host/` → `https://host/`. Users may pass such URLs on the command
  * line.
  */
-export const redact = (text: string): string => text.replaceAll(/(:\/\/)[^/@\s]+@/g, '$1');
+export const redactUrlCredentials = (text: string): string => text.replaceAll(/(:\/\/)[^/@\s]+@/g, '$1');

@@ -90,7 +90,7 @@ export class Mirrors {
   }
 
   /**
-   * Fetches the remote and returns a handle to its mirror. Unlike `refresh`, looks up no base branch.
+   * Fetches the remote and returns a handle to its mirror. Unlike `refresh`, this method needs no base branch.
    *
    * @throws GitError and WorkspaceError.
    */
@@ -112,8 +112,8 @@ export class Mirrors {
   }
 
   /**
-   * Removes mirrors that have been unused for 90 days. Old clones that share a mirror's objects are deleted much
-   * earlier.
+   * Removes mirrors that have been unused for 90 days. No clone needs their objects by then, because clones are deleted
+   * much earlier.
    */
   async prune(): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
@@ -164,7 +164,7 @@ export class Mirrors {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     await requireFreeSpace(this.#folder, 0, this.#readFreeBytes);
     try {
-      if (!existsSync(dir) || !(await this.#update(dir, remote, signal)))
+      if (!existsSync(dir) || !(await this.#tryUpdate(dir, remote, signal)))
         await this.#create(dir, remote, knownBase, signal);
     } catch (error) {
       await this.requireWritableDisk();
@@ -177,7 +177,7 @@ export class Mirrors {
    * Fetches into an existing mirror. Returns false if the mirror seems corrupt, for example after a power failure. The
    * caller then recreates the mirror.
    */
-  async #update(dir: string, remote: GitRemote, signal: AbortSignal): Promise<boolean> {
+  async #tryUpdate(dir: string, remote: GitRemote, signal: AbortSignal): Promise<boolean> {
     await utimes(dir, new Date(), new Date());
     await this.#removeStaleFiles(dir);
     if (!this.#isInUse(dir)) await repackIfNeeded(dir, signal);
@@ -211,8 +211,8 @@ export class Mirrors {
     };
     const isGenericGitFailure = (error: unknown): error is GitError =>
       error instanceof GitError && error.code === 'failed';
-    // A known default branch means that the remote is on GitHub, so try SHA-1 first. This avoids a `git ls-remote`
-    // call.
+    // `defaultBranch` is set only for a remote on GitHub, which most likely uses SHA-1. Trying SHA-1 first avoids a
+    // `git ls-remote` call.
     const assumesSha1 = knownBase === null && remote.defaultBranch !== undefined;
     await initAndFetch(assumesSha1 ? null : (knownBase?.commit ?? (await findAnyRemoteCommit(remote, signal))))
       .catch(async (error: unknown) => {
@@ -262,8 +262,8 @@ const noDefaultBranchError = (): WorkspaceError =>
   new WorkspaceError('no-default-branch', 'the repository has no default branch: name one with --base');
 
 /**
- * Converts a failed first fetch into a specific error. A new mirror cannot be corrupt, so either the connection failed
- * or the local source repository is corrupt.
+ * Converts a failed first fetch into a specific error. A new mirror cannot be corrupt, so the cause is the connection
+ * or, if the remote is a local folder, a corrupt remote.
  */
 function toInitialFetchError({ message, stderr, exitCode }: GitError, { url }: GitRemote): Error {
   if (!isAbsolute(url)) return new GitError('network', message, stderr, exitCode);

@@ -32,14 +32,14 @@ export async function prepareWorkTree(request: PrepareWorkTreeRequest): Promise<
   const { clone, savedWorkDir, mirror, task, savedWork, hasBranchMoved, signal } = request;
   if (savedWork === null || savedWork.commit === savedWork.base) {
     const base = findCommitToMerge(request);
-    if (base === null || (await hasMerged(clone, base, signal))) return null;
+    if (base === null || (await isBaseMerged(clone, base, signal))) return null;
     await runAllowingConflicts(clone, ['merge', '--quiet', '--no-commit', '--no-ff', base], signal);
     return base;
   }
   if (hasBranchMoved) await cherryPickSavedWork(clone, savedWorkDir, savedWork, signal);
   else await checkOutSavedWork(clone, savedWorkDir, task, savedWork.commit, signal);
-  // The task needs no merge and the branch has not moved. Any merge in the saved work is the agent's own, and its
-  // commits already record it.
+  // There is no merge to report: the task needs none, and the branch has not moved. If the agent merged something on
+  // its own, its commits already record that merge.
   if (!hasBranchMoved && findCommitToMerge(request) === null) return null;
   const historyRequest = { ...savedWork, start: savedWork.commit, merged: null, mirrorDir: mirror.dir, signal };
   return (await readHistory(historyRequest, savedWork.commit, cloneGitOptions(clone, signal))).parents[1] ?? null;
@@ -51,7 +51,7 @@ function findCommitToMerge({ task: { body }, mirror }: PrepareWorkTreeRequest): 
 }
 
 /** Whether the branch already contains the base. Someone may have resolved the conflict in the meantime. */
-async function hasMerged(clone: string, base: CommitId, signal: AbortSignal): Promise<boolean> {
+async function isBaseMerged(clone: string, base: CommitId, signal: AbortSignal): Promise<boolean> {
   return (await git(['rev-list', '-1', base, '^HEAD'], cloneGitOptions(clone, signal))).stdout === '';
 }
 
@@ -75,8 +75,8 @@ const maxCommits = 250;
 
 /**
  * Returns the newest commit on a pull request's branch whose `Mesh-Event` trailer is `eventId`, or null. The trailer
- * identifies what the commit responds to, such as a review. The commit need not be the tip, because someone may have
- * pushed since.
+ * identifies the event that caused the commit, such as a review. The commit need not be the tip, because someone may
+ * have pushed since.
  */
 export async function findCommitForEvent(
   gitDir: string,

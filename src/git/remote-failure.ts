@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { shellQuote } from '../base/console-text.ts';
 
+/** The reason why a git command that contacts a remote failed. */
 export type RemoteFailure =
   /** The server rejected the credentials, or requires credentials. */
   | 'auth'

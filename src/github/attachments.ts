@@ -41,6 +41,7 @@ export async function downloadImage(
 
 /**
  * Downloads an attached file, such as a log. Returns null on failure.
+ *
  * The token is sent only for a private repository. In a public repository, an outsider could link to a private file and
  * have this PC download it.
  */

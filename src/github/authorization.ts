@@ -5,7 +5,10 @@ import type { Account } from './watch/events.ts';
 export const hasWriteAccess = (permission: Permission | null): boolean =>
   permission === 'admin' || permission === 'write';
 
-/** Returns why `actor` may not start or stop work, or null if it may. `permission` is null for bots. */
+/**
+ * Returns the reason why `actor` is not allowed to start or stop work, or null if allowed. `permission` is null for
+ * bots.
+ */
 export function findRefusalReason(actor: Account | null, permission: Permission | null, watch: Watch): string | null {
   if (actor === null) return 'GitHub does not say who did it';
   const repository = `${watch.owner}/${watch.name}`;

@@ -34,7 +34,7 @@ export interface IssueTextSource {
   readonly body: string;
   /** Oldest first. */
   readonly comments: readonly string[];
-  /** Truncated before the body and the comments if space is short. */
+  /** The texts of related issues. If space is short, these are truncated first. */
   readonly linkedIssueTexts?: readonly string[];
   /** The number of older comments that are missing from `comments`. */
   readonly unreadCommentCount: number;

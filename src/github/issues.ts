@@ -39,7 +39,7 @@ export interface IssueReadOptions {
    * The label or comment that started the work. Later comments are ignored. If null, the issue is read as it is now.
    */
   readonly trigger?: Trigger | null;
-  /** Also include comments by users without write access. */
+  /** Whether to include comments by users without write access. */
   readonly allComments?: boolean;
 }
 
@@ -190,7 +190,7 @@ async function selectComments(
   readonly notes: readonly string[];
   readonly strangers: number;
 }> {
-  // The mesh's own comments are not part of the issue.
+  // Drop the mesh's own comments: they are not part of the request.
   const userComments = comments.filter(({ body }) => !isMeshComment(body));
   const commentsBeforeTrigger = userComments.filter((comment) => trigger === null || isBeforeTrigger(comment, trigger));
   const selectedComments: Comment[] = [];

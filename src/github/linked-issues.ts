@@ -31,8 +31,10 @@ interface IssueLocation {
 
 /**
  * Fetches the context that a user would look up for an issue: its parent, the issues that it mentions, and the titles
- * of its sub-issues. These may be in other repositories. An unreadable issue is replaced by a note with the reason.
- * Text by users without write access is omitted, because nobody vetted it before the work was requested.
+ * of its sub-issues. These issues may be in other repositories.
+ *
+ * An unreadable issue in another repository is replaced by a note with the reason. Text by users without write access
+ * is omitted, because nobody vetted it before the work was requested.
  */
 export async function fetchLinkedIssueTexts(
   issue: Issue,
@@ -99,17 +101,19 @@ async function fetchSubIssueList(number: number, { octokit, repository }: Linked
   );
   const subIssues = parseResponse(z.array(subIssueSchema), response?.data ?? []).map((subIssue) => ({
     ...subIssue,
-    home: parseIssueApiUrl(subIssue.url)?.issueRepository ?? repository,
+    issueRepository: parseIssueApiUrl(subIssue.url)?.issueRepository ?? repository,
   }));
-  const repositories = [...new Map(subIssues.map(({ home }) => [slugOf(home), home])).values()];
-  const privateSlugs = new Set<string>();
-  for (const home of repositories)
-    if (!(await canQuoteAcross(octokit, home, repository))) privateSlugs.add(slugOf(home));
+  const repositories = [
+    ...new Map(subIssues.map(({ issueRepository }) => [slugOf(issueRepository), issueRepository])).values(),
+  ];
+  const unquotableSlugs = new Set<string>();
+  for (const issueRepository of repositories)
+    if (!(await canQuoteAcross(octokit, issueRepository, repository))) unquotableSlugs.add(slugOf(issueRepository));
   const lines = subIssues
-    .filter(({ home }) => !privateSlugs.has(slugOf(home)))
+    .filter(({ issueRepository }) => !unquotableSlugs.has(slugOf(issueRepository)))
     .map(
       (subIssue) =>
-        `- ${isSameRepository(subIssue.home, repository) ? '' : slugOf(subIssue.home)}#${subIssue.number} (${subIssue.state}): ${visibleTitle(subIssue.title, 200)}`,
+        `- ${isSameRepository(subIssue.issueRepository, repository) ? '' : slugOf(subIssue.issueRepository)}#${subIssue.number} (${subIssue.state}): ${visibleTitle(subIssue.title, 200)}`,
     );
   return lines.length === 0 ? null : ['--- Sub-issues ---', ...lines].join('\n');
 }

@@ -10,9 +10,11 @@ import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } f
 const commonPrefixes = ['fix/', 'feature/', 'feat/', 'bugfix/', 'chore/', 'task/', 'issue/', 'users/peer/'];
 
 /**
- * Returns an alternative branch name for an issue if a repository rule forbids the default name, or null to use the
- * default.
- * @throws ForgeError if no candidate name is allowed, so that no agent does work that cannot be pushed.
+ * Returns an alternative branch name for an issue if a repository rule forbids the default name. Returns null to use
+ * the default name.
+ *
+ * @throws ForgeError if no candidate name is allowed. Failing early saves an agent from doing work that cannot be
+ * pushed.
  */
 export async function findAlternativeBranch(
   octokit: Octokit,
@@ -33,8 +35,8 @@ export async function findAlternativeBranch(
     // Different rules may apply to the candidate name.
     if (canCreateBranch(await fetchBranchRules(octokit, repository, name), name)) return name;
   }
-  // If the default name satisfies all patterns, only a rule against creating branches forbids it. Use the name anyway:
-  // the token may be able to bypass that rule, and the API response does not say whether it can.
+  // The default name may satisfy all patterns and still be forbidden by a rule against creating branches. Use the name
+  // anyway in that case: the token may be able to bypass the rule, which the API response does not reveal.
   if (patterns.every((pattern) => satisfiesPattern(pattern, defaultName))) return null;
   const message = `a rule of ${repository.owner}/${repository.name} forbids the branch ${defaultName}`;
   throw new ForgeError('invalid', message, 'allow branches that begin with `peer/`', null);
@@ -59,7 +61,11 @@ const fileRuleDescriptions: Readonly<Record<string, (value: unknown) => string>>
 
 const bypassSchema = z.object({ current_user_can_bypass: z.string().optional() });
 
-/** Fetches the rules for pushing to `branch` and for merging it into `base`. @throws ForgeError */
+/**
+ * Fetches the rules for pushing to `branch` and for merging it into `base`.
+ *
+ * @throws ForgeError
+ */
 export async function fetchCommitRules(
   octokit: Octokit,
   repository: RepositoryName,
@@ -81,9 +87,9 @@ export async function fetchCommitRules(
     if (parseResponse(bypassSchema, ruleset?.data ?? {}).current_user_can_bypass === 'never') enforcedRules.push(rule);
   }
   const needsSignature = ({ type }: BranchRule): boolean => type === 'required_signatures';
-  const messages = parseRuleParameters(allRules, 'commit_message_pattern', patternSchema);
+  const messagePatterns = parseRuleParameters(allRules, 'commit_message_pattern', patternSchema);
   return {
-    messagePatterns: [...new Map(messages.map((pattern) => [JSON.stringify(pattern), pattern])).values()],
+    messagePatterns: [...new Map(messagePatterns.map((pattern) => [JSON.stringify(pattern), pattern])).values()],
     emailPatterns: ['commit_author_email_pattern', 'committer_email_pattern'].flatMap((type) =>
       parseRuleParameters(enforcedRules, type, patternSchema),
     ),

@@ -40,8 +40,7 @@ export type Log = (
 export interface DriverDeps {
   readonly core: Core;
   /**
-   * The mesh's name and original key, which are sent to PCs that join. Without `firstKey`, no PC can join through this
-   * peer.
+   * The mesh's name and original key. Both are sent to PCs that join, so joining through this peer requires `firstKey`.
    */
   readonly mesh: { readonly name: string; readonly firstKey?: Uint8Array };
   readonly saveMesh: ((mesh: MeshState) => void) | undefined;
@@ -89,7 +88,10 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
   readonly #listeners = new Set<(event: PeerEvent) => void>();
   #lastCommandId = 0;
   #stopPromise: Promise<void> | null = null;
-  /** Whether the last received member list came without the mesh key, which means that its sender rejects this peer. */
+  /**
+   * True if the last member list arrived without the mesh key. A sender omits the key if it does not consider this peer
+   * a member.
+   */
   #isRejectedByMesh = false;
 
   constructor(deps: DriverDeps) {
@@ -109,22 +111,21 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
     this.#filter = new NetworkFilter({
       verify: deps.verify,
       wallMs: () => readClocks().wallMs,
-      getMembershipStatus: (peer) => deps.core.standing(peer),
+      getMembershipStatus: (peer) => deps.core.membershipStatusOf(peer),
       onIncompatible: (peer, { name, polls }) =>
         this.#mailbox.put({ type: 'incompatible-peer', peer, name, polls }, peer),
       onInvalidData: (peer) => this.#rateLimiter.onInvalidMessage(peer),
       findKnownTask: (id) => this.view().task(id)?.task ?? null,
-      /** Reads a chunk of an attempt's log from the peer that ran the attempt. */
       log: deps.log,
     });
     this.#duplicateDetector = new DuplicateDetector(this.startedAt.getTime(), this.#filter);
-    this.#logQueries = new LogQueries(deps.agents, (to, message) => this.#sendNow(to, message));
+    this.#logQueries = new LogQueries(deps.agents, (to, message) => this.#sendMessage(to, message));
   }
 
   async start(): Promise<void> {
     const { core, network } = this.#deps;
     await network.start(this.#createNetworkHandler(), {
-      getMembershipStatus: (peer) => core.standing(peer),
+      getMembershipStatus: (peer) => core.membershipStatusOf(peer),
       onJoinRequest: (joinRequest) => this.#onJoinRequest(joinRequest),
       buildJoinRequest: (recipient) => encodeJoinRequest({ name: this.name, ...this.view().membersFor(recipient) }),
       onJoinAnswer: (from, answer) => this.#onJoinAnswer(from, answer),
@@ -153,7 +154,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
   }
 
   /** Returns the peers whose connections this peer has refused, each with the reason. */
-  listRejections(): readonly RefusedPeer[] {
+  refusedPeers(): readonly RefusedPeer[] {
     return this.#filter.refusedPeers();
   }
 
@@ -191,6 +192,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Reads a chunk of an attempt's log from the peer that ran the attempt. */
   async readLog(query: LogRequest): Promise<LogChunk | LogUnavailable> {
     const coreView = this.view();
     const taskView = coreView.task(query.task);
@@ -252,7 +254,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
         this.#deps.network.addPeer(peer, [...new Set([...hello.advert.addresses, ...addresses])]);
         this.#mailbox.put({ type: 'peer-up', peer, hello }, peer);
       },
-      // Keep the peer's cached hello: it may already belong to a new connection to that peer.
+      // Keep the peer's cached hello message: a new connection to that peer may already have replaced it.
       onDown: (peer, hasEnded) => this.#mailbox.put({ type: 'peer-down', peer, hasEnded }, peer),
       onPut: (from, name, chunks) => this.#fileHandlerFor(name).onPut(from, name, chunks),
       onGet: (from, name) => this.#fileHandlerFor(name).onGet(from, name),
@@ -350,7 +352,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
     const { agents, network } = this.#deps;
     switch (effect.type) {
       case 'send':
-        return this.#sendNow(effect.to, effect.message, this.#outbox);
+        return this.#sendMessage(effect.to, effect.message, this.#outbox);
       case 'broadcast':
         return network.broadcast(topicOf(effect.gossip.type), encodeGossip(effect.gossip));
       case 'set-timer':
@@ -388,7 +390,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
    * Sends a message immediately, or adds it to `outbox` if one is given. A message that this peer sends to itself is
    * queued as an input instead.
    */
-  #sendNow(to: PeerId, message: Message, outbox?: Outbox): void {
+  #sendMessage(to: PeerId, message: Message, outbox?: Outbox): void {
     if (to === this.self) return this.#mailbox.put(() => this.#toInput(to, message));
     const targetOutbox = outbox ?? new Outbox();
     targetOutbox.add(to, message);

@@ -1,6 +1,6 @@
 /**
- * Maximum number of round-robin passes in a batch when only greedy sources have items. A short batch lets new items
- * from other sources in sooner.
+ * Maximum number of round-robin passes in a batch if only greedy sources have items. A source is greedy if it sends far
+ * more than usual. A short batch lets new items from other sources in sooner.
  */
 const maxGreedyRounds = 8;
 
@@ -9,7 +9,7 @@ export class FairQueue<Source, Item> {
   readonly #lanes = new Map<Source, Item[]>();
   readonly #isGreedy: (source: Source) => boolean;
 
-  /** `isGreedy` tells whether a source sends far more than usual. Greedy sources must not delay the others. */
+  /** `isGreedy` identifies the sources that must not delay other sources. */
   constructor(isGreedy: (source: Source) => boolean) {
     this.#isGreedy = isGreedy;
   }

@@ -1,5 +1,6 @@
-import { clipText, sanitizeLine } from '../base/console-text.ts';
+import { sanitizeLine } from '../base/console-text.ts';
 import { usageError } from '../base/exit.ts';
+import { clip } from '../base/lines.ts';
 import { wslNatWarning } from '../base/systems/wsl.ts';
 import { toMultiaddr } from './home/address.ts';
 import { HomeError } from './home/errors.ts';
@@ -33,7 +34,7 @@ function parseDialableAddress(text: string): string {
   const address = toMultiaddr(text).replace(/\/p2p\/\w+$/, '');
   if (isDialable(address)) return address;
   throw usageError(
-    `--address '${clipText(sanitizeLine(text), 60)}' is not valid: expected an address such as 192.168.1.10:4001`,
+    `--address '${clip(sanitizeLine(text), 60)}' is not valid: expected an address such as 192.168.1.10:4001`,
   );
 }
 
@@ -62,8 +63,8 @@ async function diagnoseJoinFailure(addresses: readonly string[], cause: unknown)
     const message = `the join code has expired, or was already used: ${advice}`;
     return new HomeError('bad-join-code', 'the join code', message, { cause });
   }
-  // WSL uses addresses in 172.16.0.0/12. Only the inviter's address can suggest that it runs in WSL: this PC may run
-  // any OS.
+  // WSL uses addresses in 172.16.0.0/12, so such an address suggests that the inviter runs in WSL. This PC's own OS
+  // says nothing about the inviter's.
   const mayBeWsl = addresses.some((address) => /^\/ip4\/172\.(?:1[6-9]|2\d|3[01])\./.test(address));
   const hint = mayBeWsl ? `. If it runs in WSL: ${wslNatWarning}` : '';
   const addressList = addresses.join(', ');

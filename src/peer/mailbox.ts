@@ -30,7 +30,10 @@ const isOutgoingMessage = ({ type }: Effect): boolean => type === 'send' || type
 
 /** Maximum number of inputs per batch: large enough to amortize an fsync, small enough for low latency. */
 const maxBatchSize = 256;
-/** Lazy records normally wait for the next fsync. Once this many are pending, they trigger their own fsync. */
+/**
+ * A lazy record needs no fsync of its own and normally waits for the next one. This many pending records force an
+ * fsync.
+ */
 const maxLazyRecords = 256;
 
 /**

@@ -24,8 +24,8 @@ export interface NetworkFilterDeps {
    */
   readonly findKnownTask: (id: TaskId) => Task | null;
   /**
-   * Called when a peer shares no protocol version with this peer, and this peer must leave the polling of watched
-   * repositories to it.
+   * Called when this peer must leave the polling of watched repositories to a peer with an incompatible protocol
+   * version.
    */
   readonly onIncompatible: (peer: PeerId, other: IncompatiblePeer) => void;
   /** Called when a member sends invalid data. */
@@ -170,8 +170,8 @@ export class NetworkFilter {
 }
 
 /**
- * Whether this peer must leave the polling of watched repositories to the incompatible peer. The peer with the older
- * protocol yields. If the other peer cannot yield (`givesWay` is false), this peer does.
+ * Whether this peer must leave the polling of watched repositories to the incompatible peer. Normally the peer with the
+ * older protocol yields. An old release that never yields has `givesWay` false, and this peer then yields instead.
  */
 const shouldYieldTo = ({ role, highest, givesWay }: IncompatiblePeer): boolean =>
   role === 'peer' && (highest > supportedProtocols.highest || !givesWay);

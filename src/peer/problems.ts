@@ -13,7 +13,10 @@ const maxClockSkewMs = 5 * 60_000;
 const maxReasonLength = 200;
 
 export type ClockProblem =
-  /** The clock of the named PC is `aheadMs` ahead of the majority of the mesh. `isHere` is true for the local PC. */
+  /**
+   * The named PC's clock is ahead of the majority of the mesh by `aheadMs`, or behind if that is negative. `isHere` is
+   * true for the local PC.
+   */
   | { readonly type: 'clock-off'; readonly name: string; readonly isHere: boolean; readonly aheadMs: number }
   /**
    * The clocks of the named PCs are up to `byMs` apart. No majority agrees, so the wrong clock cannot be identified.

@@ -19,8 +19,8 @@ export interface RestoredState {
  * A peer that has lost a stored vote could vote twice, which breaks rules A1, A2 and A4 of docs/protocol.md. The
  * `shouldKeepIdentity` callback receives the data loss, if any, and decides whether the peer keeps its identity.
  *
- * The callback must delete the old identity before it returns false. This function then repairs the store, so a later
- * start could no longer detect the loss.
+ * The callback must delete the old identity before it returns false. The reason: this function repairs the store next,
+ * and after a crash the next start would no longer detect the loss.
  * @throws StoreError, after closing the store.
  */
 export async function restoreState(
@@ -37,7 +37,7 @@ export async function restoreState(
     );
     const registers = keepsIdentity ? contents.stored.registers : [];
     const oldIdentityVoteKeys = keepsIdentity ? [] : contents.stored.registers.map(registerKey);
-    const incarnation = await store.begin([...unreadable.map(({ key }) => key), ...oldIdentityVoteKeys]);
+    const incarnation = await store.recordStart([...unreadable.map(({ key }) => key), ...oldIdentityVoteKeys]);
     return { incarnation, stored: { ...contents.stored, registers }, tasks, unreadableRecords: unreadable };
   } catch (error) {
     await store.close();

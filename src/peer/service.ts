@@ -30,9 +30,9 @@ export interface PeerService {
   /** Returns a read-only view of the peer's current state. */
   view(): View;
   /**
-   * Returns the peers that this peer has recently rejected, each with the reason, such as a different protocol version.
+   * Returns the peers that this peer has recently refused, each with the reason, such as a different protocol version.
    */
-  listRejections(): readonly RefusedPeer[];
+  refusedPeers(): readonly RefusedPeer[];
   /** Returns the problems that the user must fix before the PCs can work together. */
   problems(): readonly Problem[];
   /**

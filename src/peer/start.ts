@@ -78,7 +78,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     network,
     store,
     restoredState,
-    createAgentRunner: startAgents,
+    createAgentRunner,
     checkpointFolder,
     programs,
     ...remainingOptions
@@ -87,7 +87,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
   const { stored, tasks, incarnation } = restoredState;
   const { peer: self, sign, verify } = identity;
   try {
-    const getRetentionStatus = (id: TaskId): RetentionStatus => core.view(readClocks()).fate(id);
+    const getRetentionStatus = (id: TaskId): RetentionStatus => core.view(readClocks()).retentionStatus(id);
     const shouldKeepCheckpoints = (id: TaskId): boolean => core.view(readClocks()).needsCheckpoints(id);
     const logDebug = (event: string, fields: Readonly<Record<string, unknown>>): void => log('debug', event, fields);
     const timing = { ...defaultTiming, ...options.timing };
@@ -117,7 +117,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       recordSpend: (usd) => driver.sendCommand({ type: 'spend', usd }),
       performReview: (...args) => agents.review?.(...args) ?? null,
     });
-    const agents = startAgents(checkpointTransfers, getRetentionStatus, reviews.requestReview);
+    const agents = createAgentRunner(checkpointTransfers, getRetentionStatus, reviews.requestReview);
     const config: CoreConfig = {
       budgets: { dailyUsd: null, meshDailyUsd: null },
       ...coreOptions,
@@ -131,12 +131,12 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       timing,
       addresses: () => network.addresses(),
       random: Math.random,
-      aptitude: (repository) => agents.aptitude(repository),
+      fitness: (repository) => agents.fitness(repository),
     };
     const core = new Core(config, stored, tasks, readClocks());
     await checkpointFolder.sweep((task) => shouldKeepCheckpoints(task as TaskId));
     for (const { peer, addresses } of stored.peers)
-      if (core.standing(peer) === 'member') network.addPeer(peer, addresses);
+      if (core.membershipStatusOf(peer) === 'member') network.addPeer(peer, addresses);
     const deps = {
       core,
       mesh,

@@ -111,8 +111,8 @@ export class Checkout {
   }
 
   /**
-   * Copies the user's local files, such as `.env`, into the clone, and installs the dependencies. If `isTrusted` is
-   * true, the installation may be cached for later tasks.
+   * Copies the user's local files from the `lend` setting, such as `.env`, into the clone. Then installs the
+   * dependencies. If `isTrusted` is true, the installation may be cached for later tasks.
    */
   async setUp(
     isTrusted: boolean,
@@ -133,8 +133,8 @@ export class Checkout {
   }
 
   /**
-   * Returns null if the warm cache cannot be used. Installed dependencies embed the clone's path, so the cache works
-   * only in a sandbox that mounts every clone at the same path.
+   * Builds the context for the cache of installed dependencies, or returns null if that cache cannot be used. Installed
+   * dependencies embed the clone's path, so the cache works only in a sandbox that mounts every clone at the same path.
    */
   async #createCacheContext(canSave: boolean): Promise<WarmCacheContext | null> {
     const { warmCache: cache, repository, paths, sandbox } = this.#options;
@@ -144,7 +144,13 @@ export class Checkout {
       ['node', 'python3', 'ruby'].map((name) => fingerprintInterpreter(name, searchPath)),
     );
     const fingerprint = JSON.stringify([interpreters, this.#lentFiles]);
-    return { cache, repository, folders: { home: sandboxHomeOf(paths), clone: paths.clone }, fingerprint, canSave };
+    return {
+      cache,
+      repository,
+      attemptFolders: { home: sandboxHomeOf(paths), clone: paths.clone },
+      fingerprint,
+      canSave,
+    };
   }
 
   /**

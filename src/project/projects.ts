@@ -80,15 +80,15 @@ export function findAffectedProjects(projects: readonly Project[], changedPaths:
     const enclosingProjects = projectsWithTests.filter(({ tree }) => isInFolder(path, tree.folder));
     const projectsBySource = projectsWithTests.filter((project) => matchesPath(project, path, 'sources'));
     const projectsByInstallInput = projectsWithTests.filter((project) => matchesPath(project, path, 'inputs'));
-    const [makeProjects, nonMakeProjects] = partitionByMake(
+    const [makeProjects, nonMakeProjects] = partitionMakefileProjects(
       enclosingProjects.length > 0 ? enclosingProjects : projectsWithTests,
     );
     const isSource = ecosystems.some(({ sources }) => sources.test(path));
     const matchedProjects = [...projectsBySource, ...projectsByInstallInput];
-    const needsMake = projectsBySource.length === 0 && (isSource || nonMakeProjects.length === 0);
+    const needsMakefileTests = projectsBySource.length === 0 && (isSource || nonMakeProjects.length === 0);
     for (const project of [
       ...(matchedProjects.length > 0 ? matchedProjects : nonMakeProjects),
-      ...(needsMake ? makeProjects : []),
+      ...(needsMakefileTests ? makeProjects : []),
     ])
       affectedProjects.add(project);
     // A source file also counts as covered if an install depends on it: the install may compile it as a native
@@ -108,7 +108,8 @@ function matchesPath({ ecosystem, tree }: Project, path: string, patternKind: 's
   return (isInside || ecosystem.testsAllProjects === true) && ecosystem[patternKind].test(relativePath);
 }
 
-const partitionByMake = (projects: readonly Project[]) =>
+/** Splits projects into those that use a Makefile and all others. */
+const partitionMakefileProjects = (projects: readonly Project[]) =>
   [
     projects.filter(({ ecosystem }) => ecosystem === make),
     projects.filter(({ ecosystem }) => ecosystem !== make),

@@ -5,7 +5,7 @@
 export interface ProjectSettings {
   readonly setup: string | false | null;
   readonly verify: string | false | null;
-  /** Local files to copy into the clone: path in the clone → path on this PC. */
+  /** Local files to copy ("lend") into the clone: path in the clone → path on this PC. */
   readonly lend: Readonly<Record<string, string>>;
 }
 

@@ -85,7 +85,7 @@ export async function findToolchain(trees: readonly Tree[], home = homedir()): P
     if (pinnedVersion === undefined) continue;
     const folder = await findInstalledBinFolder(language, pinnedVersion, home);
     if (folder !== null) folders.push(folder);
-    else if (!(await isDefaultCompatible(language, pinnedVersion)))
+    else if (!(await isPathVersionCompatible(language, pinnedVersion)))
       missingVersion ??= { code: 'missing-version', subject: `${language.executable} ${pinnedVersion}` };
   }
   return { binFolders: folders, missingVersion };
@@ -132,7 +132,7 @@ async function findInstalledBinFolder(
  * Whether the version on PATH is compatible with the pinned version. Node must match the major version; other languages
  * must match major and minor.
  */
-async function isDefaultCompatible({ executable }: Language, pinnedVersion: string): Promise<boolean> {
+async function isPathVersionCompatible({ executable }: Language, pinnedVersion: string): Promise<boolean> {
   const { stdout } = await run(executable, ['--version'], { cwd: '/' });
   return matchesVersion(parseVersion(stdout), pinnedVersion.split('.', executable === 'node' ? 1 : 2).join('.'));
 }

@@ -50,7 +50,7 @@ export class Tree {
     return paths.some((path) => this.#files.has(path));
   }
 
-  matching(pattern: RegExp): readonly string[] {
+  pathsMatching(pattern: RegExp): readonly string[] {
     return this.paths.filter((path) => pattern.test(path));
   }
 
@@ -68,8 +68,8 @@ export class Tree {
       .catch(() => ({}));
   }
 
-  /** Whether any of the files matches the pattern. Only the first 30 files are read. */
-  async contains(paths: readonly string[], pattern: RegExp): Promise<boolean> {
+  /** Whether the content of any of these files matches the pattern. Only the first 30 files are read. */
+  async anyContentMatches(paths: readonly string[], pattern: RegExp): Promise<boolean> {
     const texts = await Promise.all(paths.slice(0, 30).map((path) => this.read(path)));
     return texts.some((text) => pattern.test(text));
   }

@@ -44,7 +44,10 @@ export interface Job {
   readonly failures?: number;
   /** The models that earlier attempts used, if known. */
   readonly earlierModels?: readonly string[];
-  /** Whether this PC must refuse the job if it cannot run the repository's tests, so that another PC can take it. */
+  /**
+   * If true, a PC that cannot run the repository's tests must refuse the job before its agent starts. Another PC may be
+   * able to run them.
+   */
   readonly mustTest: boolean;
   /**
    * All messages that users sent to the task since it began, including those that earlier agents have already received.
@@ -52,7 +55,7 @@ export interface Job {
   readonly notes?: readonly Note[];
 }
 
-/** Whether the job has a user's note that no agent had received when the saved work was checkpointed. */
+/** Whether a user's note is still unread by any agent, according to the saved checkpoint. */
 export const hasUnacknowledgedNotes = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
   notes.some(({ key }) => saved?.checkpoint.heard?.includes(key) !== true);
 
@@ -70,9 +73,11 @@ export const PublishSteps = ['push', 'open'] as const;
  */
 export type PublishStep = (typeof PublishSteps)[number];
 
-/** An event from a running attempt. Costs are running totals in USD, or null if the agent does not report them. */
+/**
+ * An event from a running attempt. Costs are running totals in USD, or null if the agent does not report them. The
+ * `quota` report means that a usage or spending limit interrupted the attempt until the time `until`, if known.
+ */
 export type AgentReport =
-  /** A usage or spending limit interrupted the attempt. `until` is when the limit resets, if known. */
   | { readonly type: 'progress'; readonly text: string; readonly costUsd: number | null }
   /** Replaces the previously reported details. The cost of a review appears here before it is added to `costUsd`. */
   | { readonly type: 'details'; readonly details: AttemptDetails }
@@ -154,7 +159,7 @@ export interface AgentRunner {
   /** Called when the task ends, on this peer or another. */
   onTaskEnded(task: TaskId): void;
   /** Returns how well suited this PC is for a repository. Must be fast, because it is called for every bid. */
-  aptitude(repository: Repository): RepositoryFitness;
+  fitness(repository: Repository): RepositoryFitness;
 }
 
 export interface RepositoryFitness {

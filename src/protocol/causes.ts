@@ -64,7 +64,7 @@ export type PcCause = z.infer<typeof pcCauseSchema>;
 /** Maximum number of fixes suggested for a PC that has no agent. */
 export const maxSuggestedFixes = 4;
 
-const closedCauseSchema = z.discriminatedUnion('code', [
+const strictCauseSchema = z.discriminatedUnion('code', [
   ...apiRefusalSchema.options,
   ...accessCauseSchema.options,
   ...pcCauseSchema.options,
@@ -96,14 +96,15 @@ const closedCauseSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('newer') }),
 ]);
 /** Why a peer declines all work or one task: a code with its parameters. The display code turns it into text. */
-export type Cause = z.infer<typeof closedCauseSchema>;
-export const causeSchema = openUnion<Cause>(closedCauseSchema, 'code', { code: 'newer' }).catch({ code: 'other' });
+export type Cause = z.infer<typeof strictCauseSchema>;
+/** Forward-compatible schema: an unknown code is parsed as `newer`, and a malformed cause as `other`. */
+export const causeSchema = openUnion<Cause>(strictCauseSchema, 'code', { code: 'newer' }).catch({ code: 'other' });
 
 /**
  * Cause schema for clients of the local API. Unlike `causeSchema`, it discards the content of an unknown cause and
  * returns only the code `newer`.
  */
-export const knownCauseSchema = closedCauseSchema.catch({ code: 'newer' });
+export const knownCauseSchema = strictCauseSchema.catch({ code: 'newer' });
 
 /** A group of peers that decline a task for the same cause, `why`. */
 export const declineGroupSchema = z.object({
@@ -115,7 +116,7 @@ export const declineGroupSchema = z.object({
   names: z.array(nameSchema).max(Limits.declineNames),
 });
 export type DeclineGroup = z.infer<typeof declineGroupSchema>;
-/** Decline groups, sorted so that the peers that lack the fewest required specialties come first. */
+/** Decline groups, sorted by the number of missing specialties, in ascending order. */
 export const declineGroupsSchema = z.array(declineGroupSchema).max(Limits.declineGroups);
 
 /** An environment problem on the worker's PC that makes tests fail and that only the user can fix. */

@@ -36,8 +36,7 @@ export const isNewerCheckpoint = (checkpoint: Checkpoint, other: Checkpoint | nu
 /** An attempt's saved work, and the peers that have a copy. The next attempt continues from it. */
 export const savedWorkSchema = z.object({
   /**
-   * The task whose attempt saved the work: the current task, or an earlier run of the same request that is being
-   * retried.
+   * The task whose attempt saved the work: the current task, or an earlier round of it if the current task is a retry.
    */
   task: taskIdSchema,
   checkpoint: checkpointSchema,

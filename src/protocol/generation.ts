@@ -14,7 +14,7 @@ export const generationSchema = z.object({
   electorate: z.array(peerIdSchema).min(1).max(Limits.electors).readonly(),
   /**
    * Whether the generation was created without a majority of the previous electors. This happens when one of two PCs is
-   * lost, or when a user runs `adopt`.
+   * lost, or when a user runs `peer adopt`. Two forced generations can compete, which forks the task.
    */
   forced: z.boolean(),
 });

@@ -30,10 +30,7 @@ const acknowledgedNoteKeys = noteKeysSchema.readonly().optional();
 const messageVariant = <Type extends string, Shape extends z.ZodRawShape>(type: Type, shape: Shape) =>
   z.object({ type: z.literal(type), ...shape });
 
-/**
- * The task state that an elector last accepted, as reported in a Paxos promise. Labels such as P2 refer to rules in
- * docs/protocol.md; this one is P2.
- */
+/** The task state that an elector last accepted, as reported in a Paxos promise (rule P2 in docs/protocol.md). */
 const acceptedSchema = z.object({ version: versionSchema, valueVersion: versionSchema, value: taskStateSchema });
 export type AcceptedValue = z.infer<typeof acceptedSchema>;
 
@@ -98,8 +95,8 @@ export const messageSchema = z.discriminatedUnion('type', [
     lease: ownerSchema.nullable(),
   }),
   /**
-   * Rejects a `prepare` (A1). `holder` is the owner of an unexpired lease, and `promised` is a higher ballot that the
-   * elector has already promised.
+   * Rejects a `prepare` (rule A1 in docs/protocol.md). `holder` is the owner of an unexpired lease, and `promised` is a
+   * higher ballot that the elector has already promised.
    */
   messageVariant('prepare-reject', {
     task,
@@ -136,12 +133,12 @@ export const messageSchema = z.discriminatedUnion('type', [
 
   /**
    * An elector requests the initial state of a generation (a new set of electors). The elector does not vote in that
-   * generation until it has stored the state (M3).
+   * generation until it has stored the state (rule M3 in docs/protocol.md).
    */
   messageVariant('need-install', { task, generation }),
   /**
    * Gives an elector of a new generation its initial task state. Sent only after a majority of the old electors has
-   * committed the move (M2).
+   * committed the move (rule M2 in docs/protocol.md).
    */
   messageVariant('install', { task, state: taskStateSchema }),
   messageVariant('installed', { task, generation }),
@@ -184,7 +181,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     heard: acknowledgedNoteKeys,
   }),
   /**
-   * The leader's answer to a heartbeat. `standing` says whether the attempt is still current, or is `unknown` if the
+   * The leader's answer to a heartbeat. `standing` is the attempt's status: `current`, `stale`, or `unknown` if the
    * sender does not lead the task. `notes` are the notes that the worker has not acknowledged.
    */
   messageVariant('heartbeat-ack', { task, attempt, standing: z.enum(['current', 'stale', 'unknown']), notes }),
@@ -286,7 +283,10 @@ export const messageSchema = z.discriminatedUnion('type', [
   /** The answer to `submit`. Here `reply` holds the result of the submission. */
   messageVariant('submit-answer', { request: z.string().max(64), reply: submitReplySchema }),
 
-  /** Requests a chunk of an attempt's log from the PC that stores the log. The answer is a `log-piece`. */
+  /**
+   * Requests a chunk of an attempt's log from the PC that stores the log. The answer is a `log-piece`. Both messages
+   * bypass the core, because no decision depends on them.
+   */
   messageVariant('log-query', { request: z.string().max(64), task, attempt, offset: counter, limitBytes: counter }),
   messageVariant('log-piece', {
     request: z.string().max(64),

@@ -119,8 +119,8 @@ const knownSourceSchema = z.discriminatedUnion('type', [
      */
     adopted: z.literal(true).optional(),
     /**
-     * Set if the pull request's branch is in a fork. The outer `branch` field then holds a ref such as `pull/12/head`,
-     * so that an older peer without fork support cannot push to an unrelated branch of the same name.
+     * Set if the pull request's branch is in a fork. The outer `branch` field then holds a ref such as `pull/12/head`.
+     * Otherwise an older peer without fork support could push to an unrelated branch of the same name.
      */
     fork: forkSchema.optional(),
     /**
@@ -140,8 +140,8 @@ export const handoverOf = ({ source }: { readonly source: TaskSource }): Checkpo
   source.type === 'pull' ? null : (source.handover ?? null);
 
 /**
- * Encodes a draft for the wire. If the source has a `handover`, its type gets the suffix `-handover`. Older peers never
- * work on an unknown type, so they cannot ignore the field and start without the user's work.
+ * Encodes a draft for the wire. If the source has a `handover`, its type gets the suffix `-handover`. An older peer
+ * would ignore the field and start without the user's work. The unknown type makes that peer decline the task instead.
  */
 export function encodeDraft<Request extends { readonly source: TaskSource }>(draft: Request): Request {
   const { source } = draft;
@@ -195,7 +195,7 @@ const draftShape = {
      */
     specialist: z.object({ name: specialtySchema, file: utf8StringSchema(Limits.specialist) }).optional(),
   }),
-  /** The questions that agents asked in earlier runs of this task, with the user's answers. */
+  /** The questions that agents asked in earlier rounds of this task, with the user's answers. */
   answers: z
     .array(z.object({ question: z.string().max(Limits.question), answer: z.string().min(1).max(Limits.answer) }))
     .max(Limits.questionsPerTask)
@@ -297,7 +297,8 @@ export function signTask(body: TaskBody, sign: Sign): Task {
 
 /**
  * Decodes a record and verifies its signature. Returns the reason instead of throwing, since malicious or corrupt
- * records are expected input. Pass `now` for a record from another peer, to also check the bounds of its numbers.
+ * records are expected input. Pass `now` for a record from another peer, to also check the bounds of its numbers. A
+ * stored record has already passed that check.
  */
 export function verifyTask(signed: SignedRecord, verify: Verify, now?: WallMs): Task | { readonly invalid: string } {
   const value = decodeCbor(signed.bytes);
@@ -342,8 +343,8 @@ export const isBranchForIssue = (issue: number, branch: string): boolean =>
 
 /**
  * Returns the id of the event that started a task, derived from the task's key and round. The task's commits carry this
- * id, so that only one task publishes if a network partition creates two for the same event. Except for follow-ups, the
- * id depends on `meshSecret`, because other meshes may work on the same issue.
+ * id. If a network partition creates two tasks for one event, the id ensures that only one of them publishes. Except
+ * for follow-ups, the id also depends on `meshSecret`, because other meshes may work on the same issue.
  */
 export function eventIdOf({ source, key, round }: TaskBody, meshSecret: string): string {
   const name = source.type === 'pull' ? `${key} ${round}` : `${meshSecret} ${key} ${round}`;

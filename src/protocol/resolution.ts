@@ -52,8 +52,8 @@ export const encodeResolution = (task: TaskId, { state, at, by }: Resolution): P
 });
 
 /**
- * Reverses `encodeResolution`. Returns null for the status of a real pull request. The encoding does not distinguish
- * `closed` from `dismissed`, so both are decoded as `dismissed`.
+ * Reverses `encodeResolution`. Returns null for the status of a real pull request. Both `closed` and `dismissed` are
+ * decoded as `dismissed`; the class `Resolutions` tells them apart by looking at the task.
  */
 export function decodeResolution(
   pull: PullRequestStatus,

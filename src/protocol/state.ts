@@ -144,8 +144,8 @@ const knownPhaseSchema = z.discriminatedUnion('name', [
   extensible({ name: z.literal('publishing'), attempt: z.int().positive(), worker: peerIdSchema }),
   ...knownTerminalPhaseSchema.options,
   /**
-   * Placeholder for a phase that only newer issue-mesh versions know. The task has ended if its `endedAt` is set. An
-   * older peer never leads a task that is still active in such a phase.
+   * Placeholder for a phase that only newer issue-mesh versions know. The task has ended if its `endedAt` is set. Until
+   * then, only newer peers may lead the task.
    */
   extensible({ name: z.literal('newer') }),
 ]);
@@ -169,7 +169,7 @@ export const taskStateSchema = extensible({
   attempts: z.array(attemptSchema).max(Limits.attemptsPerState),
   /** Number of failed attempts. */
   failures: z.int().nonnegative(),
-  /** Number of attempts that lapsed since the last checkpoint. */
+  /** Number of attempts that lapsed (lost their worker) since the last checkpoint. */
   lapses: z.int().nonnegative(),
   /** The total cost of all ended attempts, including those dropped from `attempts`. Never decreases. */
   spentUsd: totalCostSchema.default(0),
@@ -220,7 +220,7 @@ export const isTerminal = (state: TaskState): boolean => terminalPhaseOf(state) 
 
 export function terminalPhaseOf({ phase, endedAt }: TaskState): TerminalPhase | null {
   if (phase.name === 'done' || phase.name === 'failed' || phase.name === 'cancelled') return phase;
-  // Spread `phase` to keep the original value that is attached to the placeholder.
+  // Spread `phase`, because the placeholder carries the newer peer's original value, which must be forwarded unchanged.
   return phase.name === 'newer' && endedAt !== null ? { ...phase, name: 'failed', reason: unknownEndReason } : null;
 }
 
@@ -366,7 +366,8 @@ export const appendNote = (state: TaskState, note: Note): TaskState => ({
 });
 
 /**
- * Drops the notes that the agent finished without reading, so that the comments behind them can start a follow-up task.
+ * Drops the notes that the agent never received. The GitHub comments that they came from can then start a follow-up
+ * task.
  */
 export function dropUnacknowledgedNotes(state: TaskState, acknowledgedKeys: readonly string[]): TaskState {
   const unacknowledgedKeys = new Set(unacknowledgedNotes(state, acknowledgedKeys).map(({ key }) => key));
@@ -430,7 +431,10 @@ export function seal(state: TaskState, next: Generation): TaskState {
   return { ...state, moved: next };
 }
 
-/** Returns the initial state for the generation `next`: everything that the previous generation committed (M3). */
+/**
+ * Returns the initial state for the generation `next`: everything that the previous generation committed (rule M3 in
+ * docs/protocol.md).
+ */
 export const enterGeneration = (state: TaskState, next: Generation): TaskState => ({
   ...state,
   generation: next,

@@ -34,8 +34,8 @@ export const commitMetadataShape = {
   version: versionSchema,
   leader: peerIdSchema.nullable(),
   /**
-   * Why no peer takes the task, as groups of declining peers. Empty if no peer has answered, and null if the task is
-   * not waiting for a worker.
+   * Why no peer takes the task, as groups of declining peers. Empty if no peer has answered. Null unless the task is
+   * waiting for a worker.
    */
   stalled: declineGroupsSchema.nullable(),
   /** The responses to the last call for bids. Empty if an earlier summary already carried them. */

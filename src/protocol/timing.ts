@@ -3,13 +3,13 @@
  */
 export interface Timing {
   /**
-   * How long a leader considers its lease valid, counted from before it sent the request. D_P in rules P1 and P5 of
-   * docs/protocol.md.
+   * How long a leader considers its lease valid, counted from just before it sent the request. Rules P1 and P5 in
+   * docs/protocol.md call this duration D_P.
    */
   readonly leaseMs: number;
   /**
-   * How long an elector considers a lease valid (D_A). Must be at least `leaseMs` times the maximum clock drift ratio,
-   * or two leaders can overlap.
+   * How long an elector considers a lease valid (D_A in docs/protocol.md). Must be at least `leaseMs` times the maximum
+   * clock drift ratio, or two leaders can overlap.
    */
   readonly electorLeaseMs: number;
   readonly renewIntervalMs: number;
@@ -76,8 +76,8 @@ export interface Timing {
    */
   readonly initialPollDelayMs: number;
   /**
-   * Time that a newer peer with an incompatible protocol may need after its start to find out which repositories it can
-   * poll.
+   * Startup grace period for a newer peer with an incompatible protocol. Such a peer needs this time to find out which
+   * repositories it can poll.
    */
   readonly incompatiblePeerStartupMs: number;
   /**

@@ -23,9 +23,7 @@ const botLoginSchema = z
   .max(100)
   .regex(/^[A-Za-z0-9_.[\]-]+$/);
 
-/**
- * A base branch name. Limited in bytes, because older peers treat it as an unknown field and accept only small ones.
- */
+/** A base branch name. Limited in bytes, because older peers do not know this field and reject large unknown fields. */
 export const watchBaseSchema = z
   .string()
   .min(1)
@@ -103,6 +101,7 @@ export const pullStatusSchema = extensible({
   waitsFor: z.string().max(Limits.mergeBlockerText).optional(),
   /** When the pull request was merged or closed, according to GitHub. Absent if unknown. */
   endedAt: wallMsSchema.optional(),
+  /** The GitHub login of the user who merged or closed the pull request. Absent if unknown. */
   endedBy: z.string().max(100).optional(),
   /**
    * Hash of the pull request's state on GitHub and in the mesh. Set only if the last poll found nothing to do. If the

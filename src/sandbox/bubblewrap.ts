@@ -135,7 +135,9 @@ export class Bubblewrap implements Sandbox {
         ],
         writablePaths: [...paths.writableDirs, ...needs.writablePaths.filter(isOutsideWritableFolders)],
       })),
-      ...(needs.login === undefined ? [] : await this.#loginMounts(needs.login, paths.stateDir, childProxyEnv)),
+      ...(needs.login === undefined
+        ? []
+        : await this.#createCredentialMounts(needs.login, paths.stateDir, childProxyEnv)),
     ];
     const bwrapArgs = [
       ...isolationFlags,
@@ -146,8 +148,8 @@ export class Bubblewrap implements Sandbox {
       ...mountArgs(mounts),
       ...['--chdir', this.toSandboxPath(command.cwd, paths)],
     ];
-    // Drop the user's proxy variables, because the sandbox cannot reach that proxy. The peer uses the proxy when it
-    // forwards the sandbox's connections.
+    // Drop the user's proxy variables, because the sandbox cannot reach the user's proxy. The peer uses that proxy on
+    // the sandbox's behalf.
     const inheritedEnvEntries = Object.entries(command.env).filter(([name]) => !proxyVariableNames.includes(name));
     return {
       ...command,
@@ -211,7 +213,7 @@ export class Bubblewrap implements Sandbox {
       { type: 'writable', path: '/tmp', source: tmp },
       { type: 'writable', path: sandboxClonePath, source: paths.clone },
       // The peer refers to files by the clone's host path, so make that path a symlink to the clone's sandbox path. Put
-      // the symlink on a tmpfs, because bubblewrap fails if it still exists from an earlier command.
+      // the symlink on a tmpfs, because bubblewrap fails if an earlier command has left the symlink behind.
       { type: 'empty', path: dirname(paths.clone) },
       { type: 'link', path: paths.clone, target: sandboxClonePath },
     ];
@@ -240,7 +242,11 @@ export class Bubblewrap implements Sandbox {
    * Returns the mounts for an agent CLI's credentials, and for a wrapper shell that hides the credentials from the
    * commands that the agent runs.
    */
-  async #loginMounts(login: LoginNeeds, stateDir: string, proxyEnv: EnvVariables): Promise<readonly Mount[]> {
+  async #createCredentialMounts(
+    login: LoginNeeds,
+    stateDir: string,
+    proxyEnv: EnvVariables,
+  ): Promise<readonly Mount[]> {
     const { bwrapPath } = this.#deps;
     const canNest = await this.#canNest();
     if (!canNest)
@@ -259,7 +265,7 @@ export class Bubblewrap implements Sandbox {
       ...(login.folder === null ? [] : await bindMounts('writable', login.folder)),
       ...(await createLoginMounts(login)),
       ...(login.usesUserShell === true
-        ? await userShellMounts(shellScriptPath, stateDir)
+        ? await createUserShellMounts(shellScriptPath, stateDir)
         : [{ type: 'read-only', path: innerShellPath, source: shellScriptPath } as const]),
     ];
   }
@@ -274,9 +280,9 @@ export class Bubblewrap implements Sandbox {
 }
 
 /**
- * Allows the command's hosts in the gateway. Returns the proxy variables for the command and for its child processes;
- * usually both sets are empty. An agent CLI with credentials reaches its vendor's API through a password-protected
- * proxy, and its child processes do not get the password.
+ * Allows the command's hosts in the gateway. Returns the proxy variables for the command and for its child processes.
+ * Both sets are usually empty. An agent CLI with credentials reaches its vendor's API through a password-protected
+ * proxy. Its child processes do not get the password.
  */
 async function configureProxies({ hosts, login }: SandboxNeeds, gateway: Gateway) {
   const directTargets = new AllowList(hosts).literalTargets().map(formatTarget);
@@ -294,7 +300,7 @@ async function configureProxies({ hosts, login }: SandboxNeeds, gateway: Gateway
 
 const passwdFile = '/etc/passwd';
 
-async function userShellMounts(shell: string, stateDir: string): Promise<readonly Mount[]> {
+async function createUserShellMounts(shell: string, stateDir: string): Promise<readonly Mount[]> {
   const sandboxPasswd = join(stateDir, 'passwd');
   await writeFile(sandboxPasswd, buildPasswdFile(userInfo(), await readFile(passwdFile, 'utf8')));
   return [

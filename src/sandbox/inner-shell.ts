@@ -66,8 +66,8 @@ export interface InnerShellOptions extends Pick<LoginNeeds, 'folder' | 'variable
   /** Path of bubblewrap, or null if nested sandboxes do not work on this system. */
   readonly bubblewrapPath: string | null;
   /**
-   * Proxy variables for the commands that the agent CLI runs. They replace the CLI's own proxy variables, which contain
-   * the password that unlocks the model vendor's hosts.
+   * Proxy variables for the commands that the agent CLI runs. These replace the CLI's own proxy variables, which
+   * contain the password for reaching the model vendor's hosts.
    */
   readonly proxyEnv: Readonly<Record<string, string>>;
 }

@@ -47,7 +47,7 @@ export async function openSandboxes(options: SandboxOptions): Promise<OpenSandbo
 }
 
 /** Returns the folders in the peer's PATH, which may differ from an agent's PATH. */
-const searchPath = (): readonly string[] => (process.env.PATH ?? '').split(delimiter);
+const peerPathFolders = (): readonly string[] => (process.env.PATH ?? '').split(delimiter);
 
 const commonDeps = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOptions) => ({
   userHome: homedir(),
@@ -57,15 +57,15 @@ const commonDeps = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOpti
 });
 
 async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesResult> {
-  const program = await findExecutable(searchPath(), options.bubblewrapExecutable ?? 'bwrap');
-  if (program === null)
+  const bwrapPath = await findExecutable(peerPathFolders(), options.bubblewrapExecutable ?? 'bwrap');
+  if (bwrapPath === null)
     return noSandboxResult("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
-  const nsenter = await findExecutable([...searchPath(), '/usr/bin'], 'nsenter');
+  const nsenter = await findExecutable([...peerPathFolders(), '/usr/bin'], 'nsenter');
   if (nsenter === null)
     return noSandboxResult("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
   // Import lazily: the config parsers are slow to load, and most commands need no sandbox.
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
-  const deps = { ...commonDeps(options), bwrapPath: program, nsenter };
+  const deps = { ...commonDeps(options), bwrapPath, nsenter };
   const failure = await probeBubblewrap(deps);
   if (failure !== null) return noSandboxResult(await explainBubblewrapFailure(failure));
   const open: SandboxFactory['open'] = (onDenied) => new Bubblewrap(deps, onDenied);
@@ -73,7 +73,7 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
 }
 
 export async function openRuntime(options: SandboxOptions): Promise<OpenSandboxesResult> {
-  const executable = await findExecutable(searchPath(), options.runtimeExecutable ?? 'srt');
+  const executable = await findExecutable(peerPathFolders(), options.runtimeExecutable ?? 'srt');
   if (executable === null) return noSandboxResult(`sandbox-runtime is not installed: ${runtimeInstallHint}`);
   const [{ RuntimeSandbox }, { probeRuntime }] = await Promise.all([
     import('./runtime/runtime.ts'),

@@ -31,8 +31,8 @@ export interface SandboxNeeds {
    */
   readonly hosts: readonly string[];
   /**
-   * The agent CLI's credentials. The CLI can read them, but the shell commands that it starts in a nested sandbox
-   * cannot.
+   * The agent CLI's credentials. Only the CLI can read them: its shell commands run in a nested sandbox that hides
+   * them.
    */
   readonly login?: LoginNeeds;
 }
@@ -59,12 +59,15 @@ export interface LoginNeeds {
   readonly names: { readonly program: string; readonly key: string };
 }
 
-/** Confines everything that an agent starts to the attempt's own files and the allowed hosts. Used for one attempt. */
+/**
+ * The sandbox of one attempt. Confines every process that the agent starts to the attempt's own files and the allowed
+ * hosts.
+ */
 export interface Sandbox {
   readonly name: string;
   /**
-   * True if the sandbox creates no mounts. Commands then see each clone at its host path, and no nested sandbox hides
-   * the agent CLI's credentials.
+   * True if the sandbox creates no mounts. Commands then see each clone at its host path, and they can read the agent
+   * CLI's credentials.
    */
   readonly isInPlace?: boolean;
   /**

@@ -2,8 +2,6 @@ import type { Cause, DeclineGroup } from '../protocol/causes.ts';
 import type { TaskHistoryEvent } from '../protocol/summary.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 
-/** Formats the reasons why PCs decline tasks, for the API's text fields and for the CLI. */
-
 type Timestamp = string | number;
 /** Formats a time: as ISO 8601 for scripts, or as local time for users. Pass null to leave times out of the text. */
 type TimeFormatter = ((at: Timestamp) => string) | null;
@@ -15,7 +13,10 @@ export const toIsoTime = (at: Timestamp): string => new Date(at).toISOString();
  * JSON.
  */
 type AnyDeclineGroup = Omit<DeclineGroup, 'until'> & { readonly until: Timestamp | null };
-/** Why a task makes no progress: `unreachable` of its `electors` cannot be reached, or every PC has declined it. */
+/**
+ * Why a task makes no progress: too many of its electors are unreachable, or every PC has declined it. `unreachable`
+ * and `electors` are counts.
+ */
 export type StallInfo =
   | { readonly type: 'unreachable'; readonly unreachable: number; readonly electors: number }
   | { readonly type: 'declined'; readonly declined: readonly AnyDeclineGroup[] };

@@ -13,7 +13,7 @@ export const costRowSchema = z.object({
   /** The UTC day on which the attempts ended. */
   day: z.iso.date(),
   repository: z.string(),
-  /** The PC that ran the agent. Null if that PC is no longer known. */
+  /** The PC that ran the agent. Null if unknown, as for a pruned task. */
   peer: peerIdSchema.nullable(),
   agent: z.string().nullable(),
   /** Total cost. Null if no run has a price, as with a subscription plan. */
@@ -100,8 +100,8 @@ const addRows = (a: CostRow, b: CostRow): CostRow => ({
 const countRuns = (rows: readonly CostRow[] = []): number => rows.reduce((sum, { runs }) => sum + runs, 0);
 
 /**
- * Merges stored and current rows. For each day, the source with more runs wins. A day's run count only grows until its
- * tasks are pruned, so nothing is counted twice or lost.
+ * Merges stored and current rows. For each day, takes the set of rows that has more runs. A day's run count only grows
+ * until its tasks are pruned, so nothing is counted twice or lost.
  */
 export function mergeByMaximum(storedRows: readonly CostRow[], currentRows: readonly CostRow[]): readonly CostRow[] {
   const [storedByDay, currentByDay] = [storedRows, currentRows].map((rows) => Map.groupBy(rows, ({ day }) => day));

@@ -24,8 +24,8 @@ export function pullKeyOf({ key, repository, result }: TaskJson): string | null 
 }
 
 /**
- * Returns a predicate that tells whether a failed task no longer needs the user's attention. That is the case once its
- * pull request is merged or closed, or a later task on the pull request supersedes it.
+ * Returns a predicate that tells whether a failed task is obsolete: its pull request is merged or closed, or a later
+ * task on that pull request supersedes it.
  */
 export function createSupersededCheck(tasks: Iterable<TaskJson>): (task: TaskJson) => boolean {
   const closedPulls = new Set<string>();
@@ -46,9 +46,9 @@ export function createSupersededCheck(tasks: Iterable<TaskJson>): (task: TaskJso
 }
 
 /**
- * Whether `laterTask` makes `failedTask` obsolete. Any later follow-up supersedes one for failed checks or a conflict,
- * because every follow-up tests and merges again. A follow-up for a review, or with an open question, is superseded
- * only by one of the same kind.
+ * Whether `laterTask` makes `failedTask` obsolete. Every follow-up tests and merges again, so any later task supersedes
+ * a follow-up for failed checks or a conflict. If `failedTask` answers a review or has an open question, `laterTask`
+ * must be of the same kind.
  */
 function supersedes(laterTask: TaskJson, failedTask: TaskJson): boolean {
   if (laterTask.createdAt <= failedTask.createdAt) return false;

@@ -34,7 +34,7 @@ export const attentionPeriodMs = 3 * 24 * 3_600_000;
 export const pullTrackingMs = 14 * 24 * 3_600_000;
 
 /** Returns the time of the task's last change: its resolution, the end of its last attempt, or its submission. */
-export const changedAt = ({ resolution, attempts, createdAt }: TaskJson): string =>
+export const lastChangeTimeOf = ({ resolution, attempts, createdAt }: TaskJson): string =>
   resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
 
 /**
@@ -87,7 +87,7 @@ function groupOf(
   nowMs: number,
   isSuperseded: (task: TaskJson) => boolean,
 ): Exclude<GroupName, 'review' | 'merged'> | 'published' {
-  const isRecent = nowMs - Date.parse(changedAt(task)) < attentionPeriodMs;
+  const isRecent = nowMs - Date.parse(lastChangeTimeOf(task)) < attentionPeriodMs;
   const needsUser = (): boolean => isRecent && task.retriedAs === null && !isSuperseded(task);
   switch (task.status) {
     case 'waiting':
@@ -120,8 +120,8 @@ function groupOf(
 const byId = (a: TaskJson, b: TaskJson): number => (a.id < b.id ? -1 : 1);
 
 function byLatestChange(a: TaskJson, b: TaskJson): number {
-  const aChangedAt = changedAt(a);
-  const bChangedAt = changedAt(b);
+  const aChangedAt = lastChangeTimeOf(a);
+  const bChangedAt = lastChangeTimeOf(b);
   return aChangedAt > bChangedAt ? -1 : aChangedAt < bChangedAt ? 1 : byId(a, b);
 }
 

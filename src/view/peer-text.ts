@@ -6,8 +6,6 @@ import type { TaskJson } from './task-json.ts';
 import { isEnded } from './task-text.ts';
 import type { TitleFormatter } from './titles.ts';
 
-/** Formats a PC's status for display. */
-
 /** A PC that disconnected without a graceful shutdown. */
 interface LostPeer {
   readonly lostAt: string;
@@ -66,13 +64,14 @@ export function versionsText(
 }
 
 /** Whether a PC is currently working on the task. If not, `task.worker` is the most recent worker. */
-export const isWorkedOn = (task: TaskJson): boolean => task.worker !== null && !isEnded(task) && task.state !== 'open';
+export const hasActiveWorker = (task: TaskJson): boolean =>
+  task.worker !== null && !isEnded(task) && task.state !== 'open';
 
 /** Maps each worker to the titles of its running tasks. */
 export function titlesByWorker(tasks: Iterable<TaskJson>, titleOf: TitleFormatter): ReadonlyMap<string, string> {
   const titles = new Map<string, string>();
   for (const task of tasks) {
-    if (task.worker === null || !isWorkedOn(task)) continue;
+    if (task.worker === null || !hasActiveWorker(task)) continue;
     const previousTitles = titles.get(task.worker);
     titles.set(task.worker, previousTitles === undefined ? titleOf(task) : `${previousTitles}; ${titleOf(task)}`);
   }
@@ -88,7 +87,7 @@ export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: n
   if (title !== undefined) return { text: title, tone: 'plain' };
   // The PC can report that it is busy before this peer learns which task it runs.
   if (running > 0) return { text: 'at work', tone: 'plain' };
-  // Missing GitHub access does not raise the tone, because not every user needs GitHub.
+  // Keep the quiet style even without GitHub access, because not every user needs GitHub.
   const idleText = `idle, best at ${specialties.join(', ') || 'nothing in particular'}`;
   return { text: unavailableReason === null ? idleText : `${idleText}; ${unavailableReason}`, tone: 'quiet' };
 }

@@ -20,7 +20,7 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
   const winningBid = bids.find(({ peer }) => peer === worker);
   if (winningBid === undefined || winningBid.decline !== null) return null;
   const otherBids = bids.filter((bid) => bid !== winningBid);
-  const rivalBid = otherBids.find(({ decline }) => decline === null);
+  const competingBid = otherBids.find(({ decline }) => decline === null);
   const declineGroups = groupDeclines(
     otherBids.flatMap(({ peer, decline }) => {
       if (decline === null) return [];
@@ -29,25 +29,27 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
     }),
   );
   const reason =
-    rivalBid === undefined ? 'no other PC could take it' : explainWinningBid(winningBid, rivalBid, attempts, nameOf);
+    competingBid === undefined
+      ? 'no other PC could take it'
+      : explainWinningBid(winningBid, competingBid, attempts, nameOf);
   return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${waitText({ type: 'declined', declined: declineGroups })}`}`;
 }
 
 function explainWinningBid(
   winningBid: BidJson,
-  rivalBid: BidJson,
+  competingBid: BidJson,
   attempts: TaskJson['attempts'],
   nameOf: PeerNameLookup,
 ): string {
-  const rivalName = nameOf(rivalBid.peer);
-  if (rivalBid.score > winningBid.score) {
-    const hasTried = attempts.some(({ worker, outcome }) => worker === rivalBid.peer && outcome !== null);
-    return hasTried ? `${rivalName} has tried it already` : `it answered before ${rivalName}`;
+  const competitorName = nameOf(competingBid.peer);
+  if (competingBid.score > winningBid.score) {
+    const hasTried = attempts.some(({ worker, outcome }) => worker === competingBid.peer && outcome !== null);
+    return hasTried ? `${competitorName} has tried it already` : `it answered before ${competitorName}`;
   }
   const winningAdvantages = advantageTexts.filter(
-    ([component]) => (winningBid.parts[component] ?? 0) > (rivalBid.parts[component] ?? 0),
+    ([component]) => (winningBid.parts[component] ?? 0) > (competingBid.parts[component] ?? 0),
   );
   return winningAdvantages.length === 0
-    ? `as good a choice as ${rivalName}`
+    ? `as good a choice as ${competitorName}`
     : `${winningAdvantages.map(([, text]) => text).join(', ')}`;
 }

@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime } from '../base/console-text.ts';
-import { changedAt, type GroupName } from './groups.ts';
+import { type GroupName, lastChangeTimeOf } from './groups.ts';
 import type { TaskJson } from './task-json.ts';
 import {
   isEnded,
@@ -38,7 +38,7 @@ export function taskStatusLabel(task: TaskJson, group: GroupName, nameOf: PeerNa
       };
     case 'merged':
     case 'ended':
-      return { text: `${endText(task)} · ${formatLocalTime(changedAt(task), nowMs)}`, tone: 'quiet' };
+      return { text: `${endText(task)} · ${formatLocalTime(lastChangeTimeOf(task), nowMs)}`, tone: 'quiet' };
   }
 }
 

@@ -15,12 +15,13 @@ import {
 } from './task-text.ts';
 import { explainWait } from './wait-reason.ts';
 
-/** Builds the labelled details of a task, so that every UI uses the same wording. */
-
 /** One line of a task's details. `text` is null if the detail does not apply to the task. */
 export type DetailRow = readonly [label: string, text: string | null];
 
-/** Returns a task's details, most important first, because callers may truncate the list. */
+/**
+ * Returns a task's labelled details, so that every UI uses the same wording. The most important come first, because
+ * callers may truncate the list.
+ */
 export function taskDetails(task: TaskJson, nameOf: PeerNameLookup, nowMs: number = Date.now()): readonly DetailRow[] {
   const { id, result, cancelPending, retriedAs, answered, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
   return [

@@ -65,7 +65,8 @@ const stallJsonSchema = z.discriminatedUnion('type', [
    */
   z.object({ type: z.literal('unreachable'), unreachable: z.int(), electors: z.int() }),
   /**
-   * Every peer has declined the task. `declined` groups the peers by cause, sorted by the fewest missing specialties.
+   * Every peer has declined the task. `declined` groups the peers by cause, sorted by the number of missing
+   * specialties, in ascending order.
    */
   z.object({
     type: z.literal('declined'),
@@ -79,10 +80,11 @@ const namedPeerSchema = z.object({ peer: peerIdSchema, name: z.string(), reachab
 export const taskJsonSchema = z.object({
   id: taskIdSchema,
   key: z.string(),
+  /** Starts at 1 and increases each time a task with the same `key` is resubmitted. */
   round: z.int(),
-  /** The task of the previous round. Null if there is none or it is unknown. */
+  /** The id of the task that this task retries. Null if there is none or it is unknown. */
   retryOf: taskIdSchema.nullable(),
-  /** The task of the newest later round. Null if there is none or it is unknown. */
+  /** The id of the newest retry of this task. Null if there is none or it is unknown. */
   retriedAs: taskIdSchema.nullable(),
   title: z.string(),
   state: z.enum(TaskStates),
@@ -199,7 +201,10 @@ export const taskJsonSchema = z.object({
       attempt: z.int().nullable(),
     }),
   ),
-  /** Set if the task ended more than 30 days ago. Only its result is retained, so empty fields mean "unknown". */
+  /**
+   * Set if the task was pruned, usually 30 days after it ended. Only its result is retained, so empty fields mean
+   * "unknown".
+   */
   pruned: z.literal(true).optional(),
 });
 export type TaskJson = z.infer<typeof taskJsonSchema>;

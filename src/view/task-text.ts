@@ -11,8 +11,6 @@ import { formatUsd } from '../protocol/values/money.ts';
 import type { TaskJson } from './task-json.ts';
 import { testProblemText } from './test-problem-text.ts';
 
-/** Formats a task's state for display. */
-
 /** Returns the printable name of a PC. */
 export type PeerNameLookup = (peer: string | null) => string;
 

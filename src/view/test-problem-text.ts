@@ -2,7 +2,7 @@ import { oneLine } from '../base/lines.ts';
 import type { TestProblem } from '../protocol/causes.ts';
 
 /** Returns the config.json line that fixes the problem, or null if no setting does. */
-export function settingThatFixes({ code: problemCode, subject }: TestProblem): string | null {
+export function suggestedSettingFor({ code: problemCode, subject }: TestProblem): string | null {
   const list = JSON.stringify([subject]);
   if (problemCode === 'blocked-host' || problemCode === 'local-service') return `"allowHosts": ${list}`;
   return problemCode === 'hidden-path' ? `"allowPaths": ${list}` : null;
@@ -14,7 +14,7 @@ export function settingThatFixes({ code: problemCode, subject }: TestProblem): s
  */
 export function testProblemText(problem: TestProblem, pcDescription = 'the PC that did the work'): string {
   const subject = toInlineCode(problem.subject);
-  const fix = `add ${toInlineCode(settingThatFixes(problem) ?? '')} to config.json`;
+  const fix = `add ${toInlineCode(suggestedSettingFor(problem) ?? '')} to config.json`;
   switch (problem.code) {
     case 'blocked-host':
       return `the sandbox blocks ${subject}: ${fix}`;

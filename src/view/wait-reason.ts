@@ -52,10 +52,10 @@ export function explainWait({ id, requires, waiting, electors }: TaskJson): stri
       ? `${reason}; ${adoptHint}`
       : `${reason}: start the peer on ${joinWords(unreachableNames, 'or')}, or ${adoptHint}`;
   }
-  // The groups of declining PCs are sorted by fewest missing specialties. If even the first group lacks a specialty, no
-  // PC offers all that the task requires.
-  const isOfferedNowhere = waiting.declined[0]?.why.code === 'requires';
-  if (!isOfferedNowhere) return reason;
+  // The groups of declining PCs are sorted by the number of missing specialties, in ascending order. If even the first
+  // group lacks a specialty, no PC offers all that the task requires.
+  const allPcsLackSpecialty = waiting.declined[0]?.why.code === 'requires';
+  if (!allPcsLackSpecialty) return reason;
   const specialtiesHint = `\`peer start --specialties ${requires.join(',')}\` on one of them`;
   return `${reason}: start a PC that does, or ${specialtiesHint}; \`peer cancel ${shortId}\` gives the task up`;
 }

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { clipText, formatElapsed, sanitizeLine } from '../../src/base/console-text.ts';
+import { formatElapsed, sanitizeLine } from '../../src/base/console-text.ts';
+import { clip } from '../../src/base/lines.ts';
 import {
   parseDurationOption,
   parseExecutorList,
@@ -275,6 +276,6 @@ describe('output', () => {
 
   it('has durations in readable units, and shortened texts', () => {
     expect([4_000, 180_000, 3 * 3_600_000, 50 * 3_600_000].map(formatElapsed)).toEqual(['4 s', '3 min', '3 h', '2 d']);
-    expect(clipText('12345', 4)).toBe('123…');
+    expect(clip('12345', 4)).toBe('123…');
   });
 });

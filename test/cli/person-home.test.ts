@@ -4,7 +4,7 @@ import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { buildIdOf, cliPathOf, writeChoice } from '../../src/daemon/updater/version-choice.ts';
+import { buildIdOf, cliPathOf, writeVersionChoice } from '../../src/daemon/updater/version-choice.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
 import { cleanEnv, cliPath, type Env } from '../support/cli.ts';
 import { useReadableCheckout } from '../support/other-user.ts';
@@ -66,7 +66,7 @@ it.each([{ PEER_HOME: '~/updated' }, { PEER_HOME: "'~/updated'" }])(
     mkdirSync(dirname(cli), { recursive: true });
     writeFileSync(join(dirname(cli), '..', 'package.json'), '{"type": "module"}');
     writeFileSync(cli, 'console.log("the new version");');
-    writeChoice(home, { installed: buildIdOf(cliPath), current: program, trial: null, failed: null });
+    writeVersionChoice(home, { installed: buildIdOf(cliPath), current: program, trial: null, failed: null });
     const run = promisify(execFile)(process.execPath, [cliPath, '--version'], { env: cleanEnv({ HOME: cwd, ...env }) });
     expect((await run).stdout).toBe('the new version\n');
   },

@@ -37,7 +37,7 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
       const store = world.store();
       const { stored } = await store.open();
       opened.push(store);
-      return { store, stored, incarnation: await store.begin([]) };
+      return { store, stored, incarnation: await store.recordStart([]) };
     };
     const reopened = async (store: Store): Promise<StoredState> => {
       await store.close();
@@ -230,7 +230,7 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
       await store.close();
       const next = world.store();
       await next.open();
-      await next.begin([taskKey(taskOf('a')), taskKey(taskOf('c'))]);
+      await next.recordStart([taskKey(taskOf('a')), taskKey(taskOf('c'))]);
       const stored = await reopened(next);
       expect(stored.tasks.map((one) => one.task)).toEqual([taskOf('b')]);
       expect(stored.registers.map((one) => one.task)).toEqual([taskOf('a'), taskOf('b')]);

@@ -63,7 +63,7 @@ describe('a peer that starts', () => {
     const open = async (begins: boolean): Promise<void> => {
       const store = createLevelStore(temporary.home.store);
       await store.open();
-      if (begins) await store.begin([]);
+      if (begins) await store.recordStart([]);
       await store.close();
     };
 

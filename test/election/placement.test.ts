@@ -22,7 +22,7 @@ const bidderOf = (overrides: Partial<BidInput> = {}): BidInput => ({
   capacity: 1,
   running: 0,
   warm: false,
-  attemptsDone: 0,
+  attemptsSucceeded: 0,
   attemptsEnded: 0,
   ...overrides,
 });
@@ -78,8 +78,8 @@ describe('the score', () => {
 
   it('starts at one half for past success, and then follows the results', () => {
     expect(partsFor(wants([])).success).toBe(0.5);
-    expect(partsFor(wants([]), { attemptsDone: 8, attemptsEnded: 8 }).success).toBe(0.9);
-    expect(partsFor(wants([]), { attemptsDone: 0, attemptsEnded: 8 }).success).toBe(0.1);
+    expect(partsFor(wants([]), { attemptsSucceeded: 8, attemptsEnded: 8 }).success).toBe(0.9);
+    expect(partsFor(wants([]), { attemptsSucceeded: 0, attemptsEnded: 8 }).success).toBe(0.1);
   });
 
   it('is always between 0 and 1', () => {
@@ -97,7 +97,7 @@ describe('the score', () => {
           capacity: fc.constant(capacity),
           running: fc.integer({ min: 0, max: capacity }),
           warm: fc.constant(warm),
-          attemptsDone: fc.constant(done),
+          attemptsSucceeded: fc.constant(done),
           attemptsEnded: fc.constant(done + lost),
         }),
       );

@@ -20,8 +20,7 @@ describe.skipIf(folderId('/') === null)('the folder of a task that another peer 
   const noAccess = (path: string, folder: string | null): Cause | null => {
     const forge = { remote: () => ({ url: path, authorization: null }) } as never;
     const access = new RepositoryAccess('me' as HostId, () => forge, { has: () => false } as never);
-    return access.aptitude({ type: 'path', path, host: 'asked' as HostId, ...(folder !== null && { folder }) })
-      .noAccess;
+    return access.fitness({ type: 'path', path, host: 'asked' as HostId, ...(folder !== null && { folder }) }).noAccess;
   };
 
   it('is accepted by a peer that sees the same folder, but not by a PC with another folder at that path', () => {

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { GitError, git, redact, setGitProcessTag } from '../../src/git/git.ts';
+import { GitError, git, redactUrlCredentials, setGitProcessTag } from '../../src/git/git.ts';
 import { makeRepository, useFolder } from '../agents/support.ts';
 import { listenLocally } from '../support/git-server.ts';
 
@@ -227,7 +227,7 @@ describe('a git failure', () => {
 });
 
 test('credentials in a URL are removed from messages', () => {
-  expect(redact('fetch https://me:pass@host/x failed')).toBe('fetch https://host/x failed');
+  expect(redactUrlCredentials('fetch https://me:pass@host/x failed')).toBe('fetch https://host/x failed');
 });
 
 function restore(variables: Readonly<Record<string, string | undefined>>): void {

@@ -65,7 +65,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
   const fill = async (records: readonly DurableRecord[]): Promise<void> => {
     const store = createLevelStore(join(home, 'store'));
     await store.open();
-    await store.begin([]);
+    await store.recordStart([]);
     await store.write(records);
     await store.close();
   };

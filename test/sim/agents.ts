@@ -39,7 +39,7 @@ export interface VirtualAgents {
   stop(host: AgentHost, job: Job, reason: StopReason): void;
   /** The process is gone, together with everything that it ran. */
   killed(peer: string): void;
-  aptitude(peer: string, repository: Repository): RepositoryFitness;
+  fitness(peer: string, repository: Repository): RepositoryFitness;
 }
 
 /** Agents whose reports a test has scripted. */
@@ -83,7 +83,7 @@ export class ScriptedAgents implements VirtualAgents {
 
   killed(): void {}
 
-  aptitude(): RepositoryFitness {
+  fitness(): RepositoryFitness {
     return { noAccess: null, warm: false };
   }
 

@@ -32,6 +32,6 @@ export function configOf(
     addresses: () => [`/memory/${spec.name}`],
     sign: () => new Uint8Array(64),
     random: random(`core ${spec.name} ${incarnation}`).next,
-    aptitude: (repository) => agents.aptitude(spec.name, repository),
+    fitness: (repository) => agents.fitness(spec.name, repository),
   };
 }

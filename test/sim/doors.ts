@@ -68,8 +68,7 @@ export class Doors {
   }
 }
 
-/** The first version lets everybody in. */
-const lets = (host: Node, guest: Node): boolean => (host.core?.standing?.(guest.id) ?? 'member') === 'member';
+const lets = (host: Node, guest: Node): boolean => (host.core?.membershipStatusOf(guest.id) ?? 'member') === 'member';
 
 /** The beginning of the key, and each peer with the last entry about it: `07070707 +ada -bea`. */
 export function membersText({ key, members }: MeshState): string {

@@ -7,11 +7,12 @@ import type { CoreView } from '../../src/peer/core/view.ts';
 import type { AgentReport } from '../../src/protocol/agent.ts';
 import { decodeFrame, decodeGossip, decodeHello } from '../../src/protocol/codec.ts';
 import type { Hello } from '../../src/protocol/mesh/hello.ts';
+import type { MembershipStatus } from '../../src/protocol/mesh/member.ts';
 import type { Gossip } from '../../src/protocol/messages.ts';
 import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/record.ts';
 import type { TaskState } from '../../src/protocol/state.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
-import type { Now, TaskId } from '../../src/protocol/values/ids.ts';
+import type { Now, PeerId, TaskId } from '../../src/protocol/values/ids.ts';
 import type { Release } from '../support/other-programs.ts';
 import { aboutNow, type Incoming, openedMembers } from './opened.ts';
 import type { Outgoing } from './records.ts';
@@ -72,7 +73,12 @@ async function released(release: Release): Promise<Program> {
 
 interface ReleasedCore {
   leads(task: TaskId, now: Now): boolean;
-  view(now: Now): { keepsWork(task: TaskId): boolean; takesCopy?: CoreView['acceptsCheckpoint'] };
+  standing?: Core['membershipStatusOf'];
+  view(now: Now): {
+    keepsWork(task: TaskId): boolean;
+    takesCopy?: CoreView['acceptsCheckpoint'];
+    fate?: CoreView['retentionStatus'];
+  };
 }
 
 interface ReleasedExports {
@@ -84,16 +90,26 @@ interface ReleasedExports {
 const withCurrentNames = ({ Core: Released, defaultTiming }: ReleasedExports) =>
   class extends Released {
     constructor(config: CoreConfig, ...state: readonly unknown[]) {
-      super({ ...config, timing: { ...defaultTiming, budgetDayMs: config.timing.budgetDayMs } }, ...state);
+      const timing = { ...defaultTiming, budgetDayMs: config.timing.budgetDayMs };
+      super({ ...config, aptitude: config.fitness, timing }, ...state);
     }
 
     isLeaderOf(task: TaskId, now: Now): boolean {
       return this.leads(task, now);
     }
 
+    /** The oldest release has no member list, and lets every peer in. */
+    membershipStatusOf(peer: PeerId): MembershipStatus {
+      return this.standing?.(peer) ?? 'member';
+    }
+
     override view(now: Now) {
       const view = super.view(now);
-      return Object.assign(view, { needsCheckpoints: view.keepsWork, acceptsCheckpoint: view.takesCopy });
+      return Object.assign(view, {
+        needsCheckpoints: view.keepsWork,
+        acceptsCheckpoint: view.takesCopy,
+        retentionStatus: view.fate,
+      });
     }
   };
 

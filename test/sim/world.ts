@@ -304,7 +304,7 @@ export class World implements Records {
   }
 
   fate(name: string, id: TaskId): RetentionStatus | null {
-    return this.#view(name)?.fate(id) ?? null;
+    return this.#view(name)?.retentionStatus(id) ?? null;
   }
 
   tasks(name: string): readonly TaskView[] {

@@ -42,7 +42,7 @@ const agentsThatFail = (until: Promise<void>): ReturnType<PeerOptions['createAge
   deliverNote: () => {},
   stop: () => {},
   onTaskEnded: () => {},
-  aptitude: () => ({ noAccess: null, warm: false }),
+  fitness: () => ({ noAccess: null, warm: false }),
   readLog: async () => ({ unavailable: 'there is none' }),
   close: async () => {},
 });

@@ -15,14 +15,14 @@ describe('a crash of the store in memory', () => {
     const syncs: (() => void)[] = [];
     const opening = new MemoryStore(disk);
     await opening.open();
-    await opening.begin([]);
+    await opening.recordStart([]);
     await opening.close();
     let held = false;
     const store = new MemoryStore(disk, () =>
       held ? new Promise((resolve) => syncs.push(resolve)) : Promise.resolve(),
     );
     await store.open();
-    await store.begin([]);
+    await store.recordStart([]);
     await store.write([{ kind: 'task', task: taskOf('a'), record: someRecord(1) }]);
     held = true;
     let acknowledged = false;
@@ -36,7 +36,7 @@ describe('a crash of the store in memory', () => {
     const next = new MemoryStore(disk);
     const { stored } = await next.open();
     expect(stored.tasks.map((one) => one.task)).toEqual([taskOf('a')]);
-    expect(await next.begin([])).toBe(3);
+    expect(await next.recordStart([])).toBe(3);
     expect(acknowledged).toBe(false);
   });
 });

@@ -43,7 +43,7 @@ export class MemoryStore implements Store {
     return { stored, unreadable, dataLoss: null };
   }
 
-  async begin(aside: readonly string[]): Promise<number> {
+  async recordStart(aside: readonly string[]): Promise<number> {
     const starts = this.counts.starts + 1;
     const moved = aside.flatMap((key) => createQuarantineOperations(key, this.disk.entries.get(key)));
     await this.apply([...moved, createCountsOperation({ starts, writes: starts })]);

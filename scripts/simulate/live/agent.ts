@@ -70,7 +70,7 @@ export class LiveAgents implements AgentRunner {
 
   onTaskEnded(): void {}
 
-  aptitude(): RepositoryFitness {
+  fitness(): RepositoryFitness {
     return { noAccess: null, warm: false };
   }
 

@@ -17,8 +17,8 @@ export class WatchedStore implements Store {
     return this.#store.open();
   }
 
-  begin(aside: readonly string[]): Promise<number> {
-    return this.#store.begin(aside);
+  recordStart(aside: readonly string[]): Promise<number> {
+    return this.#store.recordStart(aside);
   }
 
   async write(records: readonly DurableRecord[]): Promise<void> {

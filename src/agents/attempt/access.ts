@@ -20,7 +20,7 @@ export class RepositoryAccess {
   readonly #host: HostId;
   readonly #forgeFor: ForgeResolver;
   readonly #mirrors: Mirrors;
-  readonly #cache = new Map<string, { readonly aptitude: RepositoryFitness; readonly expiresAtMs: number }>();
+  readonly #cache = new Map<string, { readonly fitness: RepositoryFitness; readonly expiresAtMs: number }>();
 
   constructor(host: HostId, forgeFor: ForgeResolver, mirrors: Mirrors) {
     this.#host = host;
@@ -28,14 +28,14 @@ export class RepositoryAccess {
     this.#mirrors = mirrors;
   }
 
-  aptitude(repository: Repository): RepositoryFitness {
+  fitness(repository: Repository): RepositoryFitness {
     const key = cacheKeyOf(repository);
     const nowMs = performance.now();
     const cached = this.#cache.get(key);
-    if (cached !== undefined && nowMs < cached.expiresAtMs) return cached.aptitude;
+    if (cached !== undefined && nowMs < cached.expiresAtMs) return cached.fitness;
     const fitness = this.#checkAccess(repository);
     this.#evictExpired(nowMs);
-    this.#cache.set(key, { aptitude: fitness, expiresAtMs: nowMs + cacheTtlMs });
+    this.#cache.set(key, { fitness, expiresAtMs: nowMs + cacheTtlMs });
     return fitness;
   }
 

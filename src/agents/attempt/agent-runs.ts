@@ -63,10 +63,10 @@ export class AgentRuns {
   ): Promise<ExecutorOutcome> {
     const { job, signal } = this.#deps;
     let login: LoginNeeds | undefined;
-    const confine: ExecutorContext['confine'] = async (command, needs) => {
-      login = needs.login ?? login;
+    const confine: ExecutorContext['confine'] = async (command, sandboxNeeds) => {
+      login = sandboxNeeds.login ?? login;
       await registerLoginSecrets(login);
-      return sandbox.confine(command, needs, attemptPaths);
+      return sandbox.confine(command, sandboxNeeds, attemptPaths);
     };
     const context: ExecutorContext = {
       task: job.task,
@@ -119,8 +119,8 @@ export class AgentRuns {
   }
 
   /**
-   * Returns the limits of the next run. A run that is billed by usage is also capped at today's remaining budget. The
-   * job's own cost limit omits that cap if the task's main agent is prepaid or runs on another PC.
+   * Returns the limits of the next run. A run that is billed by usage is also capped at today's remaining budget.
+   * `job.spendableUsd` does not include that cap if the task's main agent is prepaid or runs on another PC.
    */
   #limitsForExecutor({ isPrepaid }: Executor, timeoutMs: number): RunLimits {
     const { leftTodayUsd } = this.#deps.job;
@@ -137,15 +137,17 @@ export class AgentRuns {
       idleMs: task.body.limits.idleMs,
       turns: defaultMaxTurns,
       costUsd: spendableUsd === null ? null : spendableUsd - spentUsd,
-      // Attempts that are handed over to another PC do not count as failures, so the retry limit does not bound a
-      // task's total cost. Charge part of the earlier attempts' cost to this attempt, to keep the task within its
-      // default budget.
+      // A handover to another PC does not count as a failure, so the retry limit does not bound a task's total cost. To
+      // keep the task within its default budget, count part of the earlier attempts' cost as already spent.
       spentUsd: spentUsd + remainingUsd(earlierCostUsd, defaultTaskBudgetUsd - defaultAttemptBudgetUsd),
     };
   }
 }
 
-/** Adapts an event of a review run. Drops model and plan events, which describe the reviewer and not the attempt. */
+/**
+ * Adapts an event of a review run. Drops the model and subscription plan events, which describe the reviewer and not
+ * the attempt.
+ */
 function toReviewEvent({ name }: Executor, event: ExecutorEvent): ExecutorEvent | null {
   if (event.type === 'model' || event.type === 'plan') return null;
   if (event.type === 'progress') return { ...event, text: `${name} reviews the change: ${event.text}` };

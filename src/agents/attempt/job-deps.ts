@@ -26,7 +26,7 @@ export interface AttemptResources {
   /** The result of the checks that run before the repository is cloned. */
   readonly preflight: Preflight;
   readonly sandbox: Sandbox;
-  /** The default pull request template, used if the repository has none. */
+  /** The organization's pull request template, used if the repository has none. */
   readonly defaultPullTemplate: Promise<string | null>;
 }
 

@@ -104,7 +104,7 @@ export class JobRun {
     return finalResult;
   }
 
-  /** Whether the attempt was stopped so that another attempt can continue its work, which therefore must be saved. */
+  /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
   get #isHandedOver(): boolean {
     return this.#stopReason === 'draining' || this.#stopReason === 'quota';
   }
@@ -189,8 +189,8 @@ export class JobRun {
     try {
       await this.#workLoop?.earlyFetch;
       await this.#tests?.close();
-      // Users should not wait until installed dependencies are deleted. A full disk, which throws or sets
-      // `hasFilledDisk`, needs the space before the next attempt starts.
+      // Installed dependencies are slow to delete, so delete them in the background. Do not if the disk may be full
+      // (the attempt threw, or `hasFilledDisk` is set): the next attempt needs the space.
       const inBackground = this.#tests?.checkout.needsSetup === true && result !== null && !hasFilledDisk;
       this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
       if (this.#unsavedWorkFolder !== null)
@@ -250,7 +250,7 @@ export class JobRun {
     }
     if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
     const commit = await this.#addResultTrailers(workspace, outcome);
-    const [isCurrent] = await awaitAll([
+    const [isFreshlyFetched] = await awaitAll([
       workLoop.earlyFetch ?? workspace.refreshMirror(this.#signal),
       checkpointer.save(commit, true),
     ]);
@@ -258,7 +258,7 @@ export class JobRun {
     const result = await this.#publish(workspace, resources, {
       ...outcome,
       commit,
-      isFreshlyFetched: isCurrent,
+      isFreshlyFetched,
       review: workLoop.review,
     });
     return withTestProblem(result, outcome.verdict);
@@ -299,8 +299,8 @@ export class JobRun {
   }
 
   /**
-   * Whether the outcome needs a checkpoint. The next attempt or a user's retry resumes unfinished work from it. After a
-   * follow-up that changed nothing, the next follow-up resumes the agent's session from it.
+   * Whether the outcome needs a checkpoint. Unfinished work does, so that the next attempt or a user's retry can resume
+   * it. So does a follow-up that changed nothing, so that the next follow-up can resume the agent's session.
    */
   #needsCheckpoint(outcome: WorkOutcome): boolean {
     const isReplyOnly = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
@@ -330,7 +330,7 @@ export class JobRun {
       model: this.#deps.model,
       hasFailed: hasFailedBefore(this.#job),
     });
-    for (const note of logLines) this.#reporter.log(note);
+    for (const line of logLines) this.#reporter.log(line);
     return specialist;
   }
 
@@ -360,7 +360,7 @@ export class JobRun {
 
   /**
    * Publishes work that an earlier attempt finished. The commit is recreated with the current attempt's number, because
-   * that number is the fencing token for the push (invariant I3).
+   * that number is the fencing token for the push (see I3 in docs/protocol.md).
    */
   async #publishSavedWork(
     workspace: Workspace,

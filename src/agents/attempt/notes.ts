@@ -6,9 +6,9 @@ import { formatNotes } from './prompt.ts';
 /**
  * Tracks the notes (messages from users) for the agent of one attempt.
  *
- * Notes are queued until the agent starts. While the agent works, each note is accepted, which guarantees delivery: in
- * the current run, or in an extra run before the tests. A note is pending until the agent acknowledges it. Notes that
- * arrive after the work is finished are ignored.
+ * Notes are queued until the agent starts. While the agent works, each note is accepted: the agent receives it in the
+ * current run, or in an extra run before the tests if time and budget allow. A note is pending until the agent
+ * acknowledges it. Notes that arrive after the work is finished are ignored.
  */
 export class Notes implements NoteChannel {
   readonly #task: Task;

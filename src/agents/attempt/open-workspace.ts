@@ -20,7 +20,7 @@ export interface OpenWorkspaceDeps
     Pick<StepDeps, 'signal' | 'reportProgress'>,
     Pick<Preflight, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
-  /** Identifies the event that triggered the task. See `eventIdOf`. */
+  /** The id of the event that triggered the task. See `eventIdOf`. */
   readonly event: string;
   readonly executor: Executor;
 }

@@ -66,7 +66,7 @@ export const buildResumePrompt = (task: Task): string =>
 
 /**
  * Builds the prompt for work that a user started locally and handed over to the mesh. If the user's local agent session
- * is resumed, the task prompt is appended, because that session has never seen it.
+ * is resumed, appends the task prompt, which that session has never seen.
  */
 export const buildHandoverPrompt = (task: Task, context: PromptContext): string =>
   [

@@ -68,11 +68,11 @@ export class Runner implements AgentRunner {
     }
     const executor = this.#deps.extraExecutors.find(({ name }) => name === job.agent) ?? this.#deps.executor;
     const jobRun = new JobRun(job, { ...this.#deps, executor }, report);
-    const ended = this.#runAfterCleanup(jobRun).then((result) => {
+    const completion = this.#runAfterCleanup(jobRun).then((result) => {
       this.#activeJobs.delete(job.run);
       report(result);
     });
-    this.#activeJobs.set(job.run, { job: jobRun, completion: ended });
+    this.#activeJobs.set(job.run, { job: jobRun, completion });
   }
 
   /** Forwards the leader's permission for a publish step to the running attempt. */
@@ -98,8 +98,8 @@ export class Runner implements AgentRunner {
   }
 
   /** Returns whether this PC can access the repository, and whether it already has a mirror of it. */
-  aptitude(repository: Repository): RepositoryFitness {
-    return this.#deps.access.aptitude(repository);
+  fitness(repository: Repository): RepositoryFitness {
+    return this.#deps.access.fitness(repository);
   }
 
   /** Reads a chunk of the log of an attempt on this PC. */
@@ -108,7 +108,7 @@ export class Runner implements AgentRunner {
   }
 
   /** Reviews the work of another PC. Returns null if this PC lacks the agent, is closing, or is already reviewing. */
-  readonly review: ReviewRequestHandler = (task, request, from, onUpdate, callerSignal) => {
+  readonly review: ReviewRequestHandler = (task, request, requester, onUpdate, callerSignal) => {
     const executor = [this.#deps.executor, ...this.#deps.extraExecutors].find(
       (candidate): candidate is Executor => !('reason' in candidate) && candidate.name === request.agent,
     );
@@ -116,7 +116,7 @@ export class Runner implements AgentRunner {
     const controller = new AbortController();
     const signal = AbortSignal.any([callerSignal, controller.signal]);
     const review = this.#cleanupDone.then(() =>
-      reviewForPeer(this.#deps, { task, request, requester: from, executor, onUpdate, signal }),
+      reviewForPeer(this.#deps, { task, request, requester, executor, onUpdate, signal }),
     );
     this.#reviews.set(review, controller);
     return review.finally(() => this.#reviews.delete(review));

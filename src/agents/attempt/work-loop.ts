@@ -64,7 +64,8 @@ export type WorkOutcome =
   /** `isSaved`: the work was checkpointed before the tests started. */
   | { readonly type: 'interrupted'; readonly isSaved: boolean }
   /**
-   * `hasIgnoredFixRequests`: the agent was asked to fix its work, and did not within the allowed number of requests.
+   * `hasIgnoredFixRequests`: the agent was asked to fix its work, but the problem remained after the last allowed
+   * request.
    */
   | { readonly type: 'failed'; readonly reason: string; readonly hasIgnoredFixRequests?: boolean }
   | Exclude<ExecutorOutcome, { type: 'finished' | 'interrupted' | 'failed' }>;
@@ -105,7 +106,7 @@ export class WorkLoop {
   /** True once the agent has emitted an event or ended. From then on, the agent may be the cause of any error. */
   hasAgentStarted = false;
   /**
-   * A git fetch that is started ahead of time when publishing is the next step. Resolves to true if the fetch
+   * The git fetch that publishing needs, started early if no tests or review come first. Resolves to true if the fetch
    * succeeded.
    */
   earlyFetch: Promise<boolean> | null = null;
@@ -116,7 +117,7 @@ export class WorkLoop {
   /** True if the agent's last run changed nothing. Another run would cost money and probably change nothing either. */
   #isStuck = false;
   #template: PullTemplate | null = null;
-  /** How often the agent was asked to fix a problem in its work. */
+  /** Number of times the agent was asked to fix a problem in its work. */
   #fixCount = 0;
   /** The most recent publishable work. Used as the fallback if a later run fails. */
   #lastFinished: FinishedOutcome | null = null;
@@ -166,11 +167,12 @@ export class WorkLoop {
     for (;;) {
       const result = await this.#commitAndTest(summary);
       if (result.type === 'finished') this.#lastFinished = result;
-      if (this.#shouldGiveUp(result)) return this.#conclude(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
+      if (this.#shouldGiveUp(result))
+        return this.#toFinalOutcome(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
       const feedback = await this.#collectFeedback(result);
-      if (feedback === null) return this.#conclude(result, { hasIgnoredFixRequests: false });
+      if (feedback === null) return this.#toFinalOutcome(result, { hasIgnoredFixRequests: false });
       const next = await this.#runWithFeedback(result, feedback);
-      if (next.type === 'failed') return this.#fallBack(result, next.reason);
+      if (next.type === 'failed') return this.#fallBackToLastFinished(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
       summary = joinSummaries(summary, next.summary);
     }
@@ -216,8 +218,8 @@ export class WorkLoop {
         return this.#runAgent(feedback.prompt);
       case 'review': {
         const outcome = await this.#runAgent(buildRemarksPrompt(feedback.review.details ?? ''));
-        // Record the review only after the agent has run. If this PC dies earlier, the remarks are lost, and the next
-        // attempt must request a new review.
+        // Record the review only after the agent has run. If this PC dies before then, the remarks are lost, so the
+        // next attempt must request a new review.
         if (outcome.type === 'finished' || outcome.type === 'failed')
           this.#saveReview({ ...feedback.review, isAnswered: outcome.type === 'finished' });
         return outcome;
@@ -226,9 +228,12 @@ export class WorkLoop {
   }
 
   /** Returns the attempt's outcome when the agent will not run again. */
-  #conclude(result: CheckedWork, { hasIgnoredFixRequests }: { readonly hasIgnoredFixRequests: boolean }): WorkOutcome {
+  #toFinalOutcome(
+    result: CheckedWork,
+    { hasIgnoredFixRequests }: { readonly hasIgnoredFixRequests: boolean },
+  ): WorkOutcome {
     if (result.type !== 'complaint') return result;
-    const outcome = this.#fallBack(result, null);
+    const outcome = this.#fallBackToLastFinished(result, null);
     return outcome.type === 'failed' ? { ...outcome, hasIgnoredFixRequests } : outcome;
   }
 
@@ -265,7 +270,7 @@ export class WorkLoop {
   }
 
   /** Falls back to the result of an earlier run. Returns a failure if no run produced publishable work. */
-  #fallBack(lastResult: CheckedWork, runFailure: string | null): WorkOutcome {
+  #fallBackToLastFinished(lastResult: CheckedWork, runFailure: string | null): WorkOutcome {
     const reasons = [
       ...(lastResult.type === 'complaint' ? [describeWorkProblem(lastResult.complaint)] : []),
       ...(runFailure ? [runFailure] : []),
@@ -316,7 +321,7 @@ export class WorkLoop {
   /** Removes workflow changes before the tests run, so that the tests see exactly what is published. */
   async #excludeWorkflows(agentCommit: CommitId): Promise<void> {
     const { job, workspace, checkpointer, reportProgress, onEvent } = this.#deps;
-    const { commit, excludedChanges } = await workspace.toPublishable(agentCommit, this.#signal);
+    const { commit, excludedChanges } = await workspace.removeWorkflowChanges(agentCommit, this.#signal);
     if (excludedChanges === null) return;
     reportProgress(
       `changes to workflows are not published without --allow-workflows: ${excludedChanges.files.join(', ')}`,
@@ -431,8 +436,8 @@ export class WorkLoop {
     try {
       const outcome = await tests.checkout.shell.withServersResumed(() => {
         checkpointer.start();
-        // Wait for any checkpoint in progress. A checkpoint ends by resuming all of the attempt's processes, which
-        // would wake the background servers that `withServersResumed` suspends after this callback.
+        // `checkpointer.stop` waits for any checkpoint in progress. `withServersResumed` suspends the background
+        // servers after this callback, and a checkpoint that ended later would resume them.
         return run().finally(() => checkpointer.stop());
       });
       this.hasAgentStarted = true;

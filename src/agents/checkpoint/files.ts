@@ -1,6 +1,8 @@
 import type { BlobId, PeerId, TaskId } from '../../protocol/values/ids.ts';
 
-/** Storage for checkpoint files. Each file is replicated to other peers, from which the next attempt fetches it. */
+/**
+ * Storage for checkpoint files. Each file is replicated to the task's electors, from which the next attempt fetches it.
+ */
 export interface CheckpointFiles {
   /** Takes ownership of the file and stores it under its hash. @throws if it exceeds the checkpoint size limit. */
   store(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }>;

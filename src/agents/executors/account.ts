@@ -30,11 +30,11 @@ async function findAccountSecret(
   if (selfHostedModelFromEnv(env) !== null) return null;
   if (executor === 'anthropic') return anthropicSettings(env).apiKey;
   if (executor !== 'claude-code') return null;
-  const { login, userCli: userConfig } = readClaudeCodeSettings(env);
+  const { login, userCli } = readClaudeCodeSettings(env);
   if (isBilled(login)) return typeof login.key === 'string' ? login.key : null;
   // Only a stored subscription login has an account id. A login that consists of just a token does not reveal its
   // account.
-  return login.type === 'plan' ? ((await readStoredAccount(userConfig))?.oauthAccount?.accountUuid ?? null) : null;
+  return login.type === 'plan' ? ((await readStoredAccount(userCli))?.oauthAccount?.accountUuid ?? null) : null;
 }
 
 async function findCodexAccount(env: Readonly<Record<string, string | undefined>>): Promise<string | null> {

@@ -21,7 +21,7 @@ export interface ExecutorConfig {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Defaults to Anthropic's published prices. */
   readonly prices?: PriceList;
-  /** The parts of the user's own agent setup to load, such as skills. Defaults to none. */
+  /** The names of the parts of the user's own agent setup to load, such as `skills`. Defaults to none. */
   readonly personal?: readonly string[];
   /** The CLI command that started this peer. Error messages tell the user to pass `--command` to it. */
   readonly startCommand?: 'peer start' | 'peer run';
@@ -103,22 +103,22 @@ export async function chooseAgents(
 export type Reviewer = Executor | (NoExecutor & Pick<Executor, 'name'>);
 
 /**
- * Chooses the agent that reviews changes. `name` is its executor, and `executors` are the executors that write the
- * code.
+ * Chooses the agent that reviews changes. `reviewerName` selects its executor. `authorNames` lists the executors that
+ * write the code.
  */
 export async function chooseReviewer(
-  name: ExecutorName,
-  executors: readonly ExecutorName[],
+  reviewerName: ExecutorName,
+  authorNames: readonly ExecutorName[],
   config: Omit<ExecutorConfig, 'executor'>,
 ): Promise<Reviewer> {
-  const choice = await chooseAgent({ ...config, executor: name }, executors);
-  return 'executor' in choice ? choice.executor : { name, reason: choice.reason };
+  const choice = await chooseAgent({ ...config, executor: reviewerName }, authorNames);
+  return 'executor' in choice ? choice.executor : { name: reviewerName, reason: choice.reason };
 }
 
 /**
- * Chooses one agent and its environment. If both `claude-code` and `anthropic` are configured, the API key or
- * self-hosted server is meant for `anthropic`. Those variables are then hidden from Claude Code, so that it uses its
- * subscription plan if it has one.
+ * Chooses one agent and its environment. Claude Code prefers an API key or a self-hosted server to a subscription. If
+ * `anthropic` is configured too, the key or server is meant for `anthropic`. This function then hides those variables
+ * from Claude Code, so that Claude Code uses the subscription if there is one.
  */
 async function chooseAgent(
   config: ExecutorConfig,
@@ -128,18 +128,18 @@ async function chooseAgent(
   const isSelfHosted = selfHostedModelFromEnv(env) !== null;
   if (executor === 'claude-code' && executors.includes('anthropic') && (env.ANTHROPIC_API_KEY || isSelfHosted)) {
     const token = isSelfHosted ? undefined : env.ANTHROPIC_AUTH_TOKEN;
-    const planEnv = {
+    const subscriptionEnv = {
       ...env,
       ANTHROPIC_API_KEY: undefined,
       ANTHROPIC_BASE_URL: undefined,
       ANTHROPIC_CUSTOM_HEADERS: undefined,
       ANTHROPIC_AUTH_TOKEN: token,
     };
-    const choice = await chooseExecutor({ ...config, env: planEnv });
-    // If ANTHROPIC_BASE_URL was removed, accept only a subscription login. An API key from the user's settings.json
-    // would go to Anthropic instead of the configured server.
+    const choice = await chooseExecutor({ ...config, env: subscriptionEnv });
+    // `subscriptionEnv` lacks ANTHROPIC_BASE_URL. If the user had set that variable, accept only a subscription login.
+    // Otherwise an API key from the user's settings.json would go to Anthropic instead of the user's server.
     if ('executor' in choice && (!env.ANTHROPIC_BASE_URL || choice.executor.isPrepaid === true))
-      return { ...choice, env: planEnv };
+      return { ...choice, env: subscriptionEnv };
   }
   const choice = await chooseExecutor(config);
   return 'executor' in choice ? { ...choice, env } : choice;
@@ -177,10 +177,10 @@ type SkippedExecutor = UnusableReason & { readonly name: string };
  * set no command does not expect it to run.
  */
 const explainAutoChoice = (skipped: readonly SkippedExecutor[]): string => {
-  const relevant = skipped.filter(({ name }) => name !== 'command');
+  const relevantExecutors = skipped.filter(({ name }) => name !== 'command');
   return [
     'chosen automatically',
-    ...relevant.map((candidate) => `${candidate.name} cannot run: ${formatUnusable(candidate)}`),
+    ...relevantExecutors.map((candidate) => `${candidate.name} cannot run: ${formatUnusable(candidate)}`),
   ].join('; ');
 };
 
@@ -195,11 +195,11 @@ async function createIfUsable(
   if ('problem' in baseExecutor) return baseExecutor;
   const usability = await baseExecutor.checkUsability();
   if (!usability.isUsable) return usability;
-  const { personal = [], env } = config;
+  const { personal: personalPartNames = [], env } = config;
   const executor =
-    personal.length === 0
+    personalPartNames.length === 0
       ? baseExecutor
-      : withPersonalConfig(baseExecutor, () => readPersonalConfig(personal, env, baseExecutor.name));
+      : withPersonalConfig(baseExecutor, () => readPersonalConfig(personalPartNames, env, baseExecutor.name));
   return { executor, ...(usability.description !== undefined && { description: usability.description }) };
 }
 
@@ -207,7 +207,7 @@ async function createIfUsable(
  * Wraps an executor to add the user's personal setup. Reads the setup for each run, because it may change while the
  * peer runs.
  */
-const withPersonalConfig = (executor: Executor, loadPersonal: () => Promise<PersonalConfig>): Executor => ({
+const withPersonalConfig = (executor: Executor, loadPersonalConfig: () => Promise<PersonalConfig>): Executor => ({
   name: executor.name,
   sessionFormat: executor.sessionFormat,
   ...(executor.coAuthor && { coAuthor: executor.coAuthor }),
@@ -216,18 +216,18 @@ const withPersonalConfig = (executor: Executor, loadPersonal: () => Promise<Pers
   },
   checkUsability: () => executor.checkUsability(),
   run: async (context, onEvent) => {
-    const personal = await loadPersonal();
+    const personalConfig = await loadPersonalConfig();
     const personalSection =
-      personal.instructions &&
-      `## What the person that you work for tells all their agents\n\n${personal.instructions}`;
+      personalConfig.instructions &&
+      `## What the person that you work for tells all their agents\n\n${personalConfig.instructions}`;
     const specialist = { ...context.specialist, prompt: `${context.specialist.prompt}\n\n${personalSection}`.trim() };
-    const confine: Confine = (command, { readablePaths, hosts, ...needs }) =>
+    const confine: Confine = (command, { readablePaths, hosts, ...otherSandboxNeeds }) =>
       context.confine(command, {
-        ...needs,
-        readablePaths: [...readablePaths, ...personal.readablePaths],
-        hosts: [...hosts, ...personal.hosts],
+        ...otherSandboxNeeds,
+        readablePaths: [...readablePaths, ...personalConfig.readablePaths],
+        hosts: [...hosts, ...personalConfig.hosts],
       });
-    return executor.run({ ...context, personal, specialist, confine }, onEvent);
+    return executor.run({ ...context, personal: personalConfig, specialist, confine }, onEvent);
   },
 });
 

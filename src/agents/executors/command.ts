@@ -59,7 +59,10 @@ export class CommandExecutor implements Executor {
   }
 }
 
-/** Prepares the user's command line to run in the clone, with the variables that describe the task. */
+/**
+ * Prepares the user's command line to run in the clone, with the variables that describe the task. Returns the plain
+ * `command`, its sandboxed form `confined`, and the `readable` paths that the command line refers to.
+ */
 export async function prepareShellCommand(commandLine: string, context: ExecutorContext, stdinFile: string) {
   const { folder, sessionDir, cwd, processTag, confine } = context;
   const taskFile = join(folder, 'task.json');

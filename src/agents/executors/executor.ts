@@ -19,7 +19,7 @@ export interface RunLimits extends TimeLimits {
    * `defaultAttemptBudgetUsd`.
    */
   readonly costUsd: number | null;
-  /** The amount that is already used up of `defaultAttemptBudgetUsd`, for example by the attempt's earlier runs. */
+  /** How much of `defaultAttemptBudgetUsd` is already spent, for example by the attempt's earlier runs. */
   readonly spentUsd?: number;
 }
 
@@ -120,7 +120,7 @@ export type ExecutorEvent =
 
 /**
  * How a run ended. `quota` means that this PC cannot run the agent now, for example because of a usage limit or a
- * rejected login. The task is then not at fault, and `until` is the time to retry, or null if unknown.
+ * rejected login. The task is not at fault. `until` is the time to retry, or null if unknown.
  */
 export type ExecutorOutcome =
   /** The agent has finished. `summary` is its own description of the work, for the pull request. */

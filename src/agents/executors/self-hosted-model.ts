@@ -56,8 +56,8 @@ function isLocalHost(hostname: string): boolean {
 const requestTimeoutMs = 10_000;
 
 /**
- * Returns null if the self-hosted server responds at all, or if none is configured. If the server is unreachable,
- * returns a `quota` outcome, which lets another agent or PC take the task without blaming it.
+ * Returns null if the self-hosted server sends any response, or if none is configured. Otherwise returns a `quota`
+ * outcome: the task does not fail, and another agent or PC can take it.
  */
 export async function checkServerReachable(selfHosted: SelfHostedModel | null): Promise<ExecutorOutcome | null> {
   if (selfHosted === null || (await fetchText(selfHosted.url)) !== null) return null;

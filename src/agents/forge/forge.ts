@@ -83,12 +83,15 @@ export interface Forge {
   fetchPullDescription?(pull: number): Promise<string>;
   /** Returns the branch's last commit, or null if the branch does not exist. */
   fetchTip(branch: string): Promise<BranchTip | null>;
-  /** Pushes with compare-and-swap. Returns `moved` if the branch is at neither the expected nor the pushed commit. */
+  /**
+   * Pushes with compare-and-swap. Returns `moved` if the remote branch points to a commit other than `expectedTip` and
+   * `commit`.
+   */
   push(request: PushRequest): Promise<PushResult>;
   readonly opensPullRequests: boolean;
   /**
-   * Opens a pull request. Returns the existing one instead if this task or a duplicate task has one, even if it is
-   * closed.
+   * Opens a pull request. If this task or a duplicate task already has a pull request, even a closed one, returns that
+   * instead.
    */
   openPullRequest(draft: PullRequestDraft): Promise<TaskResult>;
   /** Replies to the reviewers of a pull request. Skips replies that were already posted. */

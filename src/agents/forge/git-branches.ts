@@ -61,8 +61,8 @@ async function makeTempFolder(scratchDir: string): Promise<string> {
 }
 
 /**
- * Maximum number of commits to search for the mesh's last commit. Users are assumed to push fewer commits on top of it
- * before the pull request is opened.
+ * Maximum number of commits to search for the mesh's last commit. Before a pull request is open, users rarely push this
+ * many commits to its branch.
  */
 const maxSearchDepth = 20;
 
@@ -107,7 +107,7 @@ const pushOptions = [
 
 /**
  * Pushes with `--force-with-lease`, so the server itself rejects the push if the branch is not at the expected commit
- * (invariant I3).
+ * (see I3 in docs/protocol.md).
  * @throws GitError `rejected` if the server rejects the push for another reason, which is in the message.
  */
 export async function pushBranch(
@@ -126,7 +126,7 @@ export async function pushBranch(
     return { type: 'pushed' };
   } catch (error) {
     if (!(error instanceof GitError) || !ambiguousPushErrors.has(error.code)) throw error;
-    // Servers word the error for a moved branch in many ways, so read the branch to find out.
+    // Each server reports a moved branch differently, so read the branch to see whether it has moved.
     const tip = await readBranchCommit(remote, branch);
     if (tip === commit) return { type: 'pushed' };
     if (tip !== expectedTip) return { type: 'moved' };

@@ -1,5 +1,5 @@
 import { tmpdir } from 'node:os';
-import { isWorkOf } from '../../git/commit/commit.ts';
+import { isCommitMessageOfTask } from '../../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../../git/git.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import {
@@ -23,7 +23,10 @@ import type { BranchTip, Forge, PullRequestDraft, PushRequest, PushResult } from
 import { pushBranch, readTip, removeBranch } from './git-branches.ts';
 import { RefusalError, workaroundFor } from './refusal.ts';
 
-/** Maximum time for finding a task's existing pull requests. An older result is too stale to rule out a duplicate. */
+/**
+ * Maximum duration of the search for a task's existing pull requests. After that, the result is too stale to rule out a
+ * duplicate.
+ */
 const maxLookupAgeMs = 20_000;
 
 /** A request for the repository's metadata, with its start time on the monotonic clock and the wall clock. */
@@ -35,14 +38,14 @@ interface RepositoryLookup {
 
 /**
  * Returns the age of a lookup. Uses the clock that has advanced more, because the monotonic clock stops while the PC is
- * suspended (P4).
+ * suspended (see P4 in docs/protocol.md).
  */
 const elapsedMs = ({ startMonoMs, startWallMs }: RepositoryLookup): number =>
   Math.max(performance.now() - startMonoMs, Math.abs(Date.now() - startWallMs));
 
 /**
- * The forge for a repository on GitHub. A task must have at most one pull request (invariant I3), but GitHub rejects
- * only a duplicate of an open one. So this class also searches merged and closed pull requests before it opens one.
+ * The forge for a repository on GitHub. A task must have at most one pull request (see I3 in docs/protocol.md). GitHub
+ * rejects a duplicate only while the first is open, so this class also searches merged and closed pull requests.
  */
 export class GitHubForge implements Forge {
   readonly opensPullRequests = true;
@@ -237,7 +240,7 @@ export class GitHubForge implements Forge {
   async #containsTaskWork(name: RepositoryName, pull: Pull, draft: PullRequestDraft): Promise<boolean> {
     if (pull.head.sha === draft.commit || (pullStateOf(pull) === 'open' && pull.head.ref === draft.branch)) return true;
     const messages = await this.#github.listCommitMessages(name, pull.number);
-    return messages.some((message) => isWorkOf(draft, message));
+    return messages.some((message) => isCommitMessageOfTask(draft, message));
   }
 
   async postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void> {
@@ -286,7 +289,10 @@ export class GitHubForge implements Forge {
     }
   }
 
-  /** Returns a rejected pull request with the workaround applied, or null if the workaround does not apply. */
+  /**
+   * Returns a copy of a rejected pull request with the workaround applied. Returns null if the workaround does not
+   * apply.
+   */
   async #applyWorkaround(
     name: RepositoryName,
     pull: NewPull,
@@ -296,17 +302,18 @@ export class GitHubForge implements Forge {
     // Dropping the draft flag is safe, because the description also says what is not ready.
     if (workaround === 'no-draft' && pull.draft) return { ...pull, draft: false };
     if (workaround !== 'other-base' || pull.base === defaultBranch) return null;
-    const renamed = await this.#github.currentBranchName(name, pull.base);
-    if (renamed !== null) return renamed === pull.base ? null : { ...pull, base: renamed };
-    // The base branch was deleted, probably after a merge. If it was not merged, this pull request includes its
-    // commits, so open a draft for a user to check.
+    const currentBaseName = await this.#github.currentBranchName(name, pull.base);
+    if (currentBaseName !== null) return currentBaseName === pull.base ? null : { ...pull, base: currentBaseName };
+    // The base branch was deleted, probably after a merge. If the base was not merged, this pull request now includes
+    // the base's commits. Open a draft, so that a user checks it first.
     const note = `**\`${pull.base}\` was deleted during the work,** so this goes to \`${defaultBranch}\`. Check its commits before you merge it.`;
     return { ...pull, base: defaultBranch, draft: true, body: `${note}\n\n${pull.body}` };
   }
 
   /**
-   * Uses an existing pull request as the result, and never reopens it. If it is closed, merged or on another branch,
-   * the branch that this attempt pushed is deleted, unless it holds the pull request's head commit.
+   * Uses an existing pull request as the result, and never reopens it. If the pull request is closed, merged or on
+   * another branch, deletes the branch that this attempt pushed. Keeps that branch if the pushed commit is the pull
+   * request's head.
    */
   async #reuseExistingPull(pull: Pull, draft: PullRequestDraft): Promise<TaskResult> {
     const { ref: branch, sha: commit } = pull.head;

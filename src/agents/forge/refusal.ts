@@ -15,6 +15,12 @@ export type Remedy =
   | { readonly by: 'time' }
   | {
       readonly by: 'peer';
+      /**
+       * - `merge-base`: merge the base branch into the work.
+       * - `other-base`: target the renamed base branch, or the default branch.
+       * - `no-draft`: open a normal pull request.
+       * - `conversation`: reply in the pull request's conversation, not in the review thread.
+       */
       readonly workaround: 'merge-base' | 'other-base' | 'no-draft' | 'conversation';
       readonly fix: string;
     }

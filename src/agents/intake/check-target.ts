@@ -118,6 +118,12 @@ const serverNameOf = (repository: Repository): string =>
   repository.type === 'github' ? 'GitHub' : formatRepository(repository);
 
 const noBranchError = (repository: string, base: string): RepositoryError =>
-  new RepositoryError('not-there', (nameOf) => `${repository} has no branch ${base}: check ${nameOf('base')}`);
+  new RepositoryError(
+    'not-there',
+    (formatOption) => `${repository} has no branch ${base}: check ${formatOption('base')}`,
+  );
 const noFolderError = (repository: string, path: string): RepositoryError =>
-  new RepositoryError('not-there', (nameOf) => `${repository} has no folder ${path}: check ${nameOf('path')}`);
+  new RepositoryError(
+    'not-there',
+    (formatOption) => `${repository} has no folder ${path}: check ${formatOption('path')}`,
+  );

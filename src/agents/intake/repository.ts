@@ -70,7 +70,7 @@ export async function parseRepository(text: string, context: InputContext): Prom
   const scp = scpUrlPattern.exec(url)?.groups;
   if (scp !== undefined) return repositoryFromHost(scp.host ?? '', scp.path ?? '', url, context);
   if (url !== '' && isFolder(resolve(context.cwd, url))) return repositoryFromPath(url, context);
-  // No such folder exists, so treat `owner/name/` as a GitHub name with a stray trailing slash.
+  // The text is not an existing folder, so treat `owner/name/` as a GitHub name with a stray trailing slash.
   const slug = url.replace(/\/$/, '');
   if (slugPattern.test(slug)) return toGitHubRepository(...slug.split('/')) ?? throwNotARepository(input);
   return schemelessUrlPattern.test(url) ? repositoryFromUrl(`https://${url}`, context) : throwNotARepository(input);
@@ -119,8 +119,8 @@ async function repositoryFromHost(
   { env }: InputContext,
 ): Promise<Repository> {
   const isHttp = /^https?:/i.test(text);
-  const skipsAliasLookup = isHttp || isGitHubHost(host.toLowerCase(), isHttp, env);
-  const server = skipsAliasLookup ? host.toLowerCase() : await resolveSshAlias(host);
+  const isRealHostName = isHttp || isGitHubHost(host.toLowerCase(), isHttp, env);
+  const server = isRealHostName ? host.toLowerCase() : await resolveSshAlias(host);
   // npm writes `github:owner/name`. Accept that shorthand unless `github` is an ssh alias for another host.
   const isNpmShorthand = server === 'github' && text.startsWith('github:');
   if (!isNpmShorthand && !isGitHubHost(server, isHttp, env)) return { type: 'git', url: text };

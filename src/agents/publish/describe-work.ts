@@ -16,7 +16,7 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   const { parents, base, commitConventions, title, rewrittenBranch, excludedLeftovers } = workspace.originOf(commit);
   const options = { gitDir: workspace.publishDir, signal };
   const range = [commit, ...parents.map((parent) => `^${parent}`)];
-  const [{ stdout }, files, weakened, lacksSignOff] = await awaitAll([
+  const [{ stdout }, files, weakenedTests, lacksSignOff] = await awaitAll([
     git(['log', '--no-merges', '--format=%s', ...range], options),
     pathsChangedFromAllParents(parents, commit, options),
     findWeakenedTests(base, commit, options),
@@ -26,14 +26,14 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   const pullTitle = isSingleCommit
     ? titleFor({ title: stdout, labels: labelsOf(task) }, commitConventions.recentSubjects)
     : title;
-  // `excludedLeftovers` lists stray files that were excluded from the work. Drop those that the agent has committed since.
-  const stillLeftBehind = excludedLeftovers.filter((path) => !files.some((file) => file.startsWith(path)));
+  // `excludedLeftovers` lists stray files that were excluded from the work. Ignore any that the agent committed later.
+  const strayPaths = excludedLeftovers.filter((path) => !files.some((file) => file.startsWith(path)));
   return {
     title: pullTitle,
     files,
-    weakenedTests: weakened,
+    weakenedTests,
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,
-    strayPaths: stillLeftBehind,
+    strayPaths,
   };
 }

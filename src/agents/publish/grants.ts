@@ -14,7 +14,7 @@ const readClocks = (): ClockReadings => ({ monoMs: performance.now(), wallMs: Da
 
 /**
  * Passes a grant from the leader to the job that is waiting for it. A grant that nobody waits for is dropped. Expiry
- * checks both clocks, because the monotonic clock stops while the PC is suspended (P4).
+ * checks both clocks, because the monotonic clock stops while the PC is suspended (rule P4 in docs/protocol.md).
  */
 export class Grants {
   readonly #readClocks: () => ClockReadings;

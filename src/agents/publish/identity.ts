@@ -8,9 +8,9 @@ import type { Repository } from '../../protocol/record.ts';
 import { settingFor } from '../intake/repository.ts';
 
 /**
- * Reads the author of published commits, and the signing settings, from the user's git configuration. For a local
- * repository, the repository's configuration applies too. Call this before an agent runs, and never in the agent's
- * clone.
+ * Reads the commit author and the signing settings from the user's git configuration. For a local repository, the
+ * repository's configuration applies too. Falls back to `meshIdentity` if the name or email is missing. Call this
+ * before an agent runs, and never in the agent's clone.
  */
 export async function readGitIdentity(
   repository: Repository,

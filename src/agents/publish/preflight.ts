@@ -50,7 +50,7 @@ export async function preflight(forge: Forge, task: Task, pendingIdentity: Promi
       ...rules.messagePatterns.map(
         (pattern) => `A rule of the repository: each commit message ${describePattern(pattern)}.`,
       ),
-      ...rules.fileRestrictions.map((limit) => `A rule of the repository: ${limit}.`),
+      ...rules.fileRestrictions.map((restriction) => `A rule of the repository: ${restriction}.`),
     ],
     createDefaultSubject: (recentSubjects) => {
       const defaultTitle = titleFor({ title: task.body.title, labels: labelsOf(task) }, recentSubjects);

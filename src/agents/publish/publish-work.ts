@@ -20,7 +20,10 @@ export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict
   readonly isFreshlyFetched: boolean;
 }
 
-/** Maximum number of merges with the base branch, which may move again during each merge. */
+/**
+ * GitHub may reject a push that lacks the base branch's newest workflows. The fix is to merge that branch, which may
+ * move again in the meantime. This is the maximum number of such merges.
+ */
 const maxMerges = 3;
 
 interface PublishWorkDeps {

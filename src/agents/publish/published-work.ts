@@ -31,7 +31,8 @@ export async function findPublishedWork(
     const commit = await findCommitForEvent(workspace.mirror.dir, workspace.base.commit, event, signal);
     return commit && { commit, checks: null };
   }
-  // Do not reuse the commit if users have sent notes to the task: its agent may have missed some (invariant I17).
+  // Do not reuse the commit if users have sent notes to the task: the agent that made the commit may have missed some
+  // (invariant I17 in docs/protocol.md).
   if (result === null || notes.length > 0) return null;
   return { commit: result.tip.commit, checks: result.tip, branch: result.branch };
 }

@@ -26,6 +26,7 @@ export interface PublisherDeps {
   readonly getCostUsd: () => number | null;
   /** Returns the models used across all attempts. */
   readonly getModels?: () => readonly string[];
+  /** The delay before each retry of a request to the forge. */
   readonly backoffMs: readonly number[];
   readonly signal: AbortSignal;
 }
@@ -34,7 +35,7 @@ export interface PublisherDeps {
 export type PublishOutcome = { readonly type: 'done'; readonly result: TaskResult } | AttemptResult;
 
 /**
- * Maximum number of pushes that may fail because the branch has moved. More suggest that someone else is using the
+ * Maximum number of pushes that may fail because the branch has moved. Beyond this, someone else is probably using the
  * branch.
  */
 const maxLostRaces = 5;
@@ -82,15 +83,15 @@ export class Publisher {
   /** Accepts an already pushed commit as the result, and opens the pull request or replies on it. */
   adoptCommit(commit: CommitId, checks: CommitChecks | null, branch = this.#branch): Promise<PublishOutcome> {
     this.#branch = branch;
-    return this.#openPullRequest(commit, { summary: null, ...descriptionFromChecks(checks) });
+    return this.#openPullRequestOrReply(commit, { summary: null, ...descriptionFromChecks(checks) });
   }
 
   /**
    * Pushes the commit and opens the pull request. If the connection fails or the branch has moved, reads the branch
    * again and retries with a new grant.
    *
-   * Set `isNewBranch` if the branch is known not to exist, to skip the first read. This is safe: if the branch exists
-   * after all, the server rejects the push.
+   * Set `isNewBranch` to skip the first read if the branch was missing a moment ago. This is safe: if the branch exists
+   * by now, the server rejects the push.
    */
   async publish(
     commit: CommitId,
@@ -114,7 +115,7 @@ export class Publisher {
       if (verdict.type === 'there') {
         const isOurCommit = verdict.commit === commit;
         const description = await pendingDescription;
-        return this.#openPullRequest(
+        return this.#openPullRequestOrReply(
           verdict.commit,
           isOurCommit ? description : { ...description, ...descriptionFromChecks(tip) },
         );
@@ -123,7 +124,7 @@ export class Publisher {
       await this.#acquireGrant('push', commit, expectedTip);
       try {
         const pushResult = await forge.push({ gitDir, commit, branch: this.#branch, expectedTip });
-        if (pushResult.type === 'pushed') return this.#openPullRequest(commit, await pendingDescription);
+        if (pushResult.type === 'pushed') return this.#openPullRequestOrReply(commit, await pendingDescription);
         lostRaces += 1;
       } catch (error) {
         const delayMs = backoffMs[failures];
@@ -167,10 +168,10 @@ export class Publisher {
     const failure = await withRetries(push, backoffMs, signal);
     if (failure !== null) return failure;
     const description = await pendingDescription;
-    if (tipCommit === commit) return this.#openPullRequest(tipCommit, description);
+    if (tipCommit === commit) return this.#openPullRequestOrReply(tipCommit, description);
     // Another task has responded to the same event with its own commit, so our file list does not apply.
     const { files: _, ...descriptionWithoutFiles } = description;
-    return this.#openPullRequest(tipCommit, descriptionWithoutFiles);
+    return this.#openPullRequestOrReply(tipCommit, descriptionWithoutFiles);
   }
 
   /** Replies to the reviewers. `commit` is the tip of the pull request's branch. */
@@ -197,7 +198,7 @@ export class Publisher {
   /**
    * Opens the pull request, as a draft if the tests failed. A follow-up replies on its existing pull request instead.
    */
-  async #openPullRequest(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
+  async #openPullRequestOrReply(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
     const { job, event, forge, getCostUsd, backoffMs, signal } = this.#deps;
     if (this.#isFollowUp) return this.replyToReviewers(commit, description);
     const verified = isVerified(description.verdict);

@@ -113,7 +113,7 @@ const maxPatchLength = 20_000;
 
 /**
  * Describes the excluded workflow changes. The patch is inlined verbatim so that it can be applied. The code fence is
- * longer than any run of backticks in the patch, so the patch cannot close the block.
+ * longer than any sequence of backticks in the patch, so the patch cannot close the block.
  */
 function formatExcludedWorkflows({ files, patch }: ExcludedChanges, taskId: string): string {
   const risk = 'would run with the secrets of this repository before anybody has reviewed them';

@@ -10,8 +10,9 @@ export interface TitleInput {
 }
 
 /**
- * Returns the title for a change in the style of the repository. Uses the Conventional Commits format if most of
- * `recentSubjects`, the subject lines of recent commits, use it. Otherwise returns the title unchanged.
+ * Returns the title for a change in the style of the repository. `recentSubjects` are the subject lines of recent
+ * commits. If most of them follow Conventional Commits, converts the title to that format. Otherwise returns the title
+ * unchanged.
  */
 export function titleFor({ title, labels }: TitleInput, recentSubjects: readonly string[]): string {
   const nonMergeSubjects = recentSubjects.filter((subject) => !/^(?:Merge|Revert) /.test(subject));

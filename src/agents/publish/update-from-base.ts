@@ -22,28 +22,28 @@ interface UpdateFromBaseDeps {
 export async function updateFromBase(
   { workspace, identity, signal }: UpdateFromBaseDeps,
   commit: CommitId,
-  base: string,
+  baseBranch: string,
 ): Promise<CommitId | null> {
   const { publishDir, mirror } = workspace;
   const options = { gitDir: publishDir, signal };
   await workspace.refreshMirror(signal);
-  const baseTip = await gitOutputOrNull(['rev-parse', '--verify', '--quiet', `refs/heads/${base}`], {
+  const baseTip = await gitOutputOrNull(['rev-parse', '--verify', '--quiet', `refs/heads/${baseBranch}`], {
     gitDir: mirror.dir,
     signal,
   });
   const mergeBase = baseTip === null ? null : await gitOutputOrNull(['merge-base', commit, baseTip], options);
   if (baseTip === null || mergeBase === null || mergeBase === baseTip) return null;
-  const scratch = await mkdtemp(join(dirname(publishDir), 'merge-'));
+  const scratchDir = await mkdtemp(join(dirname(publishDir), 'merge-'));
   const from = commitIdSchema.parse(mergeBase);
   const to = commitIdSchema.parse(baseTip);
-  const tree = await applyChanges({ publishDir, scratch, signal }, commit, from, to).finally(() =>
-    removeFolder(scratch),
+  const tree = await applyChanges({ publishDir, scratch: scratchDir, signal }, commit, from, to).finally(() =>
+    removeFolder(scratchDir),
   );
   if (tree === null) {
-    const reason = `GitHub takes the work only with the newest workflows of \`${base}\`, and it conflicts with that branch`;
+    const reason = `GitHub takes the work only with the newest workflows of \`${baseBranch}\`, and it conflicts with that branch`;
     throw new RefusalError(reason, {
       by: 'agent',
-      fix: `Run \`git merge origin/${base}\`, and resolve the conflicts.`,
+      fix: `Run \`git merge origin/${baseBranch}\`, and resolve the conflicts.`,
     });
   }
   const readCommitField = (format: string): Promise<string> =>
@@ -52,6 +52,6 @@ export async function updateFromBase(
   // Copy the trailers to the merge commit: the tip's trailers identify the task that owns the branch.
   const message = isSingleCommit
     ? await readCommitMessage(commit, options)
-    : `Merge branch '${base}'\n\n${await readCommitField('%(trailers)')}`;
+    : `Merge branch '${baseBranch}'\n\n${await readCommitField('%(trailers)')}`;
   return commitTree(identity, { message, trailers: [], tree, parents: isSingleCommit ? [to] : [commit, to] }, options);
 }

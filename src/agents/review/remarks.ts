@@ -19,7 +19,7 @@ export const reviewerSpecialist: Specialist = {
   tools: ['Read', 'Glob', 'Grep', 'Bash'],
 };
 
-/** Builds the reviewer's prompt. `taskText` is the task description given to the agent that made the change. */
+/** Builds the reviewer's prompt. `taskText` is the task description that the change's author was given. */
 export const buildReviewPrompt = (base: CommitId, taskText: string): string =>
   `# Review a change
 
@@ -44,7 +44,7 @@ export function parseRemarks(message: string | null): readonly string[] | null {
   return remarks.slice(0, maxRemarks).map((remark) => clip(remark.trim(), maxRemarkLength));
 }
 
-/** Builds the prompt that asks the agent that made the change to address the reviewer's remarks. */
+/** Builds the prompt that asks the change's author (the first agent) to address the reviewer's remarks. */
 export const buildRemarksPrompt = (remarks: string): string =>
   [
     'Another agent has read your change, and thinks that there are mistakes. Check each remark, because it may be wrong too.',

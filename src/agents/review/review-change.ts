@@ -15,8 +15,8 @@ const reviewTimeoutMs = 15 * 60_000;
 export interface ReviewChangeDeps {
   readonly reviewer: Reviewer;
   /**
-   * Opens a fresh sandbox for the reviewer, so that it does not see the files that the first agent left in its home
-   * folder.
+   * Opens a fresh sandbox for the reviewer. The sandbox of the agent that made the change still has that agent's files
+   * in its home folder.
    */
   readonly openSandbox: () => Sandbox;
   readonly workspace: Workspace;
@@ -73,10 +73,16 @@ const createRemoteExecutor = (
   isPrepaid: true,
   checkUsability: async () => ({ isUsable: true }),
   run: async ({ task, prompt, limits, signal }, onEvent) => {
-    const onUpdate = ({ progress, costUsd, by: peer }: ReviewUpdate): void => {
+    const onUpdate = ({ progress, costUsd, by: reviewingPeer }: ReviewUpdate): void => {
       if (progress !== '') onEvent({ type: 'progress', text: progress });
       if (costUsd !== null)
-        onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd, review: { agent: name, peer, costUsd } });
+        onEvent({
+          type: 'usage',
+          inputTokens: 0,
+          outputTokens: 0,
+          costUsd,
+          review: { agent: name, peer: reviewingPeer, costUsd },
+        });
     };
     const { idleMs, costUsd } = limits;
     const request = {
@@ -92,8 +98,8 @@ const createRemoteExecutor = (
     if (finalUpdate?.end === undefined)
       return { type: 'failed', reason: `no free PC has it, and the one that did the work cannot run it: ${reason}` };
     onUpdate(finalUpdate);
-    const { said, trouble } = finalUpdate.end;
-    return trouble === null ? { type: 'finished', summary: said } : { type: 'failed', reason: trouble };
+    const { said: summary, trouble: errorMessage } = finalUpdate.end;
+    return errorMessage === null ? { type: 'finished', summary } : { type: 'failed', reason: errorMessage };
   },
 });
 

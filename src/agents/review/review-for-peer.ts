@@ -20,7 +20,7 @@ import { reviewerSpecialist as specialist } from './remarks.ts';
 export interface RemoteReviewJob {
   readonly task: Task;
   readonly request: ReviewRequest;
-  /** The peer that made the change. The change is downloaded from it. */
+  /** The peer that made the change and serves it for download. */
   readonly requester: PeerId;
   readonly executor: Executor;
   readonly onUpdate: (update: ReviewUpdate) => void;
@@ -31,13 +31,13 @@ type RemoteReviewDeps = Pick<JobDeps, 'home' | 'files' | 'forgeFor' | 'sandboxes
 
 /** Reviews a change on behalf of another PC. Never rejects. */
 export async function reviewForPeer(deps: RemoteReviewDeps, job: RemoteReviewJob): Promise<ReviewUpdate> {
-  let latest: ReviewUpdate = { progress: '', costUsd: null };
+  let latestUpdate: ReviewUpdate = { progress: '', costUsd: null };
   const sendUpdate = (update: Partial<ReviewUpdate>): void => {
-    latest = { ...latest, ...update };
-    job.onUpdate(secrets.redactDeep(latest));
+    latestUpdate = { ...latestUpdate, ...update };
+    job.onUpdate(secrets.redactDeep(latestUpdate));
   };
   const toFinalUpdate = (summary: string | null, errorMessage: string | null): ReviewUpdate =>
-    secrets.redactDeep({ ...latest, end: { said: summary, trouble: errorMessage } });
+    secrets.redactDeep({ ...latestUpdate, end: { said: summary, trouble: errorMessage } });
   try {
     const outcome = await runReview(deps, job, sendUpdate);
     if (outcome.type === 'finished') return toFinalUpdate(clip(outcome.summary ?? '', Limits.prompt / 2), null);
@@ -56,7 +56,7 @@ async function runReview(
   const { repository, source } = task.body;
   const forge = forgeFor(repository, source.type === 'pull' ? source.fork : undefined);
   if ('noAccess' in forge) return { type: 'failed', reason: 'cannot read the repository there' };
-  // If this process is killed, it cleans up the `work` folder at its next start.
+  // Use the `work` folder, because the peer cleans it up at startup. A killed review then leaves nothing behind.
   const folder = join(home, 'work');
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const root = await mkdtemp(join(folder, 'review-'));

@@ -68,7 +68,7 @@ export async function chooseSpecialist(
   task: Task,
   catalogue: SpecialistCatalogue,
   repositoryDir: string,
-  setting: ModelSelectionOptions = { model: null, hasFailed: false },
+  modelOptions: ModelSelectionOptions = { model: null, hasFailed: false },
 ): Promise<SpecialistChoice> {
   const { specialties } = task.body.requires;
   const localSpecialists = {
@@ -77,26 +77,28 @@ export async function chooseSpecialist(
   };
   const allSpecialists = mergeSpecialistFolders(localSpecialists, await readRepositorySpecialists(repositoryDir));
   const specialist = findSpecialist(specialties, allSpecialists.specialists);
-  const isMissing = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
+  const lacksRequestedSpecialist = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
   const choiceText =
     specialist === undefined
       ? 'no specialist'
       : `specialist ${specialist.name} (${formatSpecialistOrigin(specialist)})`;
   return {
-    specialist: { ...(specialist ?? defaultSpecialist), ...chooseModel(task, specialist, setting) },
+    specialist: { ...(specialist ?? defaultSpecialist), ...chooseModel(task, specialist, modelOptions) },
     logLines: [
       ...allSpecialists.problems.map((problem) => `left out: ${formatSpecialistProblem(problem)}`),
       ...allSpecialists.skippedFiles.map(formatSpecialistProblem),
       ...(specialist?.warnings ?? []).map(formatSpecialistProblem),
-      ...(isMissing ? [`neither this PC nor the task has a specialist for ${specialties.join(', ')}`] : []),
+      ...(lacksRequestedSpecialist
+        ? [`neither this PC nor the task has a specialist for ${specialties.join(', ')}`]
+        : []),
       choiceText,
     ],
   };
 }
 
 /**
- * Parses the specialist file that is embedded in the task, if any. A user's file of the same name on this PC takes
- * precedence.
+ * Parses the specialist file that the submitter embedded in the task, if any. If this PC's user has a specialist of the
+ * same name, that one wins, because it comes later in the list.
  */
 function parseEmbeddedSpecialist({ body: { requires } }: Task): readonly LoadedSpecialist[] {
   const parsed = requires.specialist && parseSpecialist(requires.specialist.file, requires.specialist.name);
@@ -115,8 +117,9 @@ export async function embedUserSpecialist(
 ): Promise<Draft['requires']> {
   const specialist = findSpecialist(requires.specialties, (await readCatalogue(home)).specialists);
   if (specialist?.origin !== 'home') return requires;
-  const { text: file } = await readText(specialist.path, { maxBytes: maxSpecialistFileBytes });
-  if (Buffer.byteLength(file) <= Limits.specialist) return { ...requires, specialist: { name: specialist.name, file } };
+  const { text: fileText } = await readText(specialist.path, { maxBytes: maxSpecialistFileBytes });
+  if (Buffer.byteLength(fileText) <= Limits.specialist)
+    return { ...requires, specialist: { name: specialist.name, file: fileText } };
   warn(`${specialist.path} is larger than ${Limits.specialist / 1_024} KiB, so only PCs that have this file use it`);
   return requires;
 }

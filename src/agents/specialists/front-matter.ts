@@ -18,13 +18,13 @@ export interface FrontMatter {
  * Splits a Markdown file into its YAML front matter (between the first two `---` lines) and its body. Returns null if
  * the file does not begin with `---`.
  */
-export function readFrontMatter(file: string): FrontMatter | ParseProblem | null {
-  const lines = file.split('\n');
+export function readFrontMatter(fileText: string): FrontMatter | ParseProblem | null {
+  const lines = fileText.split('\n');
   const start = lines.findIndex((line) => line.trim() !== '');
   if (lines[start]?.trimEnd() !== '---') return null;
-  const length = lines.slice(start + 1).findIndex((line) => line.trimEnd() === '---');
-  if (length < 0) return { line: start + 1, message: 'the front matter is not closed: a line --- must end it' };
-  const end = start + 1 + length;
+  const yamlLineCount = lines.slice(start + 1).findIndex((line) => line.trimEnd() === '---');
+  if (yamlLineCount < 0) return { line: start + 1, message: 'the front matter is not closed: a line --- must end it' };
+  const end = start + 1 + yamlLineCount;
   // Replace tabs in the indentation: YAML forbids them, but users cannot see the difference.
   const yaml = lines.slice(start + 1, end).map((line) => line.replace(/^\s+/, (space) => space.replaceAll('\t', ' ')));
   if (yaml.join('\n').length > maxFrontMatterLength)

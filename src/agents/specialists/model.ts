@@ -15,19 +15,20 @@ const smallModelPattern = /haiku|-(?:luna|mini|nano)\b/i;
 
 /**
  * Selects the model. Precedence, highest first: the task, a specialist from the user or repository, config.json, a
- * built-in specialist. After a failure, the configured or default model replaces a specialist's small model. Other
- * models never change.
+ * built-in specialist. After a failure, the configured or default model replaces a specialist's small model. Any other
+ * model was chosen deliberately, so it stays.
  */
 export function chooseModel(
   { body }: Task,
   specialist: LoadedSpecialist | undefined,
-  { model, hasFailed }: ModelSelectionOptions,
+  { model: configuredModel, hasFailed }: ModelSelectionOptions,
 ): Pick<Specialist, 'model' | 'modelAfterFailure'> {
   const specialistModel = specialist?.model ?? null;
   if (body.model !== undefined) return { model: body.model };
-  if (specialistModel === null || (specialist?.origin === 'built-in' && model !== null)) return { model };
+  if (specialistModel === null || (specialist?.origin === 'built-in' && configuredModel !== null))
+    return { model: configuredModel };
   if (!smallModelPattern.test(specialistModel)) return { model: specialistModel };
-  return hasFailed ? { model } : { model: specialistModel, modelAfterFailure: model };
+  return hasFailed ? { model: configuredModel } : { model: specialistModel, modelAfterFailure: configuredModel };
 }
 
 /**

@@ -13,7 +13,7 @@ const maxTools = 200;
 /** A list of tools. Also accepts a map such as `{read: true}`, the format of other agent CLIs. */
 const toolsSchema = z.union([z.string(), z.array(z.string()), z.record(z.string(), z.boolean())]).nullish();
 /** Matches a tool map that only disables tools, optionally after `"*": true`. */
-const disabledToolsSchema = z.object({ '*': z.literal(true).optional() }).catchall(z.literal(false));
+const denyOnlyToolMapSchema = z.object({ '*': z.literal(true).optional() }).catchall(z.literal(false));
 
 /**
  * The front matter fields that are used. Claude Code's other fields (color, hooks, permissionMode, …) are allowed but
@@ -62,10 +62,10 @@ export function parseSpecialist(
   const name = parseName(frontMatter, fileName, warn);
   if (name === null)
     return skipFile(lineOf('name'), `name: left out, because it has no letters from a to z: ${nameFormatHint}`);
-  const { data: disabledTools } = disabledToolsSchema.safeParse(frontMatter.values.tools);
-  const tools = disabledTools === undefined ? parseTools(frontMatter, 'tools', warn) : null;
-  const deniedTools = parseTools(frontMatter, 'disallowedTools', warn);
-  if (tools === undefined || deniedTools === undefined) {
+  const { data: denyOnlyToolMap } = denyOnlyToolMapSchema.safeParse(frontMatter.values.tools);
+  const tools = denyOnlyToolMap === undefined ? parseTools(frontMatter, 'tools', warn) : null;
+  const listedDisallowedTools = parseTools(frontMatter, 'disallowedTools', warn);
+  if (tools === undefined || listedDisallowedTools === undefined) {
     const field = tools === undefined ? 'tools' : 'disallowedTools';
     return { line: lineOf(field), message: `${field}: names expected, separated by commas or as a list: Read, Grep` };
   }
@@ -79,8 +79,8 @@ export function parseSpecialist(
     });
   const description = parseDescription(frontMatter, prompt, warn);
   const disallowedTools = [
-    ...(deniedTools ?? []),
-    ...Object.keys(disabledTools ?? {}).flatMap((tool) => normalizeToolRule(tool) ?? []),
+    ...(listedDisallowedTools ?? []),
+    ...Object.keys(denyOnlyToolMap ?? {}).flatMap((tool) => normalizeToolRule(tool) ?? []),
   ];
   const specialist = { name, description, prompt, model: parseModel(frontMatter, warn), tools, disallowedTools };
   return { specialist, nameLine: lineOf('name'), warnings };
@@ -140,8 +140,8 @@ function parseDescription({ values }: FrontMatter, prompt: string, warn: Warn): 
 }
 
 /**
- * Parses a tool list. Returns null if there is no restriction. Returns undefined if the value is invalid: ignoring it
- * would allow too many tools.
+ * Parses a tool list. Returns null if there is no restriction. Returns undefined if the value is invalid. The caller
+ * must then reject the file, because ignoring a restriction would allow too many tools.
  */
 function parseTools({ values }: FrontMatter, field: 'tools' | 'disallowedTools', warn: Warn) {
   const parsed = fieldsSchema.shape[field].safeParse(values[field]);

@@ -74,15 +74,17 @@ export async function readPersonalConfig(
   const codexDir = env.CODEX_HOME || join(home, '.codex');
   const inPreferredOrder = <T>(claudeValue: T, codexValue: T): readonly T[] =>
     agent === 'codex' ? [codexValue, claudeValue] : [claudeValue, codexValue];
-  const files = requestedItems.includes('instructions')
+  const instructionFiles = requestedItems.includes('instructions')
     ? inPreferredOrder(join(claudeDir, 'CLAUDE.md'), join(codexDir, 'AGENTS.md'))
     : [];
-  const texts = await Promise.all(files.map((file) => readText(file, { maxBytes: 256 * 1024 }).catch(() => null)));
+  const texts = await Promise.all(
+    instructionFiles.map((file) => readText(file, { maxBytes: 256 * 1024 }).catch(() => null)),
+  );
   const instructions = texts.find((entry) => entry !== null)?.text.trim() ?? '';
-  const folders = [...inPreferredOrder(claudeDir, codexDir), join(home, '.agents')].map((folder) =>
+  const skillRoots = [...inPreferredOrder(claudeDir, codexDir), join(home, '.agents')].map((folder) =>
     join(folder, 'skills'),
   );
-  const skills = requestedItems.includes('skills') ? await findSkills(folders) : [];
+  const skillDirs = requestedItems.includes('skills') ? await findSkills(skillRoots) : [];
   const configs = inPreferredOrder(
     parseJson(await readFile(join(env.CLAUDE_CONFIG_DIR || home, '.claude.json'), 'utf8').catch(() => '')),
     await readToml(join(codexDir, 'config.toml')),
@@ -98,7 +100,7 @@ export async function readPersonalConfig(
   });
   const availableItems = [
     instructions !== '' && 'instructions',
-    skills.length > 0 && 'skills',
+    skillDirs.length > 0 && 'skills',
     ...serverEntries.map(([name]) => `mcp:${name}`),
   ];
   const commandLineArgs = serverEntries.flatMap(([, entry]) =>
@@ -106,9 +108,9 @@ export async function readPersonalConfig(
   );
   return {
     instructions,
-    skillDirs: skills,
+    skillDirs,
     mcpServers: Object.fromEntries(serverEntries),
-    readablePaths: await findCommandLinePaths(commandLineArgs.map((word) => `'${word}'`).join(' '), home),
+    readablePaths: await findCommandLinePaths(commandLineArgs.map((arg) => `'${arg}'`).join(' '), home),
     hosts: serverEntries.flatMap(([, entry]) => ('url' in entry ? [new URL(entry.url).host] : [])),
     missingItems: requestedItems.filter((item) => !availableItems.includes(item)),
   };

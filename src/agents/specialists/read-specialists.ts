@@ -22,7 +22,7 @@ const maxEntries = 10_000;
 interface SpecialistSource {
   readonly folder: string;
   readonly origin: SpecialistOrigin;
-  /** Symlinks that point outside `symlinkRoot` are not followed. Null allows all symlinks. */
+  /** The folder that symlinks must stay within. Null if symlinks may point anywhere. */
   readonly symlinkRoot: string | null;
 }
 

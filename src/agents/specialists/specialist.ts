@@ -9,7 +9,8 @@ export interface Specialist {
   /** `sonnet`, `opus`, `haiku`, or a model's id; null for the executor's default. */
   readonly model: string | null;
   /**
-   * The model to switch to after a failure. Set only if `model` is a small model. Null means the executor's default.
+   * The model to switch to after a failure. Null means the executor's default. Absent unless `model` is a small model,
+   * such as Haiku.
    */
   readonly modelAfterFailure?: string | null;
   /**

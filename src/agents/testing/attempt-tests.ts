@@ -89,8 +89,8 @@ export class AttemptTests {
     if (!this.checkout.needsSetup) return;
     const diskMonitor = new DiskSpaceMonitor(workspace.executorDir, freeBytes);
     const deadline = createSetupDeadline(task.body.limits, AbortSignal.any([signal, diskMonitor.signal]));
-    // Trust the setup commands only if no pull request and no agent can have changed them. Agents write the `peer/`
-    // branches.
+    // Trust the setup commands only if neither a pull request nor an agent could have changed them. A base branch named
+    // `peer/…` holds an agent's work.
     const isTrusted =
       task.body.source.type !== 'pull' && !workspace.hasEarlierWork && !workspace.base.branch.startsWith('peer/');
     try {
@@ -138,10 +138,10 @@ export class AttemptTests {
     const verdict = verdictFor(results, await this.#findFailuresOnBase(change, results, deadline));
     if (verdict.type !== 'passed' || unpublishedFiles.length === 0) return verdict;
     reportProgress(`once more without files that are not published, such as ${unpublishedFiles[0]}`);
-    const cleanVerdict = verdictFor(await workspace.withoutFiles(unpublishedFiles, runTests));
-    return cleanVerdict.type === 'passed'
-      ? cleanVerdict
-      : unpublishedFilesVerdict(verdict.command, unpublishedFiles, cleanVerdict);
+    const verdictWithoutFiles = verdictFor(await workspace.withoutFiles(unpublishedFiles, runTests));
+    return verdictWithoutFiles.type === 'passed'
+      ? verdictWithoutFiles
+      : unpublishedFilesVerdict(verdict.command, unpublishedFiles, verdictWithoutFiles);
   }
 
   /**
@@ -167,7 +167,7 @@ export class AttemptTests {
       uncachedIds.length === 0
         ? []
         : await this.checkout.withFreePorts(() => this.#testBase(changedPaths, uncachedIds, deadline), deadline);
-    // A timeout on the base commit counts as a failure only if the attempt still had time left.
+    // A timeout on the base commit counts as a failure only if the attempt's own deadline did not cause it.
     const hadTimeLeft = deadline.remainingLimits().wallMs > 1;
     const failures = new Map<string, CommandFailure>();
     for (const { id } of resultsToCompare) {
@@ -177,7 +177,7 @@ export class AttemptTests {
           ? result.failure
           : null
         : baseResultCache.get(cacheKeyOf(id));
-      // Do not cache a timeout (`code` is null): the next attempt may have more time.
+      // Do not cache a timeout (`exitCode` is null): the next attempt may have more time.
       if (uncachedIds.includes(id) && failure?.exitCode !== null) baseResultCache.set(cacheKeyOf(id), failure ?? null);
       if (failure && (failure.exitCode !== null || hadTimeLeft)) failures.set(id, failure);
     }
@@ -185,15 +185,15 @@ export class AttemptTests {
   }
 
   /**
-   * Whether to check if a failure also occurs on the base commit. Usually false for the task's own `verify` command,
-   * which is expected to fail until the task is done.
+   * Whether to rerun a failed suite on the base commit. Usually false if the task has its own `verify` command, because
+   * that command is expected to fail before the change.
    */
   #shouldCompareWithBase({ stage, exitCode, obstacle }: CommandFailure): boolean {
     if (stage === 'install' && obstacle?.code === 'blocked-host') return false;
     return this.#context.task.body.verify === null || obstacle !== null || exitCode === commandNotFoundCode;
   }
 
-  /** Runs suites on the base commit, in a separate clone and sandbox that the agent never had access to. */
+  /** Runs suites on the base commit, in a separate clone and sandbox that the agent has never accessed. */
   async #testBase(
     paths: readonly string[],
     suiteIds: readonly string[],

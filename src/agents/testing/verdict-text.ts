@@ -7,12 +7,12 @@ type FailedVerdict = Extract<Verdict, { type: 'failed' }>;
 
 /**
  * Builds the verdict for a test command that passes only with the git-ignored files in `paths`, which are not
- * published. `cleanVerdict` is the result of the run without those files.
+ * published. `verdictWithoutFiles` is the result of the run without those files.
  */
 export function unpublishedFilesVerdict(
   command: string | null,
   paths: readonly string[],
-  cleanVerdict: Exclude<Verdict, { type: 'passed' }>,
+  verdictWithoutFiles: Exclude<Verdict, { type: 'passed' }>,
 ): Verdict {
   const files = paths.slice(0, 5).map(inlineCode);
   const failureText = `passes only with files that git ignores, so they are not published: ${files.join(', ')}`;
@@ -20,7 +20,7 @@ export function unpublishedFilesVerdict(
     type: 'failed',
     command,
     exitDescription: failureText,
-    tail: cleanVerdict.tail ?? reasonOf(cleanVerdict) ?? '',
+    tail: verdictWithoutFiles.tail ?? reasonOf(verdictWithoutFiles) ?? '',
   };
 }
 

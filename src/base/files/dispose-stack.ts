@@ -5,12 +5,12 @@
 export class DisposeStack implements AsyncDisposable {
   readonly #disposers: (() => unknown)[] = [];
 
-  defer(close: () => unknown): void {
-    this.#disposers.push(close);
+  defer(dispose: () => unknown): void {
+    this.#disposers.push(dispose);
   }
 
-  adopt<T>(resource: T, close: (resource: T) => unknown): T {
-    this.defer(() => close(resource));
+  adopt<T>(resource: T, dispose: (resource: T) => unknown): T {
+    this.defer(() => dispose(resource));
     return resource;
   }
 
@@ -19,10 +19,10 @@ export class DisposeStack implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const close = this.#disposers.pop();
-    if (close === undefined) return;
+    const dispose = this.#disposers.pop();
+    if (dispose === undefined) return;
     try {
-      await close();
+      await dispose();
     } finally {
       await this[Symbol.asyncDispose]();
     }

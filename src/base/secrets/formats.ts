@@ -18,21 +18,21 @@ const tokenPatterns: readonly RegExp[] = [
 const anyTokenPattern = new RegExp(tokenPatterns.map(({ source }) => source).join('|'), 'g');
 
 /** Matches the credentials in `https://user:password@host/`. */
-const urlCredentials = /:\/\/[^/@\s:"'`]*:[^/@\s"'`]+@/g;
+const urlCredentialsPattern = /:\/\/[^/@\s:"'`]*:[^/@\s"'`]+@/g;
 
 /**
- * Like `urlCredentials`, but skips hosts that are typical of examples and tests, such as `postgres://app:app@localhost`
- * or `@db:5432`.
+ * Like `urlCredentialsPattern`, but skips hosts that are typical of examples and tests, such as
+ * `postgres://app:app@localhost` or `@db:5432`.
  */
-const remoteUrlCredentials = new RegExp(
-  String.raw`${urlCredentials.source}(?=[\w-]+\.)(?!127\.|(?:[\w-]+\.)*example\.)`,
+const realUrlCredentialsPattern = new RegExp(
+  String.raw`${urlCredentialsPattern.source}(?=[\w-]+\.)(?!127\.|(?:[\w-]+\.)*example\.)`,
   'g',
 );
 
 export const redactTokenFormats = (text: string, mask: string, keepExamples = false): string =>
   text
     .replaceAll(anyTokenPattern, mask)
-    .replaceAll(keepExamples ? remoteUrlCredentials : urlCredentials, `://${mask}@`);
+    .replaceAll(keepExamples ? realUrlCredentialsPattern : urlCredentialsPattern, `://${mask}@`);
 
 /**
  * Returns the tokens found in a text. A private key is represented by its first line of data, because source code often

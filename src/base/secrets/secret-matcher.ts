@@ -16,6 +16,7 @@ export interface MatchRange {
 const affixLength = minSecretLength;
 /** Length of the substrings (n-grams) that the search hashes to filter out non-matching text. */
 const gramLength = 4;
+/** Distance between two sampled n-grams. Every affix then contains a whole sample. */
 const stride = affixLength - gramLength + 1;
 const gramHashBits = 16;
 
@@ -28,11 +29,11 @@ const hashGramAt = (text: string, offset: number): number =>
   ((1 << gramHashBits) - 1);
 
 /**
- * Finds hundreds of secret variants in one pass. The search hashes 4 characters at every fifth offset. Any 8-character
- * prefix or suffix of a variant covers one such sample, so most text is rejected cheaply.
+ * Finds hundreds of secret variants in one pass. The search hashes a 4-character sample at every fifth offset. Any
+ * 8-character prefix or suffix of a variant contains one whole sample, so most text is rejected cheaply.
  *
- * Also finds partial secrets, because text may be split into chunks or truncated. A variant's prefix matches if the
- * text breaks off right after it. A suffix matches if the text starts right before it.
+ * Also finds partial secrets, because text may be split into chunks or truncated. The start of a secret matches if the
+ * text is cut right after it. The end of a secret matches if the text is cut right before it.
  */
 export class SecretMatcher {
   readonly #gramFilter = new Uint8Array(1 << gramHashBits);
@@ -40,7 +41,7 @@ export class SecretMatcher {
 
   constructor(variants: readonly SecretVariant[]) {
     for (const variant of variants)
-      for (const at of new Set([0, variant.text.length - affixLength])) this.#add(variant, at);
+      for (const affixOffset of new Set([0, variant.text.length - affixLength])) this.#add(variant, affixOffset);
   }
 
   #add(variant: SecretVariant, affixOffset: number): void {

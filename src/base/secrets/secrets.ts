@@ -5,8 +5,8 @@ import { base64Variants, encodingsOf, minSecretLength, secretsInVariable, splitS
 /** The replacement for a redacted secret. */
 const mask = '***';
 /**
- * Maximum number of secrets kept per source name. Dropping the oldest is safe: tokens rotate hourly, and a private key
- * needs only about 50 entries, one per line.
+ * Maximum number of secrets stored under one name. The oldest are dropped, which is safe: tokens rotate hourly and old
+ * ones have expired. A private key needs about 50 entries, one per line.
  */
 const maxSecretsPerName = 200;
 /**
@@ -39,7 +39,10 @@ const identifierFields = new Set([
   'keptIn',
 ]);
 
-/** A registry of secrets that must not leave this PC, each named after its source. Finds and redacts them in text. */
+/**
+ * A registry of secrets that must not leave this PC. Finds and redacts them in text. Each secret is registered under
+ * the name of its source, such as `GITHUB_TOKEN`.
+ */
 export class Secrets {
   readonly #variantsByName = new Map<string, readonly (readonly string[])[]>();
   readonly #registeredSecrets = new Set<string>();

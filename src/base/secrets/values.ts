@@ -14,7 +14,7 @@ const urlPattern = /^[a-z][a-z\d+.-]*:\/\//i;
 
 /** Whether the text has 16 or more consecutive alphanumeric characters that mix letters and digits. */
 const looksRandom = (text: string): boolean =>
-  (text.match(/[a-z\d]{16,}/gi) ?? []).some((run) => /\d/.test(run) && /[a-z]/i.test(run));
+  (text.match(/[a-z\d]{16,}/gi) ?? []).some((sequence) => /\d/.test(sequence) && /[a-z]/i.test(sequence));
 
 /** Whether the text is an ordinary word, number or path, such as `production`, `8080`, `/usr/bin` or `eu-west`. */
 export const isOrdinaryText = (text: string): boolean =>
@@ -36,8 +36,8 @@ export function secretsInVariable(name: string, value: string): readonly string[
 }
 
 /**
- * Splits a secret into the strings to search for. Each line of a multi-line value, such as a private key, is searched
- * for separately, even if the newlines are escaped. Each random-looking token inside a line is also searched for.
+ * Splits a secret into the strings to search for: its lines, and the random-looking tokens within them. An escaped
+ * newline also ends a line, as in a private key stored in JSON.
  */
 export function splitSecret(text: string): readonly string[] {
   const lines = text.split(/\r?\n|\\r|\\n/).map((line) => line.trim());

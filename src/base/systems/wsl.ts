@@ -12,8 +12,8 @@ function readFileOrEmpty(path: string): string {
 }
 
 /**
- * Whether this process runs in the Windows Subsystem for Linux. Also checks the mounts, because a service has no
- * `WSL_DISTRO_NAME`. The kernel name is not a valid test: Docker Desktop containers use the same kernel.
+ * Whether this process runs in the Windows Subsystem for Linux. Also checks the mounts, because `WSL_DISTRO_NAME` is
+ * not set for a background service. The kernel name is not a valid test: Docker Desktop containers use the same kernel.
  */
 export const isWsl = (env: Environment = process.env, mounts = readFileOrEmpty('/proc/mounts')): boolean =>
   Boolean(env.WSL_DISTRO_NAME) || / \/mnt\/wsl /.test(mounts);
@@ -46,7 +46,8 @@ export function systemDrive(env: Environment = process.env, mounts = readFileOrE
 }
 
 /**
- * Whether WSL uses NAT networking. If `wslinfo` fails, this WSL version is assumed to be too old for any other mode.
+ * Whether WSL uses NAT networking. Also true if `wslinfo` fails: a WSL without that command predates mirrored
+ * networking.
  */
 export async function isBehindWslNat(env: Environment): Promise<boolean> {
   if (!isWsl(env)) return false;

@@ -54,9 +54,9 @@ function repairLineEnds(originalLines: readonly string[]) {
   let nextLine = '';
   for (const [index, line] of [...originalLines.entries()].reverse()) {
     const hasOpenQuote = line.replaceAll(stringPattern, '').includes('"');
-    const hasNoComma = /["'\w\]}]\s*$/.test(line) && keyPattern.test(nextLine);
+    const isCommaMissing = /["'\w\]}]\s*$/.test(line) && keyPattern.test(nextLine);
     const message = hasOpenQuote ? 'the closing " is missing' : 'a comma is missing at the end of the line';
-    if (hasOpenQuote || hasNoComma) {
+    if (hasOpenQuote || isCommaMissing) {
       lineEndProblems.unshift({ line: index + 1, message });
       const lineWithoutComma = line.trimEnd().replace(/,$/, '');
       lines[index] = `${lineWithoutComma}${hasOpenQuote ? '"' : ''}${keyPattern.test(nextLine) ? ',' : ''}`;

@@ -73,8 +73,8 @@ function parseReferenceUrl(input: string): Reference | null {
     rest: subPath = '',
   } = pagePathPattern.exec(stripApiPrefix(pathname))?.groups ?? {};
   // Drop the port of an ssh or git URL: it differs from the server's web port.
-  const server = protocol.startsWith('http') ? host : hostname;
-  const hostReference = { ...emptyReference, host: isHostOmitted ? null : server.toLowerCase() };
+  const webHost = protocol.startsWith('http') ? host : hostname;
+  const hostReference = { ...emptyReference, host: isHostOmitted ? null : webHost.toLowerCase() };
   // Issue lists and project boards open an issue in a side panel: `?issue=acme%7Cwidgets%7C22`. That issue takes
   // precedence over the page behind it.
   const panelIssueMatch = /^([\w-]+)\|([\w.-]+)\|([1-9]\d{0,8})$/.exec(searchParams.get('issue') ?? '');

@@ -7,7 +7,9 @@ import { lstat, open, readlink, stat } from 'node:fs/promises';
  */
 export class TextError extends Error {
   override readonly name = 'TextError';
-  /** The system error code, such as `ENOENT`. Null if the file was readable but its content is unusable. */
+  /**
+   * The system error code, such as `ENOENT`. Null for other problems, such as unusable content or a dangling symlink.
+   */
   readonly code: string | null;
   /** 1-based line number. Null if the error concerns the whole file. */
   readonly line: number | null;
@@ -62,8 +64,8 @@ function detectEncoding(bytes: Uint8Array): string {
 }
 
 /**
- * Throws unless the bytes are plausible Windows-1252. Western words rarely have several accented letters in a row. Such
- * a sequence indicates another alphabet or corrupt UTF-8, which would silently decode to the wrong letters.
+ * Throws unless the bytes are plausible Windows-1252. Western European words rarely have several accented letters in a
+ * row. Several in a row indicate another alphabet or corrupt UTF-8, which would silently decode to the wrong letters.
  */
 function assertWesternText(bytes: Uint8Array): void {
   const lines = Buffer.from(bytes)
@@ -80,8 +82,8 @@ const tooLargeError = (maxBytes: number): TextError =>
     `larger than ${maxBytes < 1024 ** 2 ? `${maxBytes / 1024} KiB` : `${maxBytes / 1024 ** 2} MiB`}: shorten it`,
   );
 
-/** Worst-case ratio of input size to decoded UTF-8 size: a CRLF in UTF-16 takes 4 bytes and decodes to 1. */
-const maxExpansionFactor = 4;
+/** Worst-case ratio of input size to decoded UTF-8 size: a CRLF takes 4 bytes in UTF-16, and becomes a 1-byte LF. */
+const maxInputBytesPerTextByte = 4;
 
 /**
  * Reads and decodes a stream. Stops early once the text is certain to exceed `maxBytes`.
@@ -93,7 +95,7 @@ export async function readTextStream(source: AsyncIterable<Uint8Array>, maxBytes
   for await (const chunk of source) {
     chunks.push(chunk);
     length += chunk.length;
-    if (length > maxExpansionFactor * maxBytes) throw tooLargeError(maxBytes);
+    if (length > maxInputBytesPerTextByte * maxBytes) throw tooLargeError(maxBytes);
   }
   return decodeText(Buffer.concat(chunks), maxBytes);
 }

@@ -33,8 +33,8 @@ const maxSecretBytes = 16 * 1024;
 
 /**
  * Returns the environment with issue-mesh's variables cleaned up. Removes the quotes, newlines, comments and `export
- * NAME=` that `.env` files and pasted shell lines leave in a value. If a secret variable holds a file path, as with
- * Docker and systemd secrets, the file's content replaces it.
+ * NAME=` that `.env` files and pasted shell lines leave in a value. A secret variable may hold a file path, as with
+ * Docker and systemd secrets. The path is then replaced by the file's content.
  */
 export function normalizeEnv(env: Environment): Environment {
   const mapVariables = (names: readonly string[], transform: (value: string, name: string) => string): Environment =>

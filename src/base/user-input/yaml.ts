@@ -1,6 +1,9 @@
 import { isCollection, isNode, isPair, isScalar, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
 
-/** Enough aliases for hand-written files, but too few for a "billion laughs" expansion. */
+/**
+ * Enough YAML aliases for hand-written files, but too few to expand into millions of values (a "billion laughs"
+ * attack).
+ */
 const maxAliasCount = 20;
 
 /** A parse error and its 1-based line number. */

@@ -51,8 +51,9 @@ export function addAdoptCommand(program: Command, context: Context): void {
 }
 
 /**
- * Returns the warning that the user must confirm before adopting the task. Returns null if no adoption is needed,
- * because most of the task's electors (the PCs that store it) are reachable.
+ * Returns the warning that the user must confirm before adopting the task. An adopted task continues without its
+ * unreachable electors (the PCs that store it). Returns null if most electors are reachable, so that no adoption is
+ * needed.
  */
 function adoptionWarning(task: TaskJson): string | null {
   if (!hasLostMajority(task)) return null;

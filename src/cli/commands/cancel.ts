@@ -60,8 +60,8 @@ async function forEachTask(
     }
   }
   const [firstCode = ExitCodes.done] = failureCodes;
-  // If only some tasks failed, exit with the generic failure code. Their own code, such as a usage error, could imply
-  // that nothing was changed.
+  // If only some tasks failed, exit with the generic failure code. A more specific code, such as that of a usage error,
+  // could imply that nothing was changed.
   context.setExitCode(failureCodes.length === 0 || failureCodes.length === ids.length ? firstCode : ExitCodes.failed);
 }
 

@@ -48,7 +48,10 @@ export function addLogsCommand(program: Command, context: Context): void {
     });
 }
 
-/** Reassembles log chunks into lines and prints them. Each line is prefixed with its local time, if known. */
+/**
+ * Reassembles log chunks, which may end mid-line, and prints whole lines. Each line is prefixed with its local time, if
+ * known.
+ */
 class LogLinePrinter {
   readonly #context: Context;
   #partialLine = '';

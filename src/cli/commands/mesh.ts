@@ -92,8 +92,11 @@ async function requestInvitation(context: Context): Promise<JsonOutput['invite']
   });
 }
 
-/** Creates a join code that contains the mesh key. The code never expires, and any number of PCs can use it. */
-async function createReusableJoinCode(context: Context, withAddresses: boolean): Promise<JsonOutput['invite']> {
+/**
+ * Creates a join code that contains the mesh key. Any number of PCs can use the code, until the removal of a PC rotates
+ * the key.
+ */
+async function createReusableJoinCode(context: Context, includeAddresses: boolean): Promise<JsonOutput['invite']> {
   const { encodeKeyJoinCode } = await import('../../peer/home/join-code.ts');
   const { loadMesh } = await import('../../peer/home/mesh.ts');
   const mesh = await loadMesh(await openHome(context.env), context.env);
@@ -105,7 +108,7 @@ async function createReusableJoinCode(context: Context, withAddresses: boolean):
       'since a PC was removed, this mesh takes only PCs that are invited one by one: run `peer start`, then `peer invite`',
     );
   }
-  const code = encodeKeyJoinCode(mesh, withAddresses ? await localPeerAddresses(clientOf(context)) : undefined);
+  const code = encodeKeyJoinCode(mesh, includeAddresses ? await localPeerAddresses(clientOf(context)) : undefined);
   return { mesh: mesh.name, code, until: null };
 }
 

@@ -54,8 +54,8 @@ export function addStopCommand(program: Command, context: Context): void {
       // Ignore a failed status request, so that a peer of another version can still be stopped.
       const remainingWorkNote = await client.status().then(remainingTasksText, () => null);
       const { pid } = await client.stop();
-      const stopped = waitUntil(async () => !(await client.isPeerRunning()), stopTimeoutMs);
-      if (!(await withProgress(context, 'handing over the work of this PC', stopped))) {
+      const pendingStop = waitUntil(async () => !(await client.isPeerRunning()), stopTimeoutMs);
+      if (!(await withProgress(context, 'handing over the work of this PC', pendingStop))) {
         const message = `the peer (process ${pid}) has not stopped after ${stopTimeoutMs / 1_000} s: end it with \`kill ${pid}\``;
         throw new CliError(ExitCodes.failed, message);
       }

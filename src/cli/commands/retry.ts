@@ -86,8 +86,8 @@ comment that starts with /peer answers too.
 Example:
   peer answer 7 'Use the new client.'`,
     )
-    .action(async (id: string, words: readonly string[], flags: Pick<Flags, 'follow' | 'json'>) => {
-      await startNextRound(context, id, { answer: await readTextArgument(context, words, 'answer is') }, flags);
+    .action(async (id: string, args: readonly string[], flags: Pick<Flags, 'follow' | 'json'>) => {
+      await startNextRound(context, id, { answer: await readTextArgument(context, args, 'answer is') }, flags);
     });
 }
 
@@ -95,9 +95,9 @@ Example:
  * Joins the arguments into one text, or reads stdin if the only argument is `-`. `errorSubject` names the text in error
  * messages: `answer is` gives "the answer is empty".
  */
-async function readTextArgument(context: Context, words: readonly string[], errorSubject: string): Promise<string> {
-  const isStdin = words.length === 1 && words[0] === '-';
-  const text = (isStdin ? await (await import('../submit-flags.ts')).readPrompt(context, '-') : words.join(' ')).trim();
+async function readTextArgument(context: Context, args: readonly string[], errorSubject: string): Promise<string> {
+  const isStdin = args.length === 1 && args[0] === '-';
+  const text = (isStdin ? await (await import('../submit-flags.ts')).readPrompt(context, '-') : args.join(' ')).trim();
   if (text === '') throw usageError(`the ${errorSubject} empty`);
   if (text.length > Limits.answer)
     throw usageError(`the ${errorSubject} longer than ${Limits.answer} characters: shorten it`);
@@ -105,8 +105,8 @@ async function readTextArgument(context: Context, words: readonly string[], erro
 }
 
 /**
- * Submits a retry or an answer, which starts the task's next round. With `--follow`, then prints its progress until it
- * ends.
+ * Submits a retry or an answer. Either creates a new task that continues the work (the next "round"). With `--follow`,
+ * prints that task's progress until it ends.
  */
 async function startNextRound(
   context: Context,
@@ -148,7 +148,7 @@ function explainRefusedAnswer(task: TaskJson, tasks: readonly TaskJson[]): strin
 function describeEarlierAnswer(task: TaskJson, tasks: readonly TaskJson[]): string | null {
   if (task.question !== null) return null;
   // An issue number resolves to the issue's newest task. The earlier answer may have created that task, so also check
-  // its predecessor.
+  // the task before it (`retryOf`).
   const answeredTask = [task, tasks.find((candidate) => candidate.id === task.retryOf)].find(
     (candidate) => candidate?.answered !== undefined,
   );

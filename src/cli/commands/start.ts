@@ -111,8 +111,8 @@ config.json only, limits all peers together; it takes effect some seconds late.`
       const { openHome } = await import('../../peer/home/home.ts');
       const home = await openHome(context.env);
       const flags = await mergeWithSavedOptions(home, startCommand, explicitOptions);
-      // Check for a running peer first. Otherwise startup could fail on that peer's --http port, with a misleading
-      // error. A suspended peer does not respond here, but its lock stops the startup later.
+      // Check for a running peer first. Otherwise startup could fail with a misleading error, because that peer holds
+      // the --http port. This check misses a suspended peer, which the lock on the state folder catches later.
       const client = clientOf(context);
       if (flags.check !== true && (await client.isPeerRunning(2_000).catch(() => false))) {
         const fix = 'end it with `peer stop`, or set another PEER_HOME';

@@ -55,7 +55,7 @@ export function addOpenCommand(program: Command, context: Context): void {
     .option('--print', 'print the address instead')
     .option('--json', 'print the address as JSON')
     .addHelpText('after', '\nExamples:\n  peer open 7\n  peer open 7 --print')
-    .action(async (id: string, { print, json }: { print?: boolean; json?: boolean }) => {
+    .action(async (id: string, { print: shouldOnlyPrint, json }: { print?: boolean; json?: boolean }) => {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const { client } = connection;
       const task = await client.task(await resolveTaskArgument(context, client, id));
@@ -69,7 +69,7 @@ export function addOpenCommand(program: Command, context: Context): void {
       }
       if (json === true) return context.out(JSON.stringify({ id: task.id, url } satisfies JsonOutput['open']));
       context.out(url);
-      if (print === true || !context.isTerminal) return;
+      if (shouldOnlyPrint === true || !context.isTerminal) return;
       const { openInBrowser } = await import('../browser.ts');
       if (!(await openInBrowser(url, context.env))) context.err('no browser was found on this PC');
     });

@@ -101,8 +101,8 @@ async function saveWatch(
     backlog,
   };
   const client = clientOf(context);
-  // Unlike in other commands, --label is not a list here. Warn if it looks like one: `a,b` may be created on GitHub as
-  // a single label.
+  // Other commands accept a list for --label, but this one takes a single label. Warn if the value looks like a list,
+  // because a label named `a,b` may be created on GitHub.
   if (parseList(watchOptions.label ?? '').length > 1)
     context.err(`note: a repository is watched for one label: this one is called "${watchOptions.label}"`);
   if (watchOptions.budgetUsd !== undefined) await (await import('../submit.ts')).warnIfCostUnknown(context, client);

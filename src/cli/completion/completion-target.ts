@@ -1,8 +1,8 @@
 import type { Argument, Command, Option } from 'commander';
 
 /**
- * The kind of word at the cursor. `definition` is the Commander command, argument or option that provides the
- * candidates.
+ * The kind of word at the cursor. `definition` is the command, argument or option (from the `commander` library) that
+ * provides the candidates.
  */
 export type CompletionTarget =
   | { readonly type: 'command' | 'flag'; readonly definition: Command }
@@ -21,15 +21,15 @@ export type CompletionTarget =
 export function findCompletionTarget(program: Command, words: readonly string[]): CompletionTarget | null {
   let command = program;
   let positionalCount = 0;
-  let pendingOption: Option | null = null;
+  let optionAwaitingValue: Option | null = null;
   let acceptsFlags = true;
   for (const word of words.slice(0, -1)) {
-    if (pendingOption !== null) {
+    if (optionAwaitingValue !== null) {
       // bash passes `--priority=low` as three words.
-      if (word !== '=') pendingOption = null;
+      if (word !== '=') optionAwaitingValue = null;
     } else if (acceptsFlags && word.startsWith('-')) {
       acceptsFlags = word !== '--';
-      pendingOption = findValueOption(command, word);
+      optionAwaitingValue = findValueOption(command, word);
     } else {
       const subcommand =
         positionalCount === 0 ? command.commands.find((candidate) => candidate.name() === word) : undefined;
@@ -38,8 +38,8 @@ export function findCompletionTarget(program: Command, words: readonly string[])
     }
   }
   const currentWord = words.at(-1) ?? '';
-  if (pendingOption !== null)
-    return { type: 'value', definition: pendingOption, partialValue: currentWord, wordPrefix: '' };
+  if (optionAwaitingValue !== null)
+    return { type: 'value', definition: optionAwaitingValue, partialValue: currentWord, wordPrefix: '' };
   if (acceptsFlags && currentWord.startsWith('-')) return findFlagTarget(command, currentWord);
   if (command.commands.length > 0) return positionalCount === 0 ? { type: 'command', definition: command } : null;
   const argument = argumentAt(command, positionalCount);

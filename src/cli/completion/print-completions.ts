@@ -5,8 +5,8 @@ import { type CompletionTarget, findCompletionTarget } from './completion-target
 import { pathKindFor, valueCandidates } from './values.ts';
 
 /**
- * Prints the completion candidates for the last word, in the format that the shell completion scripts read. The first
- * line is `files`, `folders` or `none`: the paths that the shell should add itself. Each further line holds a
+ * Prints the completion candidates for the last word, in the format that the shell scripts in `scripts.ts` read. The
+ * first line is `files`, `folders` or `none`: the paths that the shell should add itself. Each further line holds a
  * candidate, a tab and a description.
  */
 export async function printCompletions(context: Context, program: Command, words: readonly string[]): Promise<void> {

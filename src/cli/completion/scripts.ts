@@ -6,8 +6,7 @@ export type ShellName = (typeof Shells)[number];
  * needs updating.
  */
 export const completionScripts: Readonly<Record<ShellName, string>> = {
-  // bash 3.2, which ships with macOS, has no `compopt`. That version always offers file names if there are no
-  // candidates.
+  // bash 3.2, which ships with macOS, has no `compopt`. There, bash offers file names whenever there are no candidates.
   bash: `_peer() {
   local paths value about
   COMPREPLY=()

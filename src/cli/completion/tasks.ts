@@ -1,8 +1,10 @@
-import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { formatTaskKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import type { Candidate } from './candidate.ts';
 
+/** The fields of a task that shell completion needs. `retriedAs` is the id of the task's retry, if any. */
 export type TaskCandidate = Readonly<Record<(typeof stringFields)[number], string>> & {
   readonly retriedAs: string | null;
 };
@@ -22,7 +24,7 @@ function isTaskCandidate(value: unknown): value is TaskCandidate {
 
 const isEnded = ({ state }: TaskCandidate): boolean => ['done', 'failed', 'cancelled'].includes(state);
 
-/** Selects the tasks to suggest for each command. A command that is not listed gets all tasks. */
+/** Selects the tasks to suggest for each command. For any other command, all tasks are suggested. */
 const taskFilters: Readonly<Record<string, (task: TaskCandidate) => boolean>> = {
   adopt: (task) => !isEnded(task),
   cancel: (task) => !isEnded(task),
@@ -61,5 +63,5 @@ const issueReferenceOf = ({ key }: TaskCandidate): string | undefined =>
 
 const toCandidate = ({ id, title, state }: TaskCandidate, value = id.slice(0, 8)): Candidate => ({
   value,
-  description: `${clipText(sanitizeLine(title), 60)} (${state})`,
+  description: `${clip(sanitizeLine(title), 60)} (${state})`,
 });

@@ -34,10 +34,10 @@ export const pathKindFor = (parameter: CliParameter): string =>
 export async function valueCandidates(
   parameter: CliParameter,
   partialValue: string,
-  command: string,
+  commandName: string,
   context: Context,
 ): Promise<readonly Candidate[]> {
-  const fetchTasks = () => responseOrEmpty(fetchTaskCandidates(clientOf(context), command));
+  const fetchTasks = () => responseOrEmpty(fetchTaskCandidates(clientOf(context), commandName));
   const parse: unknown = parameter.parseArg;
   if (typeof parse === 'function' && 'words' in parse) return toUniqueCandidates(parse.words as readonly string[]);
   if (parse === parseTaskReference || parse === collectTaskReferences)

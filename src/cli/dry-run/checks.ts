@@ -4,7 +4,7 @@ import type { ProjectCommand } from '../../project/ecosystems/ecosystem.ts';
 import type { CommandFailure } from '../../project/shell/shell.ts';
 import { commandNotFoundCode } from '../../project/testing/compute-verdict.ts';
 import type { Obstacle } from '../../protocol/causes.ts';
-import { settingThatFixes, testProblemText } from '../../view/test-problem-text.ts';
+import { suggestedSettingFor, testProblemText } from '../../view/test-problem-text.ts';
 
 /**
  * Summarizes a dry run of a repository's setup and tests. Returns the overall checks for `peer doctor`, and the
@@ -41,17 +41,17 @@ export function summarizeDryRun(
   const customCommandSetting = (setting: string): string =>
     `"${setting}": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`;
   const unexplainedFailures = failures.filter((_, index) => obstacles[index] === null);
-  const settings = [
-    ...obstacles.flatMap((obstacle) => (obstacle && settingThatFixes(obstacle)) ?? []),
+  const suggestedSettings = [
+    ...obstacles.flatMap((obstacle) => (obstacle && suggestedSettingFor(obstacle)) ?? []),
     ...unexplainedFailures.map(({ stage }) => customCommandSetting(stage === 'install' ? 'setup' : 'verify')),
     ...(hasNoTests ? [customCommandSetting('verify')] : []),
   ];
-  return { checks, settings: [...new Set(settings)] };
+  return { checks, settings: [...new Set(suggestedSettings)] };
 }
 
 /**
- * Returns the problem with this PC's environment that made a command fail, such as a missing executable. Null if none
- * is known.
+ * Returns the obstacle that made a command fail: a problem with this PC, such as a missing executable. Null if none is
+ * known.
  */
 const obstacleOf = ({ obstacle, exitCode, command }: CommandFailure): Obstacle | null =>
   obstacle ?? (exitCode === commandNotFoundCode ? { code: 'missing-program', subject: command } : null);

@@ -20,8 +20,7 @@ export function formatTaskEvent(
     case 'failed':
       return null;
     case 'assigned': {
-      // Explain the choice of worker only for the latest assignment: the task does not keep the bids behind earlier
-      // assignments.
+      // Explain the choice of worker only for the latest assignment: the task stores no bids for earlier assignments.
       const isLatestAssignment = entry === task.history.findLast((candidate) => candidate.event === 'assigned');
       return `attempt ${attemptNumber ?? task.attempt} on ${(isLatestAssignment ? explainPlacement(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
     }

@@ -1,4 +1,5 @@
-import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
   answerHint,
@@ -28,7 +29,7 @@ export type TaskPrinter = (task: TaskJson, nameOf: PeerNameLookup) => void;
  */
 const isFinal = (task: TaskJson): boolean => isEnded(task) && task.duplicateOf === null;
 
-/** Returns a predicate that is true only the first time that it sees a given value for a task. */
+/** Returns a predicate that is true only for the first occurrence of each combination of task and value. */
 function createFirstSeenFilter(): (task: TaskJson, value: unknown) => boolean {
   const seen = new Set<string>();
   return ({ id }, value) => {
@@ -107,9 +108,9 @@ export function createTextPrinter(context: Context): TaskPrinter {
 function formatResultLines(task: TaskJson, nameOf: PeerNameLookup): readonly string[] {
   const reason = failureText(task);
   const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
-  const { introLines: agentLines } = splitQuestion(task.question ?? '');
+  const { introLines: agentMessageLines } = splitQuestion(task.question ?? '');
   return [
-    ...agentLines.map((line) => `said: ${line}`),
+    ...agentMessageLines.map((line) => `said: ${line}`),
     `${statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
     ...(nextStepHint === null ? [] : [nextStepHint]),
   ];
@@ -128,6 +129,4 @@ const isCurrentStall = (entry: HistoryEntry, { history, waiting }: TaskJson): bo
   waiting !== null && entry.event === 'stalled' && entry === history.at(-1);
 
 const truncateWithHint = (text: string, { id }: TaskJson): string =>
-  text.length <= maxTextLength
-    ? text
-    : `${clipText(text, maxTextLength)} (\`peer task ${id.slice(0, 8)}\` shows the rest)`;
+  text.length <= maxTextLength ? text : `${clip(text, maxTextLength)} (\`peer task ${id.slice(0, 8)}\` shows the rest)`;

@@ -67,7 +67,10 @@ async function printUntilEnded(
   }
 }
 
-/** Events after which the task is fetched again, because it includes which peers are reachable. */
+/**
+ * Events after which the task is fetched again, because its view shows which peers are reachable. `hello` is the first
+ * event of every stream.
+ */
 const reachabilityEvents: readonly string[] = ['hello', 'peer-up', 'peer-down'];
 
 interface TaskSnapshot {

@@ -11,8 +11,8 @@ import { withProgress } from '../output/progress.ts';
 
 const pollIntervalMs = 500;
 /**
- * The log counts as lost after this many consecutive failed requests. A single failure may just be a dropped message
- * between peers.
+ * The log counts as lost after this many consecutive failed requests. A single failure proves little, because peers do
+ * not resend lost messages.
  */
 const maxFailedRequests = 3;
 
@@ -94,11 +94,11 @@ export class LogStream {
     const isLogLost = !this.#hasReceivedLog || this.#failedRequestCount >= maxFailedRequests;
     const task = await this.#client.task(id);
     // If the task ended since the last request, retry once: the log may have become available at the same time.
-    const hadTaskEnded = this.#hasTaskEnded;
+    const hadEndedAtLastRequest = this.#hasTaskEnded;
     this.#hasTaskEnded = isEnded(task);
     const attempt = this.#attempt;
     const notStartedReason = await this.#explainNotStarted(task, attempt ?? task.attempt);
-    if (!follow || (isLogLost && (requestedAttempt !== null || hadTaskEnded)))
+    if (!follow || (isLogLost && (requestedAttempt !== null || hadEndedAtLastRequest)))
       throw noLogError(notStartedReason ?? reason, id);
     if (attempt === null) return this.#printOnce(notStartedReason ?? reason);
     if (notStartedReason === null) this.#printOnce(`attempt ${attempt}: ${reason}; trying again`);

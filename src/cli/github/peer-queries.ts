@@ -31,7 +31,10 @@ export const issueSchema = z.object({
 export const targetCheckSchema = z.discriminatedUnion('type', [
   /** The target exists. */
   z.object({ type: z.literal('there') }),
-  /** `hidden`: the repository was not found, but may be private. `unasked`: the check could not be completed. */
+  /**
+   * `hidden`: the repository was not found, but may be private. `unasked`: the check was inconclusive, for example
+   * after a timeout.
+   */
   z.object({ type: z.enum(['hidden', 'unasked']), reason: z.string() }),
 ]);
 export const loginSchema = z.discriminatedUnion('type', [
@@ -42,7 +45,8 @@ export const loginSchema = z.discriminatedUnion('type', [
 /** A GitHub permission, such as `contents: write`. `what` is the action that needs it, such as "push". */
 const permissionSchema = z.object({ what: z.string(), permission: z.string() });
 /**
- * The permissions that the peer's login lacks, and those that GitHub does not report. Null if the peer has no login.
+ * The permissions that the peer's login lacks (`missing`), and those that GitHub cannot confirm (`unknown`). Null if
+ * the peer has no login.
  */
 export const permissionReportSchema = z
   .object({ missing: z.array(permissionSchema), unknown: z.array(permissionSchema) })

@@ -38,18 +38,18 @@ export async function checkGitHubPermissions(
 }
 
 /**
- * Checks one repository. Returns null if there is no login. `isWatchUnpolled` means that the repository is watched, but
- * no PC is polling it. A missing permission is then an error instead of a warning.
+ * Checks one repository. Returns null if there is no login. `lacksPoller` means that the repository is watched, but no
+ * PC is polling it. A missing permission is then an error instead of a warning.
  */
 async function checkRepositoryPermissions(
   repository: string,
-  isWatchUnpolled: boolean,
+  lacksPoller: boolean,
   env: Environment,
   client: ControlClient,
 ): Promise<PermissionFinding | null> {
   const [owner = '', name = ''] = repository.split('/');
   const problemFinding = (text: string): PermissionFinding =>
-    isWatchUnpolled ? { state: 'bad', detail: `${text}; no PC watches it now` } : { state: 'warning', detail: text };
+    lacksPoller ? { state: 'bad', detail: `${text}; no PC watches it now` } : { state: 'warning', detail: text };
   try {
     const permissionReport = await fetchPermissions({ owner, name }, env, client);
     if (permissionReport === null) return null;

@@ -3,9 +3,9 @@ import { fetchTaskCandidates } from '../completion/tasks.ts';
 import type { Context } from '../context.ts';
 
 /**
- * Expands a bare issue number such as `7` to `owner/name#7`, using the repository of the current clone. Returns the
- * argument unchanged if it is not a number, or if the mesh has no tasks for that repository (a fork, for example). A
- * bare number then matches issues of any repository.
+ * Expands a bare issue number such as `7` to `owner/name#7`, using the repository of the current clone. Leaves the
+ * number bare if the mesh has no tasks for that repository (a fork, for example). A bare number matches issues of any
+ * repository. Other arguments are returned unchanged.
  */
 export async function resolveTaskArgument(
   { cwd, env }: Context,

@@ -5,7 +5,7 @@ import { print } from '../output/print.ts';
 import { describeMembers, describeRemoval } from './describe.ts';
 import { fetchMembers } from './fetch-members.ts';
 
-export function addMembers(program: Command, context: Context): void {
+export function addMembersCommand(program: Command, context: Context): void {
   program
     .command('members')
     .description('list the PCs that belong to the mesh, also those that are off')
@@ -23,7 +23,7 @@ interface RemoveFlags {
   readonly json?: boolean;
 }
 
-export function addRemove(program: Command, context: Context): void {
+export function addRemoveCommand(program: Command, context: Context): void {
   program
     .command('remove')
     .description('shut a lost, stolen or sold PC out of the mesh, and change its key')
@@ -43,12 +43,12 @@ use \`peer invite\`.`,
     )
     .action(async (pc: string | undefined, { codes = false, json }: RemoveFlags) => {
       if (codes === (pc !== undefined)) throw usageError('name one PC to remove, as in `peer members`, or use --codes');
-      const { removalResultSchema, removePath } = await import('../../daemon/mesh/routes.ts');
+      const { removalResultSchema, removeMemberPath } = await import('../../daemon/mesh/routes.ts');
       const request = { method: 'POST', body: { name: pc ?? null } } as const;
       // Fail early if the local peer is too old for member commands. Its `not-found` reply to the removal would look
       // like an unknown PC name.
       await fetchMembers(context);
-      const result = await clientOf(context).requestJson(removePath, removalResultSchema, request);
+      const result = await clientOf(context).requestJson(removeMemberPath, removalResultSchema, request);
       print<'remove'>(context, json, result, describeRemoval(result));
     });
 }

@@ -34,17 +34,14 @@ function formatMembershipChange({ state, by, at }: MembersJson['members'][number
   return `${state === 'removed' ? '' : 'added '}${formatLocalTime(at)} by ${sanitizeName(by)}`;
 }
 
-/**
- * Formats the output of `peer remove`. `unsaved` is the error message if saving the removal failed. `watches` lists the
- * repository watches that the removed PC set up. `program` is the running version, if the removed PC rolled it out.
- */
+/** Formats the output of `peer remove`. `removalResultSchema` documents the fields. */
 export function describeRemoval({
   removed,
-  outdated,
+  outdated: outdatedPcs,
   members,
-  unsaved,
+  unsaved: saveError,
   watches = [],
-  program = null,
+  program: rolledOutVersion = null,
 }: JsonOutput['remove']): string {
   const name = removed === null ? null : sanitizeName(removed);
   const remainingMembers = members.map(
@@ -54,18 +51,18 @@ export function describeRemoval({
     name === null
       ? 'the mesh has a new key: earlier join codes open nothing'
       : `removed ${name}: it gets nothing any more, and the mesh has a new key`,
-    ...(unsaved === null ? [] : [`this PC could not save that (${unsaved}): when it can, run the command again`]),
-    ...outdated.map((entry) => `${sanitizeName(entry)} has an older version and is out until you update it`),
+    ...(saveError === null ? [] : [`this PC could not save that (${saveError}): when it can, run the command again`]),
+    ...outdatedPcs.map((entry) => `${sanitizeName(entry)} has an older version and is out until you update it`),
     remainingMembers.length === 0
       ? 'no other PC belongs to the mesh now'
       : `these still belong to it: ${remainingMembers.join(', ')}. If you do not know one of them, remove it too.`,
     ...watches.map(
       (entry) => `${name} has set up the watch of ${entry}, which goes on: \`peer unwatch --repo ${entry}\` ends it`,
     ),
-    ...(program === null
+    ...(rolledOutVersion === null
       ? []
       : [
-          `${name} chose the program that runs here, version ${sanitizeName(program)}: if you do not trust it, install issue-mesh again on each PC, and delete "programs" in its state folder`,
+          `${name} chose the program that runs here, version ${sanitizeName(rolledOutVersion)}: if you do not trust it, install issue-mesh again on each PC, and delete "programs" in its state folder`,
         ]),
     ...(name === null ? [] : ['', `If ${name} is lost or stolen, revoke now what it had:`, ...revocationChecklist]),
   ].join('\n');

@@ -4,8 +4,8 @@ import { ControlError } from '../../peer/control/client.ts';
 import { type Context, clientOf } from '../context.ts';
 
 /**
- * Whether the peer is too old to support the request. An up-to-date peer never answers an invitation or member list
- * request with `not-found`.
+ * Whether the error means that the peer is too old to support the request. Use this only for invitation and member list
+ * requests, which a current peer never answers with `not-found`.
  */
 export const isFromOlderPeer = (error: unknown): boolean => error instanceof ControlError && error.code === 'not-found';
 

@@ -30,10 +30,10 @@ const findOverridingPath = (
 ): string | null => (effectiveSpecialist.origin === specialist.origin ? null : effectiveSpecialist.path);
 
 /** Formats the output of `peer agents`. Pure. */
-export const describeAgents = (folder: SpecialistReadResult, columns: number | null = null): string =>
+export const describeAgents = (catalogue: SpecialistReadResult, columns: number | null = null): string =>
   formatTable(
     ['NAME', 'MODEL', 'TOOLS', 'FROM', 'DESCRIPTION'],
-    sortWithOverrides(folder).map((specialist) => [
+    sortWithOverrides(catalogue).map((specialist) => [
       specialist.overriddenBy === null ? specialist.name : `(${specialist.name})`,
       specialist.model ?? 'default',
       toolsText(specialist),
@@ -50,8 +50,8 @@ const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>
  * Builds the output of `peer agents --json`. Fields may be added but never renamed. `path` is null for built-in
  * specialists.
  */
-export const toAgentsJson = (folder: SpecialistReadResult): JsonOutput['agents'] => ({
-  agents: sortWithOverrides(folder).map(
+export const toAgentsJson = (catalogue: SpecialistReadResult): JsonOutput['agents'] => ({
+  agents: sortWithOverrides(catalogue).map(
     ({ name, description, model, tools, disallowedTools, origin, path, overriddenBy }) => ({
       name,
       description,
@@ -63,6 +63,6 @@ export const toAgentsJson = (folder: SpecialistReadResult): JsonOutput['agents']
       overriddenBy,
     }),
   ),
-  problems: folder.problems,
-  warnings: specialistWarningsOf(folder),
+  problems: catalogue.problems,
+  warnings: specialistWarningsOf(catalogue),
 });

@@ -15,8 +15,8 @@ const maxLines = 40;
 const titleWidthRatio = 0.5;
 
 /**
- * Formats the task list of `peer status`, grouped by status. `alerts` are listed in the `person` group, whose heading
- * is "Needs you". `terminalWidth` is null if the output is not a terminal.
+ * Formats the task list of `peer status`, grouped by status. `alerts` are mesh problems that the user must fix. They
+ * appear under "Needs you" (the `person` group). `terminalWidth` is null if the output is not a terminal.
  */
 export function describeGroups(
   tasks: readonly TaskJson[],

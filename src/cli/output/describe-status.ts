@@ -53,8 +53,8 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
  */
 function problemLines({ problems, peer, peers, names, lost }: StatusJson): readonly string[] {
   if (peers.every(({ self }) => !self)) return ['the peer of this PC is not running: `peer start` starts it'];
-  const nonAlerts = problems.filter((problem) => !isAlert(problem));
-  if (nonAlerts.length > 0) return nonAlerts.map(({ text }) => `problem: ${sanitizeLine(text)}`);
+  const otherProblems = problems.filter((problem) => !isAlert(problem));
+  if (otherProblems.length > 0) return otherProblems.map(({ text }) => `problem: ${sanitizeLine(text)}`);
   if (peers.length > 1 || lost.length > 0) return [];
   const hasKnownOtherPeers = Object.keys(names).some((peerId) => peerId !== peer);
   return hasKnownOtherPeers
@@ -125,8 +125,8 @@ function missingSandboxLines(peers: StatusJson['peers']): readonly string[] {
 }
 
 /**
- * Warns about tasks that a disconnected PC may also be working on. This can happen in a two-PC mesh or after `peer
- * adopt`.
+ * Warns about tasks that a disconnected PC may also be working on. Duplicate work is possible in a two-PC mesh, and
+ * after `peer adopt`.
  */
 function duplicateWorkLines(tasks: readonly TaskJson[]): readonly string[] {
   const count = tasks.filter(mayRunTwice).length;

@@ -57,9 +57,7 @@ export function describeTask(
   );
 }
 
-/**
- * Returns the task's history, minus the reason why each attempt ended. The attempt table already shows those reasons.
- */
+/** Returns the task's history without the reasons why attempts ended. The attempt table already shows those reasons. */
 const historyWithoutReasons = (task: TaskJson): TaskJson['history'] =>
   displayHistory(task).map((entry) => {
     const reason =

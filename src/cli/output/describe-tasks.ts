@@ -54,8 +54,8 @@ export function describeTasks(
 }
 
 /**
- * Returns the STATE cell: the task's status, and whether its result was tested (`verified`) and reviewed by another
- * agent (`secondLook`).
+ * Returns the STATE cell: the task's status, and whether its result passed the tests (`verified`) and was reviewed by
+ * another agent (`secondLook`).
  */
 function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);

@@ -36,7 +36,9 @@ export function describeWatches(
   );
 }
 
-/** Describes a watch's non-default settings: former name, allowed bots, base branch and auto-merge. */
+/**
+ * Describes a watch's former repository name and its non-default settings: allowed bots, base branch and auto-merge.
+ */
 const settingLines = ({ formerly, bots, base, autoMerge, here }: WatchJson): readonly string[] => [
   ...(formerly === undefined ? [] : [`it was called ${formerly} before`]),
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} may start work, too`]),

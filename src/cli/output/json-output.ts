@@ -10,7 +10,7 @@ const serviceStatusSchema = z.object({
   pid: z.int().nullable(),
   /** The agent that runs the peer's tasks. */
   agent: z.string().nullable(),
-  /** When the service starts automatically. */
+  /** When the service starts automatically: with the PC, or when the user logs in. */
   startsAt: z.enum(['boot', 'login']).nullable(),
   /** The command that shows the service's log. */
   logs: z.string().nullable(),
@@ -43,8 +43,8 @@ export const jsonOutputSchemas = {
     result: z.enum(['current', 'updated', 'at-next-start']),
   }),
   /**
-   * `pcs` lists the online PCs, and `off` names the offline PCs, which update later. `state` is null for a PC that
-   * takes no updates from other PCs.
+   * `pcs` lists the online PCs, and `off` names the offline PCs, which update later. `state` is null for a PC that does
+   * not accept updates from other PCs, for example because its version is too old.
    */
   'update --all': z.object({
     version: z.string(),
@@ -103,8 +103,8 @@ export const jsonOutputSchemas = {
    */
   diff: z.object({ id: z.string(), base: z.string().nullable(), commit: z.string(), at: z.string(), diff: z.string() }),
   /**
-   * `branch` is null if the task had saved no work. `resume` is the shell command that continues the agent's
-   * conversation.
+   * `branch` is null if the user took the task over before it saved any work. `resume` is the shell command that
+   * continues the agent's conversation.
    */
   checkout: z.object({
     id: z.string(),

@@ -90,8 +90,8 @@ function printEndedTask(context: Context, task: TaskJson, { follow, json }: Outp
 }
 
 /**
- * Returns the exit code for a command that waited for the task. A task that the user took over (`taken`) counts as
- * cancelled.
+ * Returns the exit code for a command that waited for the task. A task that the user took over with `peer checkout
+ * --take` counts as cancelled.
  */
 export function exitCodeOf({ state, resolution }: TaskJson): ExitCode {
   if (resolution?.state === 'taken') return ExitCodes.cancelled;

@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
-import { dim, sanitizeLine, truncateToWidth, widthOf } from '../../base/console-text.ts';
+import { dim, estimateWidth, sanitizeLine, truncateToWidth } from '../../base/console-text.ts';
 
 /** Joins sections with a blank line between them. Skips empty sections. */
 export const joinSections = (...sections: readonly (readonly string[])[]): string =>
@@ -9,7 +9,7 @@ export const joinSections = (...sections: readonly (readonly string[])[]): strin
 export interface TableOptions {
   /** The terminal's width in characters. Null if the output is not a terminal, which disables truncation. */
   readonly terminalWidth: number | null;
-  /** The heading of the column that shrinks first (default: the last one). */
+  /** The heading of the flexible column, which shrinks first. Defaults to the last column. */
   readonly flexibleColumn?: string;
   /** `wrap` continues the flexible column on more lines instead of truncating it. */
   readonly overflow?: 'cut' | 'wrap';
@@ -20,11 +20,11 @@ export interface TableOptions {
 }
 
 const columnGap = 2;
-/** The flexible column keeps at least this width for as long as optional columns can be dropped instead. */
+/** Optional columns are dropped before the flexible column shrinks below this width. */
 const preferredFlexibleWidth = 24;
 /** Regular (non-flexible) columns are truncated to this width before any optional column is dropped. */
 const preferredRegularWidth = 16;
-/** The flexible column keeps at least this width for as long as regular columns can shrink instead. */
+/** Regular columns shrink to their minimum before the flexible column shrinks below this width. */
 const minFlexibleWidth = 10;
 const minRegularWidth = 6;
 
@@ -39,7 +39,9 @@ export function formatTable(
   const cleanRows = [headings, ...rows].map((row) =>
     headings.map((_, column) => sanitizeLine(row[column] ?? '').replaceAll('\t', ' ')),
   );
-  const naturalWidths = headings.map((_, column) => Math.max(...cleanRows.map((row) => widthOf(row[column] ?? ''))));
+  const naturalWidths = headings.map((_, column) =>
+    Math.max(...cleanRows.map((row) => estimateWidth(row[column] ?? ''))),
+  );
   const flexibleIndex = Math.max(
     0,
     options.flexibleColumn === undefined ? headings.length - 1 : headings.indexOf(options.flexibleColumn),
@@ -150,7 +152,7 @@ function formatRow(
       .map((column) => {
         const text = column === flexibleIndex ? flexibleText : lineIndex === 0 ? (row[column] ?? '') : '';
         const cell = isWrapped && column === flexibleIndex ? text : truncateToWidth(text, widths[column] ?? 0);
-        return cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell)));
+        return cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - estimateWidth(cell)));
       })
       .join(' '.repeat(columnGap))
       .trimEnd(),
@@ -163,7 +165,7 @@ export function wrapWords(text: string, width: number): readonly string[] {
   let line = '';
   for (const word of text.match(/ *(?:`[^`]*`|[^ ])+/g) ?? []) {
     const extendedLine = line + word;
-    if (line !== '' && widthOf(extendedLine) > width) {
+    if (line !== '' && estimateWidth(extendedLine) > width) {
       lines.push(line);
       line = word.trimStart();
     } else {
@@ -184,7 +186,7 @@ export function wrapLines(text: string, terminalWidth: number | null, indent?: n
   if (terminalWidth === null) return text;
   const lines = text.split('\n').map((line) => {
     // Colour codes have no width.
-    if (widthOf(stripVTControlCharacters(line)) <= terminalWidth) return line;
+    if (estimateWidth(stripVTControlCharacters(line)) <= terminalWidth) return line;
     const start = indent ?? /^ *(?:- )?/.exec(line)?.[0].length ?? 0;
     const wrappedLines = wrapWords(line.slice(start), Math.max(minWrapWidth, terminalWidth - start));
     return line.slice(0, start) + wrappedLines.join(`\n${' '.repeat(start)}`);

@@ -1,9 +1,10 @@
-import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
 import { formatTaskKey } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 
 /** Sanitizes and truncates an untrusted task title. */
-export const sanitizeTitle = (title: string): string => clipText(sanitizeLine(title), 60);
+export const sanitizeTitle = (title: string): string => clip(sanitizeLine(title), 60);
 
 /**
  * Formats a task as `3f9a01c2 (acme/widgets#7: Fix the greeting)`. The title helps the user notice a mistyped number or

@@ -3,7 +3,7 @@ import { wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
-import { agentsText, isCostUnknown, isWorkedOn, lostPeerText, unavailableText } from '../../view/peer-text.ts';
+import { agentsText, hasActiveWorker, isCostUnknown, lostPeerText, unavailableText } from '../../view/peer-text.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
@@ -39,8 +39,8 @@ function fieldLines(fields: readonly DetailRow[], width: number, maxLinesPerFiel
     if (text === null) return [];
     const styledText = span(text, ...(stylesByLabel[label] ?? []));
     const lines = wrap(styledText.text, Math.max(10, width - labelColumnWidth - 1));
-    // Join the excess lines onto the last allowed line, which the screen then truncates with an ellipsis. Text with a
-    // command in backticks is shown in full.
+    // Join the excess lines onto the last allowed line, which the screen then truncates with an ellipsis. Never
+    // truncate text that contains a command in backticks.
     const isTruncated = lines.length > maxLinesPerField && !text.includes('`');
     const visibleLines = isTruncated
       ? [...lines.slice(0, maxLinesPerField - 1), lines.slice(maxLinesPerField - 1).join(' ')]
@@ -107,7 +107,7 @@ export function peerDetailLines(
 }
 
 function peerFields({ nowMs, tasks, titleOf }: ScreenState, peer: PeerJson): readonly DetailRow[] {
-  const activeTasks = [...tasks.values()].filter((task) => task.worker === peer.peer && isWorkedOn(task));
+  const activeTasks = [...tasks.values()].filter((task) => task.worker === peer.peer && hasActiveWorker(task));
   return [
     ['load', `${peer.running} of ${pluralize(peer.capacity, 'slot')}`],
     ['limit', unavailableText(peer, nowMs)],

@@ -5,9 +5,7 @@ import { type Context, clientOf } from '../context.ts';
 
 /** How often to check whether the local peer is running. */
 const pollIntervalMs = 5_000;
-/**
- * Fall back to a temporary client after this many consecutive failed checks. The delay outlasts a normal peer restart.
- */
+/** Fall back to a temporary client after this many consecutive failed checks. A normal peer restart takes less time. */
 const maxFailedChecks = 3;
 
 /**

@@ -59,8 +59,8 @@ const openView = (state: ScreenState, view: ScreenView): ScreenState => ({
 });
 
 /**
- * Handles Escape. Does the first that applies: close the current view, clear the filter, or return to follow mode
- * (where the selection tracks the active task).
+ * Handles Escape. Performs the first action that applies: close the current view, clear the filter, or return to follow
+ * mode (where the selection tracks the active task).
  */
 function goBack(state: ScreenState): ScreenState {
   if (state.view !== 'overview') return openView(state, 'overview');
@@ -114,9 +114,9 @@ function applyListKey(state: ScreenState, key: string): ScreenState {
 }
 
 /**
- * Returns the cursor for an up or down key that ends follow mode, or null if there is no task in that direction. Ending
- * follow mode expands the collapsed task groups, so this scrolls to keep the newly selected task on the same screen
- * line.
+ * Returns the cursor after an up or down key that ends follow mode. Returns null if there is no task in that direction.
+ * Ending follow mode expands the collapsed task groups. The returned scroll position compensates, so the newly selected
+ * task stays on its screen line.
  */
 function cursorAfterFollowMode(
   { groups, taskRows: allRows, cursors }: ScreenState,
@@ -166,11 +166,11 @@ function scrollView(state: ScreenState, key: string): ScreenState {
   const delta = deltaForKey(key, pageHeight);
   if (delta === 0) return state;
   if (state.view === 'log') {
-    const end = logEndLine(state);
-    const minScroll = Math.min(end, (visibleLog(state)?.firstLineNumber ?? 0) + pageHeight);
-    const scroll = Math.max(minScroll, (state.scrollPosition ?? end) + delta);
+    const logEnd = logEndLine(state);
+    const minScroll = Math.min(logEnd, (visibleLog(state)?.firstLineNumber ?? 0) + pageHeight);
+    const scroll = Math.max(minScroll, (state.scrollPosition ?? logEnd) + delta);
     // At the end of the log, resume following new output.
-    return { ...state, scrollPosition: scroll >= end ? null : scroll };
+    return { ...state, scrollPosition: scroll >= logEnd ? null : scroll };
   }
   const maxScroll = Math.max(0, renderPageLines(state).length - pageHeight);
   return { ...state, scrollPosition: Math.min(maxScroll, Math.max(0, (state.scrollPosition ?? 0) + delta)) };

@@ -15,8 +15,8 @@ export interface Cursor {
 export const initialCursor: Cursor = { id: null, index: 0, scrollTop: 0 };
 
 /**
- * Updates the cursor after the rows have changed. The cursor stays on its row, or moves to the nearest row if that row
- * is gone. Scrolls to keep the selection visible.
+ * Updates the cursor after the rows have changed. The cursor stays on the selected row. If that row is gone, the cursor
+ * moves to the nearest one. Scrolls to keep the selection visible.
  */
 export function reconcileCursor(cursor: Cursor, rows: readonly ListRow[], height: number): Cursor {
   const selectedIndex = rows.findIndex(({ id }) => id !== null && id === cursor.id);

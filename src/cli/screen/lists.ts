@@ -76,8 +76,8 @@ function renderPeerLine(
   const { peer } = row;
   const { running, capacity, executor, spentTodayUsd } = peer;
   const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);
-  const values = peerCells([`${running}/${capacity}`, executor ?? 'none', cost], columns);
-  return [...nameCells, ...values, statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer), state.nowMs))];
+  const cells = peerCells([`${running}/${capacity}`, executor ?? 'none', cost], columns);
+  return [...nameCells, ...cells, statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer), state.nowMs))];
 }
 
 /** Renders the line above the task list, such as `1–10 of 25 tasks`. The line is empty if all tasks are visible. */

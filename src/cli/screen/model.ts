@@ -9,9 +9,12 @@ import { appendToLog, emptyLog, type LogBuffer } from './log-buffer.ts';
 import { filterTaskGroups, followedTaskId, peerRows, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 
-/** An event that updates the live status screen. */
+/**
+ * An event that updates the live status screen. `stale` means that the local peer is unreachable, so the displayed data
+ * may be out of date.
+ */
 export type ScreenInput =
-  /** The local peer is unreachable, so the displayed data may be out of date. */
+  /** A full snapshot, which replaces all tasks and PCs. */
   | { readonly type: 'status'; readonly status: StatusJson }
   | { readonly type: 'peers'; readonly peers: PeersJson }
   | { readonly type: 'tasks'; readonly tasks: readonly TaskJson[] }
@@ -132,7 +135,10 @@ const getOrCreateLogBuffer = ({ log }: ScreenState, { task, attempt }: { task: s
 
 const hourOf = ({ nowMs }: ScreenState): number => Math.floor(nowMs / 3_600_000);
 
-/** Recomputes the derived rows whose inputs have changed. Recomputing takes about a millisecond for 2,000 tasks. */
+/**
+ * Recomputes the derived rows, but only if their inputs have changed: recomputing takes about a millisecond for 2,000
+ * tasks.
+ */
 function withDerivedRows(state: ScreenState, previous?: ScreenState): ScreenState {
   const { mesh, tasks, filters, nameOf, nowMs } = state;
   const areTasksSame =

@@ -40,7 +40,8 @@ export function taskRows(groups: readonly Group[], maxRows = Number.POSITIVE_INF
 }
 
 /**
- * Returns the id of the task that the screen selects automatically: the longest-running task, or else the first task.
+ * Returns the id of the task that the screen selects automatically: the task that has been running the longest. Falls
+ * back to the first listed task.
  */
 export const followedTaskId = (groups: readonly Group[]): string | null =>
   (groups.find(({ name }) => name === 'working') ?? groups[0])?.tasks[0]?.id ?? null;

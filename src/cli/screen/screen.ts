@@ -75,12 +75,12 @@ async function runScreenLoop(
   const effectHandlers: Readonly<Record<Exclude<KeyEffect['type'], 'open'>, () => void>> = {
     quit: () => quit.resolve(),
     redraw: () => terminal.clear(),
-    /** Sends SIGTSTP to the whole process group, as the terminal does for Ctrl-Z. SIGCONT resumes it. */
+    /** Sends SIGTSTP to the whole process group, as the terminal does for Ctrl-Z. SIGCONT resumes the processes. */
     suspend: () => {
       terminal.close();
       process.kill(0, 'SIGTSTP');
-      // The system ignores SIGTSTP if there is no job-control shell. Reopen the terminal in that case. If the process
-      // did stop, the SIGCONT handler has already reopened it.
+      // Without a job-control shell, the system ignores SIGTSTP, so reopen the terminal here. If the process did stop,
+      // the SIGCONT handler has already reopened the terminal.
       setTimeout(() => setImmediate(() => terminal.isOpen || resume()), frameIntervalMs);
     },
   };

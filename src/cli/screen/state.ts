@@ -40,8 +40,8 @@ export interface ScreenState {
   /** Whether key presses edit the filter text. */
   readonly isEditingFilter: boolean;
   /**
-   * In the log view: the line at which the visible range ends, or null to follow new output. In other views: the first
-   * visible line.
+   * In the log view, the number of the line just below the visible range, or null to follow new output. In other views,
+   * the first visible line.
    */
   readonly scrollPosition: number | null;
   /** The attempt whose log is shown. Null means the latest. */
@@ -49,7 +49,7 @@ export interface ScreenState {
   /** A message in response to the last key press. */
   readonly notice: string | null;
 
-  /** Returns a peer's display name. Like all later fields, it is derived from the rest of the state. */
+  /** Returns a peer's display name. This field and those below it are derived from the fields above. */
   readonly nameOf: PeerNameLookup;
   readonly titleOf: TitleFormatter;
   readonly groups: readonly Group[];

@@ -59,7 +59,7 @@ export class StatusFeed {
   #isFetchingStatus = false;
   #nextStatusAtMs = 0;
   #nextPeersAtMs = 0;
-  /** A task update can move the next peer list request forward, but not before this time. */
+  /** A task update can make the next peer list request due sooner, but not before this time. */
   #earliestPeersAtMs = 0;
   #selectedLog: LogSelection | null = null;
 
@@ -109,8 +109,8 @@ export class StatusFeed {
   }
 
   /**
-   * Dispatches the batched task updates. Defers them while a status request is in flight, because its response could
-   * overwrite newer updates.
+   * Dispatches the batched task updates. Does nothing while a status request is in flight, because the status response
+   * could overwrite newer updates. `#fetchStatus` flushes afterwards.
    */
   #flush(): void {
     this.#batchTimer = null;
@@ -199,13 +199,7 @@ export class StatusFeed {
 
 const loadFingerprintOf = ({ peers }: Pick<PeersJson, 'peers'>): string =>
   JSON.stringify(
-    peers.map(({ peer, running, executor, unavailable: toUnavailableResult, noGitHub }) => [
-      peer,
-      running,
-      executor,
-      toUnavailableResult,
-      noGitHub,
-    ]),
+    peers.map(({ peer, running, executor, unavailable, noGitHub }) => [peer, running, executor, unavailable, noGitHub]),
   );
 
 function toUnavailableResult(error: unknown): { readonly unavailable: string } {

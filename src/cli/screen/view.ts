@@ -36,8 +36,7 @@ function renderPage(state: ScreenState, height: number): readonly Line[] {
   return renderPageLines(state).slice(state.scrollPosition ?? 0);
 }
 
-// ── header and footer
-// ─────────────────────────────────────────────────────────────────────────────────────────────────
+// ── header and footer ──
 
 function renderHeader(state: ScreenState): Line {
   const { columns, staleReason, nowMs, clockMs, mesh, view } = state;
@@ -121,7 +120,7 @@ function renderFooterLine({ columns, view, focusedPane, isEditingFilter, isFollo
   );
 }
 
-// ── overview ──────────────────────────────────────────────────────────────────────────────────────────────────────────
+// ── overview ──
 
 function renderOverview(state: ScreenState): readonly Line[] {
   const layout = layoutOf(state);
@@ -180,7 +179,8 @@ function renderDetailsPane(state: ScreenState, width: number, height: number): r
 }
 
 /**
- * Renders with the largest per-field line limit (5, 3 or 2) that fits in `height`. Falls back to one line per field.
+ * Calls `render` with the largest per-field line limit (5, 3 or 2) whose result fits in `height`. Falls back to one
+ * line per field.
  */
 function renderToFit(height: number, render: (maxLines: number) => readonly Line[]): readonly Line[] {
   const bestFit = [5, 3, 2].map(render).find(({ length }) => length <= height);

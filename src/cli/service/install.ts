@@ -18,11 +18,11 @@ import type { ServiceManager } from './service-manager.ts';
 import { generateStartScript, ServiceFiles } from './start-script.ts';
 
 /**
- * Installs and starts the peer as a service, with the given `peer start` options. Changes nothing if the options are
+ * Installs and starts the peer as a service. `startArgs` are the options for `peer start`. Changes nothing if they are
  * invalid.
  * @throws CliError
  */
-export async function installService(context: Context, options: readonly string[]): Promise<void> {
+export async function installService(context: Context, startArgs: readonly string[]): Promise<void> {
   const { env } = context;
   if (env.SUDO_USER && process.getuid?.() === 0) {
     throw usageError('the service belongs to you, not to root: run `peer service install` without sudo');
@@ -35,7 +35,7 @@ export async function installService(context: Context, options: readonly string[
     throw usageError('this PC is not in a mesh yet: make one with `peer init`, or join one with `peer join CODE`');
   }
   await assertNoManualPeer(context, manager, 'install the service');
-  await writeServiceFiles(context, home, options);
+  await writeServiceFiles(context, home, startArgs);
   await manager.install(join(home.service, ServiceFiles.script));
   await waitUntilRunning(context, manager);
 }
@@ -72,7 +72,7 @@ export async function restartService(context: Context, manager: ServiceManager):
  * Writes the service's start script, environment and PATH files. Stages them in a temporary folder, and replaces the
  * current files only if `start.sh --check` succeeds.
  */
-async function writeServiceFiles(context: Context, home: Home, options: readonly string[]): Promise<void> {
+async function writeServiceFiles(context: Context, home: Home, startArgs: readonly string[]): Promise<void> {
   const { env } = context;
   const previousEnvironment = await readSecret(join(home.service, ServiceFiles.environment));
   const environment = mergeEnvironmentFile(previousEnvironment ?? '', env, (await loadConfig(home)).passEnv);
@@ -84,7 +84,11 @@ async function writeServiceFiles(context: Context, home: Home, options: readonly
     cliEntryPath: cliPath,
   };
   const files = {
-    [ServiceFiles.script]: generateStartScript({ ...launchOptions, isOnPath: await isOnPath(env), startArgs: options }),
+    [ServiceFiles.script]: generateStartScript({
+      ...launchOptions,
+      isOnPath: await isOnPath(env),
+      startArgs,
+    }),
     [ServiceFiles.environment]: environment,
     [ServiceFiles.path]: env.PATH ?? '',
   };

@@ -21,9 +21,9 @@ const spawnTimeoutMs = 5_000;
 
 /** Manages the peer as a launchd agent of the current user. */
 export function createLaunchdManager(env: Context['env']): ServiceManager {
-  const home = env.HOME || homedir();
-  const plistPath = join(home, 'Library', 'LaunchAgents', `${serviceLabel}.plist`);
-  const logPath = launchdLogPath(home);
+  const userHome = env.HOME || homedir();
+  const plistPath = join(userHome, 'Library', 'LaunchAgents', `${serviceLabel}.plist`);
+  const logPath = launchdLogPath(userHome);
   const logCommand = `tail -F '${logPath}'`;
   const domain = `gui/${userInfo().uid}`;
   const serviceTarget = `${domain}/${serviceLabel}`;

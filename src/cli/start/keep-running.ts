@@ -8,7 +8,7 @@ import type { Context } from '../context.ts';
 
 /**
  * Runs a peer until it is stopped deliberately. After a fatal error, the peer hands over its work and restarts.
- * @throws if the peer cannot start, or fails with a `CliError`.
+ * @throws if the peer cannot start, or fails with a `CliError`, which means that it must not restart.
  */
 export async function runPeerWithRestarts(context: Context, flags: StartFlags): Promise<void> {
   let wasReady = false;

@@ -10,8 +10,8 @@ import type { Home } from '../../peer/home/home.ts';
 export type RawOption = readonly [flag: string] | readonly [flag: string, value: string];
 
 /**
- * Flags that are not saved for the next start. `--name` is saved in a separate file instead, because the peer may have
- * to rename itself.
+ * Flags that apply to one start only and are not saved with the other options. `--name` is saved in a separate file,
+ * because the peer may have to rename itself.
  */
 const unsavedFlags = ['--name', '--log-format', '--check', '--background', '--defaults'];
 

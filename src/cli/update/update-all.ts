@@ -8,7 +8,7 @@ import { type Context, clientOf } from '../context.ts';
 
 const defaultRolloutTiming = {
   intervalMs: 1_000,
-  /** Give up if no PC changes state for this long. Updating one PC takes up to 100 s. */
+  /** Give up if no PC changes state within this time. Updating one PC takes up to 100 s. */
   stallTimeoutMs: 180_000,
   /** Time for the other peers to reconnect after the local peer restarts. */
   reconnectTimeoutMs: 20_000,

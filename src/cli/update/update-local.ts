@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { cliPath } from '../../daemon/updater/cli-path.ts';
 import { addVersion, inspectPackage, type PackageVersion } from '../../daemon/updater/package.ts';
-import { buildIdOf, readChoice, writeChoice } from '../../daemon/updater/version-choice.ts';
+import { buildIdOf, readVersionChoice, writeVersionChoice } from '../../daemon/updater/version-choice.ts';
 import { type Home, openHome } from '../../peer/home/home.ts';
 import { type Context, clientOf } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
@@ -37,7 +37,7 @@ export async function installPackage(
     if (statSync(resolve(context.cwd, source), { throwIfNoEntry: false })?.isDirectory()) await confirm(null);
     const tarball = await withProgress(context, 'getting the package', resolveTarball(context, source, tempFolder));
     await confirm(await inspectPackage(tarball));
-    const unpacking = addVersion(home, tarball, readChoice(home, buildIdOf(cliPath)));
+    const unpacking = addVersion(home, tarball, readVersionChoice(home, buildIdOf(cliPath)));
     return await withProgress(context, 'unpacking the package', unpacking);
   } finally {
     await rm(tempFolder, { recursive: true, force: true });
@@ -45,8 +45,8 @@ export async function installPackage(
 }
 
 /**
- * Asks the user for confirmation. `packageInfo` is null if the package does not exist yet: the user then confirms
- * running `npm pack`, which executes the source folder's scripts.
+ * Asks the user for confirmation. `packageInfo` is null before a source folder is packed. The user then confirms `npm
+ * pack`, which runs that folder's scripts.
  */
 type ConfirmPackage = (packageInfo: PackageVersion | null) => Promise<void>;
 
@@ -58,13 +58,13 @@ export type LocalUpdateResult = 'current' | 'updated' | 'at-next-start';
  */
 export async function activateVersion(context: Context, { hash, version }: PackageVersion): Promise<LocalUpdateResult> {
   const home = await openHome(context.env);
-  const versionSelection = readChoice(home, buildIdOf(cliPath));
+  const versionSelection = readVersionChoice(home, buildIdOf(cliPath));
   if (versionSelection.current === hash && versionSelection.trial === null) return 'current';
   const isPeerRunning = await clientOf(context).isPeerRunning();
   // Validate the config files before saving the new selection. `restart` validates them too, but by then the selection
   // is already saved.
   if (isPeerRunning) await validateStartupFiles(home);
-  writeChoice(home, { ...versionSelection, trial: { program: hash, starts: 0 }, failed: null });
+  writeVersionChoice(home, { ...versionSelection, trial: { program: hash, starts: 0 }, failed: null });
   if (!isPeerRunning) return 'at-next-start';
   const { advert } = await withProgress(context, 'handing over the work of this PC', restart(context));
   if (await waitForTrialResult(home, hash)) return 'updated';
@@ -79,7 +79,7 @@ export async function activateVersion(context: Context, { hash, version }: Packa
 async function waitForTrialResult(home: Home, hash: string): Promise<boolean> {
   const deadline = performance.now() + trialTimeoutMs;
   while (performance.now() < deadline) {
-    const { current, trial } = readChoice(home, buildIdOf(cliPath));
+    const { current, trial } = readVersionChoice(home, buildIdOf(cliPath));
     if (trial === null) return current === hash;
     await delay(pollIntervalMs);
   }

@@ -55,14 +55,15 @@ export async function checkout(
   if (flags.take === true && task.retriedAs !== null) throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
   const fetchContext: FetchContext = { context, repository, cloneRemote: remote, gitOptions: clone.options };
   await fetchMissing(work?.base ? [work.base] : [], fetchContext);
-  const requestTake = createTakeRequester(context, connection, task);
-  let takeResult = flags.take === true ? await requestTake(false) : null;
-  if (takeResult !== null) ({ work } = await fetchWork());
-  if (work === null && takeResult !== 'taken' && takeResult !== 'idle')
+  const requestTakeOver = createTakeOverRequester(context, connection, task);
+  let takeOverResult = flags.take === true ? await requestTakeOver(false) : null;
+  if (takeOverResult !== null) ({ work } = await fetchWork());
+  if (work === null && takeOverResult !== 'taken' && takeOverResult !== 'idle')
     throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
   const checkoutResult = work && (await importAndCheckOut(context, clone, task, work, fetchContext));
-  // Taking an idle task cancels it, which deletes its saved work. So cancel only after the work is in the clone.
-  if (takeResult === 'idle') takeResult = await requestTake(true);
+  // An idle task has no running agent. Taking such a task cancels it, which deletes its saved work. So cancel only
+  // after the work is in the clone.
+  if (takeOverResult === 'idle') takeOverResult = await requestTakeOver(true);
   const branch = checkoutResult?.branch ?? null;
   const jsonOutput = {
     id: task.id,
@@ -70,14 +71,14 @@ export async function checkout(
     commit: work?.commit ?? null,
     at: work?.at ?? null,
     switched: checkoutResult?.switchError === null,
-    taken: takeResult === 'taken',
+    taken: takeOverResult === 'taken',
     resume: checkoutResult?.resume ?? null,
   };
   const lines = [
     work === null
       ? `${taskName(task)} had saved nothing`
       : `${jsonOutput.switched ? 'switched to' : 'made the'} branch ${branch}: ${taskName(task)}, ${formatWorkAge(work)}`,
-    ...formatTakeResult(await client.task(task.id), takeResult),
+    ...formatTakeOverResult(await client.task(task.id), takeOverResult),
     ...(jsonOutput.resume === null ? [] : [`to continue the conversation: ${jsonOutput.resume}`]),
   ];
   print<'checkout'>(context, flags.json, jsonOutput, lines.join('\n'));
@@ -88,7 +89,7 @@ export async function checkout(
       `did not switch, because ${sanitizeLine(checkoutResult.switchError)}: ${hint}`,
     );
   }
-  if (takeResult === 'unanswered') {
+  if (takeOverResult === 'unanswered') {
     const hint = `try again, or end the task with \`peer cancel ${task.id.slice(0, 8)}\``;
     throw new CliError(
       ExitCodes.failed,
@@ -97,8 +98,11 @@ export async function checkout(
   }
 }
 
-/** Returns a function that asks the mesh to stop the task's agent and leave the task to the user (`--take`). */
-function createTakeRequester(context: Context, { client, isTemporaryClient }: MeshConnection, { id }: TaskJson) {
+/**
+ * Returns a function that asks the mesh to stop the task's agent and leave the task to the user (`--take`). Its
+ * `cancel` argument allows the mesh to cancel a task that has no running agent.
+ */
+function createTakeOverRequester(context: Context, { client, isTemporaryClient }: MeshConnection, { id }: TaskJson) {
   return async (cancel: boolean): Promise<TakeOverReply['type']> => {
     const by = isTemporaryClient
       ? ((await readSavedName(locateHome(context.env))) ?? defaultName())
@@ -112,12 +116,12 @@ function createTakeRequester(context: Context, { client, isTemporaryClient }: Me
   };
 }
 
-function formatTakeResult(task: TaskJson, takeResult: TakeOverReply['type'] | null): readonly string[] {
+function formatTakeOverResult(task: TaskJson, takeOverResult: TakeOverReply['type'] | null): readonly string[] {
   const shortId = task.id.slice(0, 8);
-  if (takeResult === 'taken')
+  if (takeOverResult === 'taken')
     return ['the task is yours: the mesh has stopped, and `peer submit --here --prompt …` hands the work back'];
-  if (takeResult === 'finished') return ['the agent had finished, so its work is published as usual'];
-  return takeResult === null && !isEnded(task)
+  if (takeOverResult === 'finished') return ['the agent had finished, so its work is published as usual'];
+  return takeOverResult === null && !isEnded(task)
     ? [`the mesh works on: \`peer checkout ${shortId} --take\` stops it`]
     : [];
 }

@@ -175,7 +175,8 @@ export async function importConversation(
   const folder = agentCli.conversationFolderOf(shell);
   const prefix = `${basename(folder)}/`;
   const currentId = paths.includes('id') ? (await readFileAt('id')).trim() : '';
-  // Take the earliest file: Codex names files by start time, and subagents start after the main conversation.
+  // If several transcripts match, take the earliest: Codex names files by start time, and subagents start after the
+  // main conversation.
   const [path] = paths
     .flatMap((candidate) => (candidate.startsWith(prefix) ? candidate.slice(prefix.length) : []))
     .filter((candidate) => agentCli.transcriptPattern.test(candidate) && candidate.includes(currentId))

@@ -57,8 +57,8 @@ export async function computeDiff(
     (await git([...args, `--color=${colour}`], { ...options, loadsUserConfig: true })).stdout;
   const plainDiff = await runDiff('never');
   const hasColours = colours && !/[^\P{Cc}\t\n]|[\u202a-\u202e\u2066-\u2069]/u.test(plainDiff.replaceAll('\r\n', '\n'));
-  const note = `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}`;
-  return { work, ageText: note, text: hasColours ? await runDiff('always') : plainDiff, hasColours };
+  const ageText = `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}`;
+  return { work, ageText, text: hasColours ? await runDiff('always') : plainDiff, hasColours };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { parseRepository } from '../../agents/intake/repository.ts';
-import { GitError, type GitRemote, redact } from '../../git/git.ts';
+import { GitError, type GitRemote, redactUrlCredentials } from '../../git/git.ts';
 import { findLocalClone, type LocalClone, listRemotes } from '../../git/local/clone.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { gitHubSettings } from '../../github/api/settings.ts';
@@ -28,7 +28,10 @@ export async function findRemoteFor(
     return { remote: null, url: repository.path };
   const parseContext = { cwd: clone.root, env, host: '' as HostId };
   for (const { name, url } of await listRemotes(clone)) {
-    const candidate = await parseRepository(url.startsWith('http') ? redact(url) : url, parseContext).catch(() => null);
+    const candidate = await parseRepository(
+      url.startsWith('http') ? redactUrlCredentials(url) : url,
+      parseContext,
+    ).catch(() => null);
     if (candidate !== null && normalizeAddress(candidate) === normalizeAddress(repository))
       return { remote: name, url: candidate.type === 'path' ? candidate.path : url };
   }
@@ -46,7 +49,7 @@ const normalizeAddress = (repository: Repository): string =>
 
 /**
  * Runs `operation` against the repository with the clone's own credentials. If that fails for a GitHub repository,
- * retries with this shell's GitHub login.
+ * retries with the GitHub login from the environment.
  */
 export async function withRemote<T>(
   { env }: Pick<Context, 'env'>,

@@ -95,7 +95,7 @@ export async function submitHere(
   return reply;
 }
 
-/** Tells the user which other PCs have a copy of the work. Sets a failure exit code if no PC has a copy. */
+/** Tells the user which other PCs have a copy of the work. Sets a failure exit code if no other PC has one. */
 function reportCopyLocations(context: Context, holders: readonly string[], { type }: Repository): void {
   if (holders.length === 0) {
     context.err('no other PC has your work: keep this PC on, or the task waits until it is back');
@@ -163,8 +163,8 @@ async function createCheckpoint(
 }
 
 /**
- * Maximum number of issue labels in a task source with handed-over work. Older peers treat such a source as unknown
- * data, which has a size limit.
+ * Maximum number of issue labels in a task source with handed-over work. Older peers do not recognize such a source,
+ * and store an unrecognized source only if it is small.
  */
 const maxLabels = 10;
 

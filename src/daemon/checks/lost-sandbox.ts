@@ -5,8 +5,8 @@ import type { Offer } from '../startup/offer.ts';
 import type { StartOptions } from '../startup/start-options.ts';
 
 /**
- * Records that this PC has a sandbox, so a later start can detect that it is gone. An update or a reboot can break the
- * sandbox, and agents must not silently run without it.
+ * Records that this PC has a sandbox, so a later start can detect its loss. An update or a reboot can break the
+ * sandbox, and agents must not silently run without it. `--sandbox off` clears the record.
  */
 export async function recordSandboxState(
   home: Home,

@@ -11,8 +11,9 @@ import {
 import { readCatalogue, type SpecialistCatalogue, specialistWarningsOf } from '../../agents/specialists/catalogue.ts';
 import { readPersonalConfig } from '../../agents/specialists/personal.ts';
 import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts';
-import { clipText, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
+import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
+import { clip } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { tokenFromEnv } from '../../peer/control/http/token.ts';
 import type { Log } from '../../peer/driver.ts';
@@ -66,17 +67,17 @@ type CheckResult<T> = readonly [findings: readonly Finding[], value: T];
 type RunCheck = <T>(name: string, check: () => Promise<CheckResult<T>>) => Promise<T | null>;
 
 /**
- * Checks everything that a peer needs to start, without side effects. Shared by `peer doctor` and `peer start`, so
- * their results agree.
+ * Checks everything that a peer needs to start, without side effects. Shared by `peer doctor`, `peer start --check` and
+ * `peer start`, so their results agree.
  */
-export async function checkStart(input: CheckContext): Promise<StartReport> {
+export async function checkStart(checkContext: CheckContext): Promise<StartReport> {
   const checks: Check[] = [];
   const runCheck: RunCheck = async (name, check) => {
     const [findings, value] = await check().catch(errorToResult);
     checks.push(...findings.map((finding) => ({ name, ...finding })));
     return value;
   };
-  const resolvedContext = await resolveOptions(input, runCheck);
+  const resolvedContext = await resolveOptions(checkContext, runCheck);
   const offer = resolvedContext && (await checkOffer(resolvedContext, runCheck));
   if (resolvedContext === null) {
     const skippedFinding = warningFinding(`see ${checks.find(({ state }) => state === 'bad')?.name}`);
@@ -85,27 +86,27 @@ export async function checkStart(input: CheckContext): Promise<StartReport> {
   }
   // Run these checks even if the options are invalid, so the user sees all problems at once.
   const catalogue = await runCheck('specialists', () =>
-    checkSpecialists(input, resolvedContext?.options.specialties ?? []),
+    checkSpecialists(checkContext, resolvedContext?.options.specialties ?? []),
   );
-  await runCheck('identity', () => checkIdentity(input));
-  await runCheck('mesh', () => checkMesh(input));
-  await runCheck('GitHub', () => checkGitHubUrls(input));
+  await runCheck('identity', () => checkIdentity(checkContext));
+  await runCheck('mesh', () => checkMesh(checkContext));
+  await runCheck('GitHub', () => checkGitHubUrls(checkContext));
   if (resolvedContext !== null) await runCheck('secrets', () => checkServerSecrets(resolvedContext));
   const hasPassed = checks.every(({ state }) => state !== 'bad');
   if (!hasPassed || resolvedContext === null || offer === null || catalogue === null) return { checks, startup: null };
   return { checks, startup: { options: resolvedContext.options, offer: { ...offer, catalogue } } };
 }
 
-async function resolveOptions(input: CheckContext, runCheck: RunCheck): Promise<ResolvedContext | null> {
-  const config = await runCheck('config.json', () => checkConfig(input));
-  const options = config && (await runCheck('executor', () => checkOptions(input, config)));
+async function resolveOptions(checkContext: CheckContext, runCheck: RunCheck): Promise<ResolvedContext | null> {
+  const config = await runCheck('config.json', () => checkConfig(checkContext));
+  const options = config && (await runCheck('executor', () => checkOptions(checkContext, config)));
   if (config === null || options === null) return null;
   const prices = new PriceList(options.modelPrices, (model) =>
-    input.log('warn', 'unknown-price', {
+    checkContext.log('warn', 'unknown-price', {
       reason: `the cost of ${model} is a guess: name its price as "modelPrices" in config.json`,
     }),
   );
-  return { ...input, config, options, prices };
+  return { ...checkContext, config, options, prices };
 }
 
 /**
@@ -159,7 +160,7 @@ async function checkAddresses({ home, flags, config }: ResolvedContext): Promise
   const reportInvalid = (location: string, invalidAddress: string): void =>
     void findings.push(
       badFinding(
-        `${location} '${clipText(sanitizeLine(invalidAddress), 60)}' is not valid: expected an address such as 192.168.1.10:4001`,
+        `${location} '${clip(sanitizeLine(invalidAddress), 60)}' is not valid: expected an address such as 192.168.1.10:4001`,
       ),
     );
   for (const flag of ['listen', 'peer'] as const)

@@ -9,7 +9,7 @@ const pollIntervalMs = 1_000;
 /**
  * Polls the peer's problems and logs each new one. Returns a function that stops polling.
  *
- * Calls `onFatal` if an older process is running with this peer's identity, because that identity would then vote
+ * Calls `onFatal` if another process started earlier with this peer's identity, because that identity would then vote
  * twice.
  */
 export function watchProblems(

@@ -39,7 +39,10 @@ export class MeshFileWriter {
     return this.#pendingWrite.then(() => null, messageOf);
   }
 
-  /** Stops the peer and calls `onFatal` when this PC is removed from the mesh. Returns a function that unsubscribes. */
+  /**
+   * Stops the peer and calls `onFatal` when this PC is removed from the mesh, because the other PCs now do its work.
+   * Returns a function that unsubscribes.
+   */
   stopWhenRemoved(service: PeerService, onFatal: (error: unknown) => void): () => void {
     const checkMembership = (): void => {
       const selfMember = service

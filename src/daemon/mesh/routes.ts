@@ -10,7 +10,7 @@ import type { MeshFileWriter } from './mesh-file-writer.ts';
 
 export const membersPath = '/api/members';
 export const invitationsPath = '/api/invitations';
-export const removePath = '/api/members/remove';
+export const removeMemberPath = '/api/members/remove';
 
 const invitationTtlMs = 15 * 60_000;
 
@@ -46,7 +46,10 @@ export const removalResultSchema = z.object({
   removed: z.string().nullable(),
   /** Names of PCs whose release is too old to receive the new mesh key. They are locked out until they are updated. */
   outdated: z.array(z.string()),
-  /** The remaining members, except this PC. `by` names the member's inviter, unless that is this PC. */
+  /**
+   * The remaining members, except this PC. `by` names the member's inviter. It is null if this PC invited the member,
+   * or nobody did.
+   */
   members: z.array(z.object({ name: z.string(), by: z.string().nullable() })),
   /** The error message if this PC could not save the change, otherwise null. */
   unsaved: z.string().nullable(),
@@ -86,7 +89,7 @@ export const memberRoutes =
       return c.json({ mesh: service.mesh, code, until: expiresAt } satisfies z.infer<typeof invitationSchema>);
     });
     app.get(membersPath, (c) => c.json(membersJson(service)));
-    app.post(removePath, async (c) => {
+    app.post(removeMemberPath, async (c) => {
       const request = removalRequestSchema.safeParse(await c.req.json().catch(() => undefined));
       if (!request.success) return errorResponse(c, 'bad-request', 'malformed removal');
       const { name } = request.data;

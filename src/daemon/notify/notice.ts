@@ -1,16 +1,20 @@
-import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { answerHint, webUrlOf } from '../../view/task-text.ts';
 import { explainWait, isWaitingForUser } from '../../view/wait-reason.ts';
 
-/** The task events that trigger a notification. Each is sent at most once per task, and only in this order. */
+/**
+ * The task events that trigger a notification. Each is sent at most once per task, and only in this order. `failed`
+ * also covers a question from the agent.
+ */
 export const NoticeEvents = ['waiting', 'failed', 'finished', 'closed', 'merged'] as const;
 export type NoticeEvent = (typeof NoticeEvents)[number];
 
 /**
- * A notification about a task. Its strings contain no control characters. They never begin with untrusted text, which a
- * command could parse as an option.
+ * A notification about a task. Its strings contain no control characters. No string begins with untrusted text, because
+ * a command could parse such text as an option.
  */
 export interface Notice {
   readonly event: NoticeEvent;
@@ -41,7 +45,7 @@ export function nextNotice(task: TaskJson, lastSent: NoticeEvent | null): Notice
   return {
     event,
     title,
-    text: `"${clipText(sanitizeLine(task.title), maxTitleLength)}" (${sanitizeLine(taskSubjectOf(task))}): ${sanitizeLine(detail)}`,
+    text: `"${clip(sanitizeLine(task.title), maxTitleLength)}" (${sanitizeLine(taskSubjectOf(task))}): ${sanitizeLine(detail)}`,
     url: url && sanitizeLine(url),
     task: task.id,
     key: sanitizeLine(task.key),
@@ -78,9 +82,9 @@ function describeEvent(event: NoticeEvent, task: TaskJson): { readonly title: st
   const detail = pull?.url ?? result?.branch ?? '';
   switch (event) {
     case 'waiting':
-      return { title: 'No PC can take a task', detail: clipText(explainWait(task) ?? '', maxReasonLength) };
+      return { title: 'No PC can take a task', detail: clip(explainWait(task) ?? '', maxReasonLength) };
     case 'failed': {
-      const reason = clipText(sanitizeLine(question ?? task.reason ?? ''), maxReasonLength);
+      const reason = clip(sanitizeLine(question ?? task.reason ?? ''), maxReasonLength);
       if (question !== null) return { title: 'An agent asks a question', detail: `${reason}; ${answerHint(task)}` };
       return { title: 'A task has failed', detail: `${reason}; see \`peer task ${task.id.slice(0, 8)}\`` };
     }

@@ -10,10 +10,10 @@ import { type Notice, nextNotice } from './notice.ts';
 import { openSentNotifications } from './sent-notifications.ts';
 
 /** Delay before a waiting task triggers a notification. Long enough for a PC to restart. */
-const defaultWaitingMs = 60_000;
+const defaultWaitNoticeDelayMs = 60_000;
 /** Delay before the first retry of a failed delivery. */
 const defaultRetryAfterMs = 30_000;
-const retryTimeoutMs = 10 * 60_000;
+const maxRetryDurationMs = 10 * 60_000;
 
 /** The notification channels. A null channel is disabled. */
 export interface Channels {
@@ -63,7 +63,7 @@ export async function startNotifier(
           : null;
       if (retryError) throw new Error(retryError);
     };
-    const retryUntil = AbortSignal.any([shutdown.signal, AbortSignal.timeout(retryTimeoutMs)]);
+    const retryUntil = AbortSignal.any([shutdown.signal, AbortSignal.timeout(maxRetryDurationMs)]);
     setTimeout(
       () => retryUntil.aborted || spawn('"notify" in config.json', retry, { retryUntil }),
       options.retryAfterMs ?? defaultRetryAfterMs,
@@ -79,7 +79,8 @@ export async function startNotifier(
     const notice = nextNotice(foundTaskJson(view, { type: 'found', view: taskView }), sentNotifications.lastSent(id));
     if (notice === null) return;
     if (notice.event === 'waiting' && !hasWaited) {
-      if (!waitTimers.has(id)) waitTimers.set(id, setTimeout(onWaitElapsed, options.waitingMs ?? defaultWaitingMs, id));
+      if (!waitTimers.has(id))
+        waitTimers.set(id, setTimeout(onWaitElapsed, options.waitingMs ?? defaultWaitNoticeDelayMs, id));
       return;
     }
     sentNotifications.record(id, notice.event);

@@ -9,7 +9,8 @@ import { type NoticeEvent, NoticeEvents } from './notice.ts';
 const fileSchema = z.object({ since: z.number(), told: z.record(z.string(), z.enum(NoticeEvents)) });
 
 /**
- * Tasks that ended longer ago than this trigger no notification, so a PC that was off for days does not send a backlog.
+ * Maximum time since a task ended for it to trigger a first notification. A PC that was off for days thus sends no
+ * backlog.
  */
 const maxAgeMs = 24 * 3_600_000;
 /** Maximum number of tasks in the file. Must exceed the number of tasks that can end within `maxAgeMs`. */

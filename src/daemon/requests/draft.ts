@@ -103,9 +103,9 @@ export async function createIssueRequest(
   if (issueRepository !== null && flags.repo === undefined)
     return { type: 'issue', number, repository: issueRepository };
   const { serverUrl } = gitHubSettings(context.env);
-  const requirement = `issue ${number} needs a repository on ${serverUrl}`;
+  const problemText = `issue ${number} needs a repository on ${serverUrl}`;
   const noCloneText: OptionText = (formatOption) =>
-    `${requirement}: go to your clone, or add ${formatOption('repo')} OWNER/NAME`;
+    `${problemText}: go to your clone, or add ${formatOption('repo')} OWNER/NAME`;
   const repository = await resolveRepository(context, flags, {
     'not-a-repository': noCloneText,
     'no-origin': noCloneText,
@@ -114,7 +114,7 @@ export async function createIssueRequest(
     throw new RepositoryError(
       'not-an-issue',
       (formatOption) =>
-        `${requirement}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME`,
+        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME`,
     );
   if (issueRepository !== null && slugOf(issueRepository) !== slugOf(repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;
@@ -148,8 +148,8 @@ export interface SubmissionLookups {
   /** Whether a task exists or existed for the issue, given as `acme/widgets#7`. */
   hasTaskFor(issue: string): Promise<boolean>;
   /**
-   * Whether this is the only known peer. If so, no other peer can have access to a repository that this peer cannot
-   * reach.
+   * Whether this is the only known peer. Any other peer might have a token or key for a repository that this peer
+   * cannot reach.
    */
   isOnlyPeer(): Promise<boolean>;
 }
@@ -173,7 +173,7 @@ export async function buildCheckedDraft(
     ...draft,
     ...target,
   }));
-  return firstExistingDraft(context, firstDraft, fallbacks, lookups);
+  return findDraftWithExistingTarget(context, firstDraft, fallbacks, lookups);
 }
 
 /**
@@ -188,25 +188,25 @@ const isTargetMissingError = (error: unknown): boolean =>
  * Returns the first draft whose branch and folder exist.
  * @throws the first draft's error if none exists.
  */
-async function firstExistingDraft(
+async function findDraftWithExistingTarget(
   context: RequestOrigin,
   draft: Draft,
   fallbacks: readonly Draft[],
   lookups: SubmissionLookups,
 ): Promise<Draft> {
   try {
-    await checkRepository(context, draft, lookups);
+    await checkDraftTarget(context, draft, lookups);
     return draft;
   } catch (error) {
     const [next, ...rest] = fallbacks;
     if (next === undefined || !isTargetMissingError(error)) throw error;
-    return firstExistingDraft(context, next, rest, lookups).catch(() => Promise.reject(error));
+    return findDraftWithExistingTarget(context, next, rest, lookups).catch(() => Promise.reject(error));
   }
 }
 
 /**
- * Fetches the issue, and throws if it is closed. Accepts a closed issue if the `again` option is set. Also accepts it
- * if it already has a task, so the submission can report that task's outcome.
+ * Fetches the issue, and throws if it is closed. A closed issue is accepted in two cases: the `again` option is set, or
+ * the issue already has a task whose outcome the submission can report.
  */
 async function fetchOpenIssue(
   { warn }: RequestOrigin,
@@ -236,7 +236,7 @@ async function fetchOpenIssue(
  * Fails early on a missing repository, branch or folder, which would fail every attempt. If the check is inconclusive,
  * warns and lets the submission continue.
  */
-async function checkRepository({ warn }: RequestOrigin, draft: Draft, lookups: SubmissionLookups): Promise<void> {
+async function checkDraftTarget({ warn }: RequestOrigin, draft: Draft, lookups: SubmissionLookups): Promise<void> {
   // The issue was just fetched, so its repository exists.
   if (draft.source.type === 'issue' && draft.base === null && draft.path === null) return;
   const result = await lookups.checkTarget(draft);
@@ -317,8 +317,8 @@ const slugOf = ({ owner, name }: GitHubRepository): string => `${owner}/${name}`
 const unassignedHost = 'unassigned' as HostId;
 
 /**
- * Resolves the repository from `repo`, or else from the origin of the current folder. `errorTexts` override the
- * RepositoryError messages of that fallback.
+ * Resolves the repository from `repo`, or else from the `origin` remote of the clone in `cwd`. If that remote cannot be
+ * read, `errorTexts` replaces the error's message, by error code.
  */
 export async function resolveRepository(
   { cwd, env }: RequestContext,
@@ -343,9 +343,9 @@ function checkPrompt(prompt: string): void {
 }
 
 /** Matches YAML front matter: lines such as `title: …` between two `---` lines. */
-const frontMatter = /^\s*---\n[\w-]+:.*\n(?:(?:[\w-]+:|[ \t-]).*\n)*---(?:\n|$)/;
+const frontMatterPattern = /^\s*---\n[\w-]+:.*\n(?:(?:[\w-]+:|[ \t-]).*\n)*---(?:\n|$)/;
 /** Matches an HTML comment, such as the instructions in a GitHub issue template. */
-const htmlComment = /<!--(?:(?!<!--)[\s\S])*?-->/g;
+const htmlCommentPattern = /<!--(?:(?!<!--)[\s\S])*?-->/g;
 
 /**
  * Derives a title from the prompt's first line that contains a word. Strips Markdown heading and list markers, and
@@ -353,8 +353,8 @@ const htmlComment = /<!--(?:(?!<!--)[\s\S])*?-->/g;
  */
 function titleOf(prompt: string): string {
   const text = prompt
-    .replace(frontMatter, (header) => /^title:(.*\n)/m.exec(header)?.[1] ?? '')
-    .replaceAll(htmlComment, '');
+    .replace(frontMatterPattern, (header) => /^title:(.*\n)/m.exec(header)?.[1] ?? '')
+    .replaceAll(htmlCommentPattern, '');
   const line = /^.*[\p{L}\p{N}].*$/mu.exec(text)?.[0] ?? '';
   const title = stripInvisible(stripVTControlCharacters(line))
     .replace(/^(\s*#{1,6}\s.*\S)\s+#+\s*$/, '$1')

@@ -11,7 +11,7 @@ import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import { knownRepositorySchema } from '../../protocol/record.ts';
 import { gitHubRoutePaths } from './github-paths.ts';
 
-export const issueSchema = z.strictObject({
+export const fetchIssueRequestSchema = z.strictObject({
   owner: z.string(),
   name: z.string(),
   number: z.int().positive(),
@@ -34,7 +34,7 @@ export const gitHubRoutes =
       return c.json(tokenCheck.type === 'refused' ? { type: 'refused', reason: tokenCheck.error.message } : tokenCheck);
     });
     app.post(gitHubRoutePaths.issue, (c) =>
-      handleRequest(c, issueSchema, ({ number, allComments, ...repository }) =>
+      handleRequest(c, fetchIssueRequestSchema, ({ number, allComments, ...repository }) =>
         fetchIssueWithBlockers(env, repository, number, { allComments }),
       ),
     );

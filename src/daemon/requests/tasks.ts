@@ -31,9 +31,14 @@ export function createDraftBuilder(context: ProcessContext, service: PeerService
     // Resolve relative paths against `/`: the caller does not know this peer's working directory.
     const origin: RequestOrigin = { env: context.env, cwd: '/', warn: (text) => void warnings.push(text(asField)) };
     try {
-      const flags = toTaskOptions(request);
+      const taskOptions = toTaskOptions(request);
       return {
-        createDraft: await buildCheckedDraft(origin, flags, await toSubmitRequest(origin, request, flags), lookups),
+        draft: await buildCheckedDraft(
+          origin,
+          taskOptions,
+          await toSubmitRequest(origin, request, taskOptions),
+          lookups,
+        ),
         notes: warnings,
       };
     } catch (error) {
@@ -44,7 +49,7 @@ export function createDraftBuilder(context: ProcessContext, service: PeerService
 
 const createLookups = (service: PeerService, env: ProcessContext['env']): SubmissionLookups => ({
   fetchIssue: (repository, number, allComments) => fetchIssueWithBlockers(env, repository, number, { allComments }),
-  checkTarget: (place) => checkTarget(env, place),
+  checkTarget: (target) => checkTarget(env, target),
   hasTaskFor: async (issue) => findTask(service.view(), issue).type !== 'none',
   isOnlyPeer: async () =>
     service
@@ -71,15 +76,15 @@ function parseFolder(path: string): string {
 function toSubmitRequest(
   context: RequestOrigin,
   { issue, prompt = '', repo }: TaskRequest,
-  flags: TaskOptions,
+  taskOptions: TaskOptions,
 ): Promise<SubmitRequest> {
   const issueNamesRepository = issue !== undefined && parseIssue(`${issue}`, context.env).repository !== null;
   if (repo === undefined && !issueNamesRepository) {
     throw new ControlError('bad-request', 'repo: name the repository, such as "acme/widgets"');
   }
   return issue === undefined
-    ? createPromptRequest(context, prompt, flags)
-    : createIssueRequest(context, `${issue}`, flags);
+    ? createPromptRequest(context, prompt, taskOptions)
+    : createIssueRequest(context, `${issue}`, taskOptions);
 }
 
 /** Maps an error to an API error: `bad-request` for an invalid request, `forge` for any other GitHub failure. */

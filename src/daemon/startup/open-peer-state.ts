@@ -1,4 +1,5 @@
-import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import { createVerify, type Identity, loadIdentity, readIdentity, removeIdentity } from '../../peer/home/identity.ts';
@@ -25,7 +26,7 @@ const maxReasonLength = 100;
 export async function openPeerState(home: Home, log: Log): Promise<LocalPeerState> {
   const store = createLevelStore(home.store);
   const verify = createVerify();
-  const restored = await restoreState(store, verify, async (loss) => {
+  const restoredState = await restoreState(store, verify, async (loss) => {
     const oldIdentity = await readIdentity(home);
     if (oldIdentity === null || loss === null) return oldIdentity !== null;
     const cause = `${describeLoss(home, loss)}, so this PC may have forgotten votes and joins as a new peer`;
@@ -34,9 +35,9 @@ export async function openPeerState(home: Home, log: Log): Promise<LocalPeerStat
     await removeIdentity(home);
     return false;
   });
-  if (restored.unreadableRecords.length > 0)
-    log('warn', 'store', { reason: describeUnreadable(restored.unreadableRecords) });
-  return { identity: { ...(await loadIdentity(home)), verify }, store, restoredState: restored };
+  if (restoredState.unreadableRecords.length > 0)
+    log('warn', 'store', { reason: describeUnreadable(restoredState.unreadableRecords) });
+  return { identity: { ...(await loadIdentity(home)), verify }, store, restoredState };
 }
 
 function describeLoss({ store }: Home, loss: DataLoss): string {
@@ -57,7 +58,7 @@ function describeLoss({ store }: Home, loss: DataLoss): string {
 function describeUnreadable(unreadable: readonly UnreadableRecord[]): string {
   const listedRecords = unreadable
     .slice(0, maxListedRecords)
-    .map(({ key, reason }) => `${key} (${clipText(sanitizeLine(reason), maxReasonLength)})`);
+    .map(({ key, reason }) => `${key} (${clip(sanitizeLine(reason), maxReasonLength)})`);
   const omittedCount = unreadable.length - listedRecords.length;
   const countText = unreadable.length === 1 ? '1 record' : `${unreadable.length} records`;
   return `set aside ${countText} that cannot be read: ${[...listedRecords, ...(omittedCount > 0 ? [`${omittedCount} more`] : [])].join(', ')}`;

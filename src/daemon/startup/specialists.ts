@@ -9,10 +9,12 @@ export function missingSpecialistWarning(
   specialties: readonly string[],
   { specialists }: SpecialistCatalogue,
 ): string | null {
-  const available = resolveSpecialists(specialists);
-  const missing = specialties.filter((name) => !available.has(name));
-  if (missing.length === 0) return null;
-  const suggestions = missing.flatMap((name) => findClosestWord(name, [...available.keys()]) ?? []);
+  const specialistsByName = resolveSpecialists(specialists);
+  const unmatchedSpecialties = specialties.filter((name) => !specialistsByName.has(name));
+  if (unmatchedSpecialties.length === 0) return null;
+  const suggestions = unmatchedSpecialties.flatMap(
+    (name) => findClosestWord(name, [...specialistsByName.keys()]) ?? [],
+  );
   const didYouMean = suggestions.length === 0 ? '' : ` (did you mean ${suggestions.join(', ')}?)`;
-  return `none for ${missing.join(', ')}${didYouMean}: \`general\` is used instead; \`peer agents\` lists all specialists`;
+  return `none for ${unmatchedSpecialties.join(', ')}${didYouMean}: \`general\` is used instead; \`peer agents\` lists all specialists`;
 }

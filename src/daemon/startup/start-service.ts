@@ -46,7 +46,7 @@ export async function startService(
 ): Promise<StartedService> {
   const { identity, store, restoredState } = await openPeerState(home, log);
   secrets.register('the key of this peer', identity.privateKey.raw.subarray(0, 32));
-  // Safe to delete: the store is now locked, so no other peer uses this folder.
+  // Deleting the scratch folder is safe: the store is now locked, so no other peer uses this state folder.
   await removeFolder(home.scratch);
   setTraceFolder(home.scratch);
   setPipesFolder(home.scratch);

@@ -50,8 +50,8 @@ export function logWarnings(checks: readonly Check[], log: Log): void {
 const maxWarningsPerCheck = 3;
 
 /**
- * Maps a check's name to the log event for its warnings, in logging order. Checks that are not listed here appear in
- * the startup overview instead.
+ * Maps a check's name to the log event for its warnings, in logging order. The warnings of other checks are not logged:
+ * the startup overview covers them.
  */
 const warningEventByCheck: Readonly<Record<string, string>> = {
   specialists: 'specialties',

@@ -44,7 +44,7 @@ const interpreterPattern = /^(?:(?:ba|da|k|z)?sh|python[\d.]*|node|deno|bun|tsx|
 const shellNamePattern = /sh$/;
 
 async function findPathLookupProblem(commandName: string): Promise<string | null> {
-  if (await isKnownToShell(commandName)) return null;
+  if (await canShellResolve(commandName)) return null;
   return `program ${commandName} not found on the PATH: check the command, or give the program's absolute path`;
 }
 
@@ -72,7 +72,7 @@ async function findExecutableProblem(path: string): Promise<string | null> {
   if (interpreter === undefined) return null;
   if (await hasCrlf(path)) return crlfMessage(path);
   const requiredCommand = basename(interpreter) === 'env' && argument !== undefined ? argument : interpreter;
-  if (requiredCommand.startsWith('-') || (await isKnownToShell(requiredCommand))) return null;
+  if (requiredCommand.startsWith('-') || (await canShellResolve(requiredCommand))) return null;
   return `${path} needs ${requiredCommand}, which is not installed: install it, or correct the first line of the file`;
 }
 
@@ -98,7 +98,7 @@ async function readFirstBytes(path: string): Promise<string> {
 }
 
 /** Whether the shell can resolve the word: as an executable on the PATH, a builtin, or a keyword such as `if`. */
-async function isKnownToShell(commandName: string): Promise<boolean> {
+async function canShellResolve(commandName: string): Promise<boolean> {
   const { failed } = await run('/bin/sh', ['-c', 'command -v "$1"', 'sh', commandName]);
   return !failed;
 }

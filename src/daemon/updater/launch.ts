@@ -5,9 +5,9 @@ import { type Home, locateHome, normalizeHomeEnv } from '../../peer/home/home.ts
 import {
   buildIdOf,
   cliPathOf,
-  ifUnpacked,
+  hashIfUnpacked,
   isUnpackedCli,
-  readChoice,
+  readVersionChoice,
   selectVersionToStart,
   stageOf,
 } from './version-choice.ts';
@@ -21,11 +21,13 @@ import {
 export async function selectVersion(installedUrl: string, args: readonly string[]): Promise<string | null> {
   const cliPath = fileURLToPath(installedUrl);
   const home = tryLocateHome();
-  // Only the installed version delegates. An unpacked update runs the command itself.
+  // Only the installed version selects a version. An unpacked update has already been selected, and runs the command
+  // itself.
   if (isUnpackedCli(cliPath) || home === null) return null;
-  const choice = cliPath.endsWith('.js') && existsSync(home.programs) ? readChoice(home, buildIdOf(cliPath)) : null;
-  if (!isPeerStartCommand(args)) return importUrlOf(home, ifUnpacked(home, choice?.current ?? null));
-  const packageHash = choice && selectVersionToStart(home, choice);
+  const versionChoice =
+    cliPath.endsWith('.js') && existsSync(home.programs) ? readVersionChoice(home, buildIdOf(cliPath)) : null;
+  if (!isPeerStartCommand(args)) return importUrlOf(home, hashIfUnpacked(home, versionChoice?.current ?? null));
+  const packageHash = versionChoice && selectVersionToStart(home, versionChoice);
   const watchdog = watchdogOf(process.env);
   if (watchdog !== null) {
     const { ChildExitCodes } = await import('./re-exec.ts');
@@ -38,7 +40,10 @@ export async function selectVersion(installedUrl: string, args: readonly string[
     return importUrlOf(home, packageHash);
   }
   const watchdogMode = process.env.PEER_WATCHDOG;
-  if (watchdogMode === undefined && (choice === null || stageOf(choice, packageHash, Date.now()) === 'proven'))
+  if (
+    watchdogMode === undefined &&
+    (versionChoice === null || stageOf(versionChoice, packageHash, Date.now()) === 'proven')
+  )
     return importUrlOf(home, packageHash);
   const { probePeerPid, runWatchdog } = await import('./watchdog.ts');
   const { socketPath } = await import('../../peer/home/socket.ts');

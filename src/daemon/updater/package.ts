@@ -77,25 +77,25 @@ export async function hashFile(file: string): Promise<string> {
 }
 
 async function unpack(home: Home, tarball: string, { hash, version }: PackageVersion): Promise<void> {
-  const name = `${hash}.new`;
-  const folder = join(home.programs, name);
+  const stagingName = `${hash}.new`;
+  const stagingFolder = join(home.programs, stagingName);
   try {
-    await mkdir(folder, { mode: 0o700 });
-    await copyFile(tarball, tarballPathOf(home, name));
-    await runOrThrow(['tar', '-xzf', 'package.tgz'], folder, `${tarball} is not an npm package`);
+    await mkdir(stagingFolder, { mode: 0o700 });
+    await copyFile(tarball, tarballPathOf(home, stagingName));
+    await runOrThrow(['tar', '-xzf', 'package.tgz'], stagingFolder, `${tarball} is not an npm package`);
     const reportedVersion = await runOrThrow(
-      [findNodeExecutable(), cliPathOf(home, name), '--version'],
-      folder,
+      [findNodeExecutable(), cliPathOf(home, stagingName), '--version'],
+      stagingFolder,
       `version ${version} does not start`,
     );
     if (reportedVersion !== version)
       throw usageError(`the package says that it is version ${version}, and its program ${reportedVersion}`);
     // Flush to disk before the rename, so a partially written version never replaces a working one.
     await run('sync', [], { timeoutMs: commandTimeoutMs });
-    await rename(folder, join(home.programs, hash));
+    await rename(stagingFolder, join(home.programs, hash));
     await syncFolder(home.programs);
   } finally {
-    await rm(folder, rmOptions);
+    await rm(stagingFolder, rmOptions);
   }
 }
 

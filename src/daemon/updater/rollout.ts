@@ -19,7 +19,7 @@ import { cliPath } from './cli-path.ts';
 import { addVersion, hashFile, maxPackageBytes, tarballPathOf } from './package.ts';
 import {
   hasValidSignature,
-  isOutdated,
+  isStaleManifest,
   readManifest,
   type StoredManifest,
   saveManifest,
@@ -27,7 +27,7 @@ import {
   type UpdateManifest,
   updateManifestSchema,
 } from './update-manifest.ts';
-import { buildIdOf, cliPathOf, readChoice, type VersionChoice, writeChoice } from './version-choice.ts';
+import { buildIdOf, cliPathOf, readVersionChoice, type VersionChoice, writeVersionChoice } from './version-choice.ts';
 
 const defaultTiming = {
   /** How often a PC that is waiting to update asks the other PCs for permission. */
@@ -38,8 +38,8 @@ const defaultTiming = {
 const maxMessageBytes = 10_000;
 
 /**
- * Names of the resources that peers put and get. `order` is the update manifest, `turn` requests permission to update,
- * and `leaving` announces the restart.
+ * Names of the resources that peers put and get. `order` is the update manifest, `state` is a PC's update state, `turn`
+ * requests permission to update, and `leaving` announces the restart.
  */
 const resourceNames = {
   order: 'program/order',
@@ -73,10 +73,10 @@ export class Rollout implements FileHandler {
   readonly #deps: Required<RolloutDeps>;
   readonly #startedAt = performance.now();
   /**
-   * Resolved by `start`. Incoming requests wait for it instead of failing, because other peers send the manifest only
-   * once.
+   * Resolved by `start`. Incoming requests that arrive earlier wait instead of failing, because other peers send the
+   * manifest only once.
    */
-  readonly #startSignal = Promise.withResolvers<void>();
+  readonly #startDeferred = Promise.withResolvers<void>();
   #service: PeerService | null = null;
   #storedManifest: StoredManifest | null = null;
   #isRequestingTurn = false;
@@ -95,7 +95,7 @@ export class Rollout implements FileHandler {
   start(service: PeerService, restart: () => void): () => void {
     this.#service = service;
     this.#storedManifest = readManifest(this.#deps.home);
-    this.#startSignal.resolve();
+    this.#startDeferred.resolve();
     this.#restart = restart;
     const unsubscribe = service.subscribe(
       (event) => event.type === 'peer-up' && this.#forwardAndRestartLoop([event.peer]),
@@ -136,7 +136,7 @@ export class Rollout implements FileHandler {
   }
 
   async onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#startSignal.promise;
+    await this.#startDeferred.promise;
     const payload = await text(limitBytes(chunks, maxMessageBytes));
     if (name === resourceNames.order) {
       if (this.#acceptManifest(updateManifestSchema.parse(parseJson(payload))))
@@ -152,7 +152,7 @@ export class Rollout implements FileHandler {
   }
 
   async onGet(_from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null> {
-    await this.#startSignal.promise;
+    await this.#startDeferred.promise;
     const manifest = this.#manifest;
     if (manifest === null) return null;
     if (name === resourceNames.state)
@@ -167,8 +167,8 @@ export class Rollout implements FileHandler {
   }
 
   /**
-   * Stores the manifest if it is newer than the current one, and returns whether it was stored. Throws if it is dated
-   * over an hour ahead, because it would block later manifests.
+   * Stores the manifest if it is newer than the current one, and returns whether it was stored. Throws if no member
+   * signed it. Also throws if it is dated over an hour ahead, because such a manifest would block later ones.
    */
   #acceptManifest(manifest: UpdateManifest): boolean {
     const { home, identity, log } = this.#deps;
@@ -177,8 +177,8 @@ export class Rollout implements FileHandler {
       throw new Error('no member has signed this');
     if (manifest.at > Date.now() + 3_600_000) throw new Error('the clock of that PC is wrong');
     const choice = this.#readChoice();
-    if (choice.failed !== null) writeChoice(home, { ...choice, failed: null });
-    const isSettled = manifest.by !== identity.peer && isOutdated(manifest, home, choice.current);
+    if (choice.failed !== null) writeVersionChoice(home, { ...choice, failed: null });
+    const isSettled = manifest.by !== identity.peer && isStaleManifest(manifest, home, choice.current);
     this.#saveManifest({ ...manifest, isSettled, installed: choice.installed, unfinished: [], isFirst: false });
     const reason = isSettled ? 'this PC ignores an earlier order for version' : 'all PCs are to run version';
     log('info', 'update', { reason: `${reason} ${manifest.version}` });
@@ -226,7 +226,7 @@ export class Rollout implements FileHandler {
         ...latestManifest,
         isFirst: voters.length > 0 && ![...states.values()].includes('updated'),
       });
-      writeChoice(home, { ...this.#readChoice(), trial: { program: manifest.hash, starts: 0 } });
+      writeVersionChoice(home, { ...this.#readChoice(), trial: { program: manifest.hash, starts: 0 } });
     } finally {
       this.#isRequestingTurn = false;
     }
@@ -272,7 +272,7 @@ export class Rollout implements FileHandler {
           () => {},
           (error: unknown) => {
             log('warn', 'update', { reason: `this PC cannot change to version ${version}: ${messageOf(error)}` });
-            writeChoice(home, { ...this.#readChoice(), failed: hash });
+            writeVersionChoice(home, { ...this.#readChoice(), failed: hash });
           },
         );
       }
@@ -327,12 +327,13 @@ export class Rollout implements FileHandler {
     this.#storedManifest = manifest;
   }
 
+  /** Returns the members that began the update and have not reported success. */
   #unfinishedPeers(): readonly PeerId[] {
     return this.#manifest?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
   }
 
   #readChoice(): VersionChoice {
-    return readChoice(this.#deps.home, buildIdOf(cliPath));
+    return readVersionChoice(this.#deps.home, buildIdOf(cliPath));
   }
 
   #isMember(peer: PeerId): boolean {

@@ -8,7 +8,7 @@ import type { Sign, Verify } from '../../protocol/record.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { peerIdSchema } from '../../protocol/values/ids.ts';
 import { cliPath } from './cli-path.ts';
-import { cliPathOf, ifUnpacked, readJson, writeJson } from './version-choice.ts';
+import { cliPathOf, hashIfUnpacked, readJson, writeJson } from './version-choice.ts';
 
 /**
  * A signed request that all PCs of the mesh run one version. Peers forward it to each other, and the newest manifest
@@ -69,8 +69,8 @@ export const saveManifest = (home: Home, manifest: StoredManifest): void => writ
  *
  * Uses `ctime` as the install time, because npm gives all files the same mtime.
  */
-export function isOutdated({ at, version }: UpdateManifest, home: Home, currentHash: string | null): boolean {
-  const unpackedHash = ifUnpacked(home, currentHash);
+export function isStaleManifest({ at, version }: UpdateManifest, home: Home, currentHash: string | null): boolean {
+  const unpackedHash = hashIfUnpacked(home, currentHash);
   const packageJsonPath =
     findPackageJSON(pathToFileURL(unpackedHash === null ? cliPath : cliPathOf(home, unpackedHash))) ?? '';
   const joinedAt = statSync(home.identity, { throwIfNoEntry: false })?.mtimeMs ?? 0;

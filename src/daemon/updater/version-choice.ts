@@ -20,7 +20,8 @@ import type { Home } from '../../peer/home/home.ts';
  */
 export interface VersionChoice {
   /**
-   * Build id of the installed version when this file was written. Installing a different build invalidates the file.
+   * Build id of the installed version when this file was written. If the user installs a different build, that build
+   * takes precedence and this file is ignored.
    */
   readonly installed: string;
   /** Package hash of the active update. Null means that the installed version is active. */
@@ -64,21 +65,22 @@ export const buildIdOf = (cliPath: string): string =>
     .digest('hex');
 
 /** Reads the saved choice. Returns the default if there is none, or if a different installed version saved it. */
-export function readChoice(home: ProgramsFolder, installedBuildId: string): VersionChoice {
+export function readVersionChoice(home: ProgramsFolder, installedBuildId: string): VersionChoice {
   const defaults = { installed: installedBuildId, current: null, trial: null, failed: null };
   const savedChoice = { ...defaults, ...Object(readJson(choiceFile(home))) };
   return savedChoice.installed === installedBuildId ? savedChoice : defaults;
 }
 
-export const writeChoice = (home: ProgramsFolder, choice: VersionChoice): void => writeJson(choiceFile(home), choice);
+export const writeVersionChoice = (home: ProgramsFolder, choice: VersionChoice): void =>
+  writeJson(choiceFile(home), choice);
 
 /** Returns `packageHash` if that version is unpacked on disk, otherwise null. */
-export const ifUnpacked = (home: ProgramsFolder, packageHash: string | null): string | null =>
+export const hashIfUnpacked = (home: ProgramsFolder, packageHash: string | null): string | null =>
   typeof packageHash === 'string' && existsSync(cliPathOf(home, packageHash)) ? packageHash : null;
 
 /** Returns the package hash of the update to start, or null to start the installed version. */
 export const selectVersionToStart = (home: ProgramsFolder, { trial, current }: VersionChoice): string | null =>
-  ifUnpacked(home, trial?.program ?? null) ?? ifUnpacked(home, current);
+  hashIfUnpacked(home, trial?.program ?? null) ?? hashIfUnpacked(home, current);
 
 /** Returns a version's stage: `trial` until its first successful start, then `probation` for a day, then `proven`. */
 export function stageOf(

@@ -15,15 +15,15 @@ import { ChildExitCodes } from './re-exec.ts';
 import {
   buildIdOf,
   promoteTrial,
-  readChoice,
+  readVersionChoice,
   rollBack,
   selectVersionToStart,
   stageOf,
   type VersionChoice,
-  writeChoice,
+  writeVersionChoice,
 } from './version-choice.ts';
 
-/** A peer that does not answer for this long is considered hung. */
+/** A peer that does not answer within this time is considered hung. */
 const hangTimeoutMs = 60_000;
 const probeTimingMs = { startupInterval: 200, runningInterval: 10_000, timeout: 5_000 };
 const backoffMs = { initial: 1_000, max: 5 * 60_000 };
@@ -58,8 +58,8 @@ export async function runWatchdog(
   // Without a terminal, SIGHUP is ignored, as after `nohup`.
   process.on('SIGHUP', () => {});
   for (const signal of signals) process.on(signal, () => stopController.abort());
-  const loadChoice = (): VersionChoice => readChoice(home, buildIdOf(cliPath));
-  const saveChoice = (choice: VersionChoice): void => writeChoice(home, choice);
+  const loadChoice = (): VersionChoice => readVersionChoice(home, buildIdOf(cliPath));
+  const saveChoice = (choice: VersionChoice): void => writeVersionChoice(home, choice);
   /** The version choice before the last rollback. Restored if the older version also fails to start. */
   let choiceBeforeRollback: VersionChoice | null = null;
   if (failureCount > 0) await backOff(socket, failureCount, stopController);
@@ -111,7 +111,8 @@ const isDeliberateExit = ({ code, wasReady }: ChildExit, socket: string): boolea
   wasReady ? code <= ExitCodes.usage && !existsSync(socket) : code === ExitCodes.done || code === ExitCodes.usage;
 
 /**
- * Probes the child until it exits, and kills it if it hangs. The startup timeout applies only if `isNewVersion` is set.
+ * Probes the child until it exits, and kills it if it hangs. A child that has not yet become ready is killed only if
+ * `isNewVersion` is set.
  */
 async function superviseChild(
   child: ReturnType<typeof spawn>,

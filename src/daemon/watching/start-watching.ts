@@ -67,13 +67,13 @@ export function startWatching(
 ): RunningWatcher {
   const settings = gitHubSettings(context.env);
   const clock = supervisedClock('watching repositories');
-  const issues = new WatchedIssues(context, service, catalogue, log, idlePulls);
+  const watchedIssues = new WatchedIssues(context, service, catalogue, log, idlePulls);
   const createClientIfLoggedIn = (): WatchClient | null =>
     settings.login.isAvailable ? new WatchClient(settings, clock.now) : null;
   const createWatcher = (watchClient: WatchClient | null): Watcher =>
     new Watcher({
       client: watchClient,
-      mesh: issues,
+      mesh: watchedIssues,
       clock,
       onTrigger: ({ owner, name }, { issue, event, by }, refusal) => {
         const description = `${owner}/${name}#${issue}: ${event} by ${by?.login ?? 'a deleted account'}`;
@@ -101,14 +101,14 @@ export function startWatching(
       watcher.close();
       watcher = createWatcher(client);
     }
-    await reportUnwatchedPulls(service, issues, client.pulls, clock.now);
+    await reportUnwatchedPulls(service, watchedIssues, client.pulls, clock.now);
   };
   const stopFunctions = [
     startPolling('looking at branches in folders', branchPollIntervalMs, () =>
       reportBranchStates(service, clock.now()),
     ),
     startPolling('looking at pull requests', unwatchedPollIntervalMs, pollUnwatchedPulls),
-    every('saving the state of pull requests', cacheSaveIntervalMs, () => issues.saveIdlePulls()),
+    every('saving the state of pull requests', cacheSaveIntervalMs, () => watchedIssues.saveIdlePulls()),
     every('checking the GitHub login', loginRetryIntervalMs, async () => {
       // A rejected token blocks this PC's tasks until a GitHub request succeeds, so send a test request.
       if (findLoginProblem(settings.login)?.code === 'token-rejected') await checkToken(context.env);
@@ -142,14 +142,16 @@ export function startWatching(
         const blockedClient = new BlockedIssueClient(octokit);
         for (const { issue, trigger } of await fetchBacklog(octokit, watch)) {
           const blockers =
-            'refused' in trigger ? [] : await blockedClient.fetchBlockers(watch, issue, (key) => issues.rounds(key));
+            'refused' in trigger
+              ? []
+              : await blockedClient.fetchBlockers(watch, issue, (key) => watchedIssues.rounds(key));
           if (blockers.length > 0) {
             await blockedClient.updateProgressComment(watch, issue, blockers);
             notes.push(`#${issue} ${formatBlockers(blockers)}`);
             continue;
           }
           const result: SubmitOutcome =
-            'refused' in trigger ? trigger : await issues.submit(watch, trigger).catch(toRefusal);
+            'refused' in trigger ? trigger : await watchedIssues.submit(watch, trigger).catch(toRefusal);
           if ('task' in result) backlog.push({ issue, task: result.task });
           else if (result.isFull) {
             notes.push(`#${issue} and what comes after it: ${result.refused}; then run this command again`);
@@ -187,14 +189,14 @@ async function updateWatchName(service: PeerService, key: WatchKey, { owner, nam
       .map((entry) => [entry.key, entry.watch]),
   );
   // Reread the watch: a user may have changed or removed it while the caller was waiting for GitHub.
-  const existing = watches.get(key);
-  if (existing === undefined) return true;
-  const updatedWatch = { ...existing, owner, name, id };
+  const storedWatch = watches.get(key);
+  if (storedWatch === undefined) return true;
+  const updatedWatch = { ...storedWatch, owner, name, id };
   const newKey = watchKeyOf(updatedWatch);
   if (newKey === key) return isWatchedReply(await service.sendCommand({ type: 'watch', watch: updatedWatch }));
   // The repository was renamed. Record the old name in `formerly` if it fits: older peers store unknown fields only up
-  // to a size limit. Otherwise set `since` to now, so that past events start no work.
-  const fitsFormerName = (existing.base ?? '').length + key.length <= Limits.baseBranchName;
+  // to a size limit. If the name does not fit, set `since` to now, so that past events start no work.
+  const fitsFormerName = (storedWatch.base ?? '').length + key.length <= Limits.baseBranchName;
   const historyFields = fitsFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
   const watch = { ...updatedWatch, ...watches.get(newKey), ...historyFields };
   if (!isWatchedReply(await service.sendCommand({ type: 'watch', watch }))) return false;

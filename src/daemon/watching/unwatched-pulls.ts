@@ -24,13 +24,13 @@ export async function reportUnwatchedPulls(
       const worker = task && service.view().task(task)?.state.attempts.at(-1)?.worker;
       return worker === service.self && lastStatus?.state !== 'merged';
     });
-    const overviewByNumber = await client.fetchFingerprints(
+    const fingerprintByNumber = await client.fetchFingerprints(
       repository,
       pullsOpenedByThisPc.map(({ number }) => number),
     );
-    for (const { number, lastStatus } of overviewByNumber === null ? [] : pullsOpenedByThisPc) {
-      const overview = overviewByNumber?.get(number);
-      const digest = overview && digestOf(number, overview, 'unwatched', now());
+    for (const { number, lastStatus } of fingerprintByNumber === null ? [] : pullsOpenedByThisPc) {
+      const fingerprint = fingerprintByNumber?.get(number);
+      const digest = fingerprint && digestOf(number, fingerprint, 'unwatched', now());
       if (digest !== undefined && lastStatus?.digest === digest) {
         updates.push({ ...lastStatus, at: now() });
         continue;

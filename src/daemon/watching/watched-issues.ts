@@ -53,7 +53,7 @@ export class WatchedIssues implements WatcherMesh {
   ) {
     this.#log = log;
     this.#idlePullCache = idlePullCache;
-    // Discard per-issue warnings (`note`): a background submission has no terminal to print them to.
+    // Discard per-issue warnings: a background submission has no terminal to print them to.
     this.#requestOrigin = { env, cwd: '/', warn: () => {} };
     this.#service = service;
     this.#specialists = resolveSpecialists(specialists);
@@ -72,33 +72,33 @@ export class WatchedIssues implements WatcherMesh {
     const view = this.#service.view();
     const rounds = view.rounds(key);
     return rounds.map(({ task, round, end, endedAt }) => {
-      // Work out when the round was requested. A retry inherits the first round's trigger, so use the retry's creation
-      // time. With the trigger's time, a stop that came before the retry would also cancel the retry.
+      // Work out when the round was requested. For a retry, use its creation time, not the time of the trigger that it
+      // inherits from the first round. Otherwise a stop request from before the retry would also cancel the retry.
       const earlierRounds = rounds.filter((other) => other.round < round);
       const previousRoundEndedAt = wallMs(Math.max(0, ...earlierRounds.map((other) => other.endedAt ?? 0)));
       const taskView = view.task(task);
       const { source, createdAt = previousRoundEndedAt } = taskView?.task.body ?? {};
       const trigger = source?.type === 'issue' ? source.trigger : undefined;
-      const pull = end?.name === 'done' ? (end.result.pullRequest?.number ?? null) : null;
-      const hasAsked = end?.name === 'failed' && end.question !== undefined;
+      const pullNumber = end?.name === 'done' ? (end.result.pullRequest?.number ?? null) : null;
+      const hasAskedQuestion = end?.name === 'failed' && end.question !== undefined;
       const isRetry = trigger === undefined || trigger.at <= previousRoundEndedAt;
-      const askedAt = wallMs(Math.max(previousRoundEndedAt, isRetry ? createdAt : trigger.at));
-      const merged = taskView?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
-      // Never let the end time precede the request time, as it could if this PC's clock is behind. The trigger event
-      // would look unhandled and start the same work again.
+      const requestedAt = wallMs(Math.max(previousRoundEndedAt, isRetry ? createdAt : trigger.at));
+      const mergeTarget = taskView?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
+      // Never let the end time precede the request time, as it could if this PC's clock is behind. Otherwise the
+      // trigger event would look unhandled and start the same work again.
       const endFields = {
-        endedAt: endedAt && wallMs(Math.max(askedAt, endedAt)),
-        pull,
-        hasAsked,
-        ...(taskView?.pull?.state === 'merged' && { merged }),
+        endedAt: endedAt && wallMs(Math.max(requestedAt, endedAt)),
+        pull: pullNumber,
+        hasAsked: hasAskedQuestion,
+        ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget }),
       };
       // A failure needs no user attention if the task was pruned or retried.
       if (end?.name !== 'failed' || taskView === null || rounds.some((other) => other.round > round))
-        return { task, requestedAt: askedAt, ...endFields };
+        return { task, requestedAt, ...endFields };
       const dismissedAt = taskView.resolution?.at ?? null;
       return {
         task,
-        requestedAt: askedAt,
+        requestedAt,
         ...endFields,
         ...(dismissedAt === null ? { needsPerson: true } : { dismissedAt }),
       };
@@ -116,6 +116,10 @@ export class WatchedIssues implements WatcherMesh {
     return this.#specialists.has(name) || peers.some(({ advert }) => advert.specialties.includes(name));
   }
 
+  /**
+   * Handles a trigger event: answers the agent's open question, or else submits the issue. Returns the reason for a
+   * refusal, or null.
+   */
   async start(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null> {
     try {
       const result = (await this.#submitAnswer(repository, trigger)) ?? (await this.submit(repository, trigger));

@@ -85,8 +85,8 @@ async function readAbandonedCommits(gitDir: string): Promise<readonly Tip[]> {
 const maxAbandonedCommits = 20;
 
 /**
- * Whether HEAD moved from `from` to `to` only through `git commit`, with or without `--amend`. If so, no checkout or
- * reset has replaced the index since `from`.
+ * Whether HEAD moved from the commit `from` to the commit `to` only through `git commit`, with or without `--amend`. If
+ * so, no checkout or reset has replaced the index in between.
  */
 export async function hasMovedOnlyByCommits(clone: string, from: CommitId, to: CommitId): Promise<boolean> {
   const reflog = await readOrEmpty(join(clone, '.git', 'logs', 'HEAD'));

@@ -113,7 +113,10 @@ export function buildCommitMessage(title: string, agentMessages: readonly string
   return clip([...(bodies.length === 1 ? [] : [subject]), ...bodies].join('\n\n'), 64 * 1024);
 }
 
-/** Returns the `Co-authored-by` trailer, or an empty list if there is no co-author. */
+/**
+ * Returns the `Co-authored-by` trailer, or an empty list if there is no co-author. Only the last commit of a branch
+ * also gets the `Mesh-*` trailers.
+ */
 export const coAuthorTrailers = (coAuthor: GitIdentity | null): readonly string[] =>
   coAuthor === null ? [] : [formatCoAuthor(coAuthor)];
 
@@ -127,8 +130,10 @@ export const trailersOf = ({ task, attempt, event, verified, review, coAuthor }:
 ];
 
 /** Whether a commit message's trailers name this task, or another task for the same event. */
-export const isWorkOf = ({ task, event }: Pick<CommitMetadata, 'task' | 'event'>, message: string): boolean =>
-  message.split(/\r?\n/).some((line) => line === `Mesh-Task: ${task}` || line === `Mesh-Event: ${event}`);
+export const isCommitMessageOfTask = (
+  { task, event }: Pick<CommitMetadata, 'task' | 'event'>,
+  message: string,
+): boolean => message.split(/\r?\n/).some((line) => line === `Mesh-Task: ${task}` || line === `Mesh-Event: ${event}`);
 
 export const readCommitMessage = (commit: CommitId, options: GitOptions): Promise<string> =>
   gitOutput(['log', '-1', '--format=%B', commit], options);

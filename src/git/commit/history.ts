@@ -10,8 +10,8 @@ import type { BranchHistory, SnapshotRequest, Work } from './work.ts';
 import { listChangedWorkflows } from './workflows.ts';
 
 /**
- * Maximum number of commits to attribute to the agent. A longer history probably comes from merging a branch that the
- * remote repository does not have.
+ * Maximum number of commits to attribute to the agent. A longer history is squashed: it probably comes from merging a
+ * branch that the remote repository does not have.
  */
 const maxCommits = 100;
 
@@ -23,7 +23,7 @@ export const emptyHistory = ({ base, merged }: Pick<HistoryRequest, 'base' | 'me
 });
 
 /** Whether the history of `commit` contains `base`, or equivalent patches after a rebase. */
-export async function hasBase(base: CommitId, commit: CommitId, options: GitOptions): Promise<boolean> {
+export async function includesBase(base: CommitId, commit: CommitId, options: GitOptions): Promise<boolean> {
   if (await containsCommit(commit, base, options)) return true;
   const missingPatchesArgs = ['rev-list', '-1', '--no-merges', '--cherry-pick', '--right-only', `${commit}...${base}`];
   return (await gitOutput(missingPatchesArgs, options)) === '';
@@ -33,7 +33,7 @@ const containsCommit = (commit: CommitId, ancestor: CommitId, options: GitOption
   gitSucceeds(['merge-base', '--is-ancestor', ancestor, commit], options);
 
 /**
- * Returns the agent's commits up to `head`, and the remote commits that they build on. `hasBase` must be true for
+ * Returns the agent's commits up to `head`, and the remote commits that they build on. `includesBase` must be true for
  * `head`.
  */
 export async function readHistory(
@@ -85,7 +85,8 @@ async function listRemoteTips({ base, start, mirrorDir: gitDir, signal }: Histor
 
 /**
  * Recreates the agent's individual commits with the configured author, and returns the new tip. `squashed` is the same
- * work as a single commit, and the new tip gets its tree. Returns null if the caller must publish `squashed` instead.
+ * work as a single commit. The new tip has the same tree as `squashed`. Returns null if the caller must publish
+ * `squashed` instead.
  */
 export async function preserveCommits(
   request: SnapshotRequest,

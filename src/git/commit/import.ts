@@ -50,8 +50,8 @@ export async function initPublishRepository({
   publishDir,
 }: Pick<ReadWorkRequest, 'base' | 'mirrorDir' | 'publishDir'>): Promise<void> {
   const config = await readFile(join(mirrorDir, 'config'), 'utf8');
-  // A mirror may use reftable storage, the default in git 3. Its config would not work without the table files, so run
-  // `git init` instead.
+  // A mirror may use reftable storage, the default in git 3. A copy of such a mirror's config would not work without
+  // the table files, so run `git init` instead.
   if (/^\s*refstorage\b/im.test(config)) await initBare(publishDir, base);
   else {
     for (const folder of ['refs', join('objects', 'info')]) await mkdir(join(publishDir, folder), { recursive: true });

@@ -14,7 +14,7 @@ import type { SnapshotRequest, Work } from './work.ts';
 
 export interface CleanedWork {
   readonly work: Work;
-  /** The files and new folders that were excluded. */
+  /** The files and new folders that were excluded. The pull request lists them. */
   readonly excludedPaths: readonly string[];
 }
 
@@ -52,17 +52,19 @@ export async function excludeLeftovers(
   const { clone, publishDir: gitDir, scratch, base, signal } = request;
   const commit = commitIdSchema.parse(reducedTree);
   const referencedPaths = new Set(await findUnpublishedFiles({ clone, gitDir, scratch, base, commit, signal }));
-  const leftOut = candidates.filter((path) => !referencedPaths.has(path));
+  const pathsToExclude = candidates.filter((path) => !referencedPaths.has(path));
   const { indexOptions } = work.staged;
   await addToIndex(
     files.filter(({ path }) => referencedPaths.has(path)),
     indexOptions,
   );
   const finalTree =
-    leftOut.length === candidates.length ? reducedTree : await revertFiles(leftOut, request, work, baseFiles);
+    pathsToExclude.length === candidates.length
+      ? reducedTree
+      : await revertFiles(pathsToExclude, request, work, baseFiles);
   if (finalTree !== baseTree || work.head.tree === baseTree)
-    return { work: { ...work, tree: finalTree }, excludedPaths: collapseNewFolders(leftOut, baseFiles) };
-  // Excluding these files would leave no change at all, so keep them.
+    return { work: { ...work, tree: finalTree }, excludedPaths: collapseNewFolders(pathsToExclude, baseFiles) };
+  // The agent committed these files and changed nothing else, so they are intentional. Keep them.
   await addToIndex(files, indexOptions);
   return unchangedResult;
 }
@@ -126,7 +128,10 @@ async function findLeftoverCandidates(context: LeftoverContext): Promise<readonl
 
 const localFolders = [homedir(), tmpdir()];
 
-/** Returns the unusual new files that already existed at the agent's last commit, but were not committed. */
+/**
+ * Returns the new files that already existed at the agent's last commit, but were not committed. Skips tests, and files
+ * whose folder has other files of the same type.
+ */
 async function findUncommittedFiles({
   request,
   work,
@@ -137,8 +142,11 @@ async function findUncommittedFiles({
   // Stop if the agent made no commits. Commits with a `Mesh-Task` trailer are the peer's checkpoints.
   if (history.agentCommits.every(({ message }) => /^Mesh-Task:/m.test(message))) return [];
   const basePaths = new Set(baseFiles.map(({ path }) => path));
-  const changed = await changedPaths(baseTree, head.tree, { ...publishGitOptions(request), env: cloneObjectsEnv });
-  const committedNewPaths = new Set(changed.filter((path) => !basePaths.has(path)));
+  const committedPaths = await changedPaths(baseTree, head.tree, {
+    ...publishGitOptions(request),
+    env: cloneObjectsEnv,
+  });
+  const committedNewPaths = new Set(committedPaths.filter((path) => !basePaths.has(path)));
   const folderAndExtensionOf = (path: string): string => `${dirname(path)} ${extname(path) || basename(path)}`;
   const knownFileKinds = new Set([...basePaths, ...committedNewPaths].map(folderAndExtensionOf));
   const uncommittedPaths = agentPaths.filter((path) => !basePaths.has(path) && !committedNewPaths.has(path));

@@ -28,20 +28,24 @@ export async function findUnmergedRepositories(request: ReadWorkRequest, work: W
       return { ...worktree, folder, path: folder.startsWith(clone + sep) ? relative(clone, folder) : null };
     }),
   );
-  const unmerged: typeof worktrees = [];
-  for (const worktree of worktrees) if (await hasUnmergedWork(worktree, clone, request, work)) unmerged.push(worktree);
-  // Start with the worktrees inside the clone. `work.nested` misses those in folders that git ignores.
-  const nested = unmerged.flatMap(({ path }) => path ?? []);
+  const unmergedWorktrees: typeof worktrees = [];
+  for (const worktree of worktrees)
+    if (await hasUnmergedWork(worktree, clone, request, work)) unmergedWorktrees.push(worktree);
+  // Start with the worktrees inside the clone. `work.nestedRepoPaths` misses worktrees in folders that git ignores.
+  const nestedPaths = unmergedWorktrees.flatMap(({ path }) => path ?? []);
   for (const path of work.nestedRepoPaths) {
     const isWorktree = worktrees.some((worktree) => worktree.path === path);
-    if (!isWorktree && (await isPartOfWork(path, request, work))) nested.push(path);
+    if (!isWorktree && (await isPartOfWork(path, request, work))) nestedPaths.push(path);
   }
-  return { nested, externalWorktrees: unmerged.flatMap(({ folder, path }) => (path === null ? [folder] : [])) };
+  return {
+    nested: nestedPaths,
+    externalWorktrees: unmergedWorktrees.flatMap(({ folder, path }) => (path === null ? [folder] : [])),
+  };
 }
 
 /**
- * Whether a worktree has changes, and none of its changed paths is also changed in the clone. If even one path is
- * changed in both, the agent is assumed to have merged the work.
+ * Whether a worktree has changes that the agent did not bring into the clone. If even one path is changed in both
+ * places, the agent is assumed to have merged the work.
  */
 async function hasUnmergedWork({ folder, commit }: Worktree, clone: string, request: ReadWorkRequest, work: Work) {
   // Treat a worktree outside the attempt's folder as unmerged, without reading it. The agent controls the path and

@@ -8,7 +8,7 @@ import { findContentProblem } from './checks/content.ts';
 import { mayHaveCrOrConflicts } from './checks/line-precheck.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { buildCommitMessage, commitTree, readCommitMessage, stripMeshTrailers, trailersOf } from './commit.ts';
-import { emptyHistory, hasBase, preserveCommits, readHistory } from './history.ts';
+import { emptyHistory, includesBase, preserveCommits, readHistory } from './history.ts';
 import {
   importObjects,
   initPublishRepository,
@@ -51,8 +51,8 @@ export type WorkSnapshot =
  * - a copy of the index,
  * - the regular object files, which git verifies on import.
  *
- * Call this after the agent has exited. Where the clone's files differ from the commit, they are overwritten, so that
- * the tests run on what is published.
+ * Call this after the agent has exited. If a file is committed in a different form than it has on disk (for example,
+ * with other line endings), this function overwrites it in the clone. The tests then run on what is published.
  *
  * @param isMirrorCurrent Whether the mirror has everything that the agent may have fetched. If not, the work is
  * squashed.
@@ -67,8 +67,8 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
   const needsLineChecks = await mayHaveCrOrConflicts(agentPaths, rawWork, publishGitOptions(request));
   const { work: cleanedWork, excludedPaths } = await excludeLeftovers(request, rawWork, agentPaths);
   const work = needsLineChecks ? await restoreLineEndings(request, cleanedWork) : cleanedWork;
-  const complaint = await findWorkProblem(request, work, needsLineChecks);
-  if (complaint !== null) return { type: 'complaint', complaint };
+  const workProblem = await findWorkProblem(request, work, needsLineChecks);
+  if (workProblem !== null) return { type: 'complaint', complaint: workProblem };
   if (isUnchanged(request, work)) return { type: 'unchanged' };
   const { indexOptions, divergentPaths } = work.staged;
   const publishedPaths = new Set(work.staged.files.map(({ path }) => path));
@@ -172,8 +172,8 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
   const agentPaths = new Set(
     (await revertArtifacts(request.artifacts, staged.files, staged.indexOptions)).map(({ path }) => path),
   );
-  const repositories = staged.nestedRepos.map(({ path }) => path);
-  await removeFromIndex(repositories, staged.indexOptions);
+  const nestedRepoPaths = staged.nestedRepos.map(({ path }) => path);
+  await removeFromIndex(nestedRepoPaths, staged.indexOptions);
   const tree = await gitOutput(['write-tree'], staged.indexOptions).catch(rethrowAsBadResult);
   const { baseTree } = headInfo;
   const exclusions = headInfo.history.parents.map((parent) => `^${parent}^{tree}`);
@@ -184,7 +184,7 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
     head: headInfo,
     history: headInfo.history,
     staged,
-    nestedRepoPaths: repositories.filter((path) => agentPaths.has(path)),
+    nestedRepoPaths: nestedRepoPaths.filter((path) => agentPaths.has(path)),
     cloneObjectsEnv,
   };
 }
@@ -202,7 +202,7 @@ async function readHeadAndHistory(request: ReadWorkRequest, env: Record<string, 
   const [baseTree = '', tree = ''] = trees.split('\n');
   if (commit === base) return { ...head, baseTree, tree, isAfterBase: true, history: emptyHistory(request) };
   await git(['cat-file', '-e', tree], options).catch(rethrowAsBadResult);
-  if (await hasBase(base, commit, options).catch(rethrowAsBadResult)) {
+  if (await includesBase(base, commit, options).catch(rethrowAsBadResult)) {
     const history = await readHistory(request, commit, options).catch(rethrowAsBadResult);
     return { ...head, baseTree, tree, isAfterBase: true, history };
   }

@@ -3,7 +3,7 @@ import { join, posix } from 'node:path';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { cloneGitOptions } from '../clone.ts';
 import { WorkspaceError } from '../errors.ts';
-import { GitError, type GitOptions, type GitRemote, git, redact } from '../git.ts';
+import { GitError, type GitOptions, type GitRemote, git, redactUrlCredentials } from '../git.ts';
 import type { MirrorHandle, Mirrors } from '../mirror.ts';
 import { type IndexFile, isGitlink, listTreeFiles } from './staging/index-files.ts';
 
@@ -47,7 +47,7 @@ export interface CloneSubmodulesRequest {
  * Clones the submodules into a new clone before the agent starts. A submodule that cannot be fetched is listed as
  * missing.
  *
- * Each submodule is cloned from a local mirror, so its hooks and settings do not apply.
+ * Each submodule is cloned from a local mirror, so no hooks or settings come with it.
  *
  * Only submodules on the repository's own server are fetched. The fetch uses the peer's credentials, and a repository
  * must not make this PC contact other hosts.
@@ -124,7 +124,7 @@ async function cloneInto(folder: string, mirrorDir: string, commit: CommitId, re
   await git(['cat-file', '-e', `${commit}^{commit}`], { gitDir: mirrorDir, signal });
   await git(['clone', '--quiet', '--shared', '--no-checkout', '--template=', '--', mirrorDir, folder], { signal });
   const options = cloneGitOptions(folder, signal);
-  await git(['config', 'remote.origin.url', redact(remote.url)], options);
+  await git(['config', 'remote.origin.url', redactUrlCredentials(remote.url)], options);
   await git(['checkout', '--quiet', '--detach', commit], options);
 }
 

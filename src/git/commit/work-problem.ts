@@ -17,7 +17,7 @@ export type WorkProblem =
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
   /** The work tree lacks changes that the agent committed, stashed or left in another worktree. */
   | { readonly code: 'work-elsewhere'; readonly locations: readonly string[]; readonly branch: string }
-  /** The agent wrote only files that git ignores, and the repository refers to them. */
+  /** The agent wrote only files that git ignores, although the repository refers to those files. */
   | { readonly code: 'only-ignored'; readonly files: readonly string[] }
   /** The work tree matches a commit that the agent did not make. */
   | { readonly code: 'other-commit'; readonly commit: CommitId; readonly branch: string }
@@ -59,7 +59,7 @@ export async function findWorkProblem(
  * Describes the branches, stashes and worktrees whose changes are missing from the work tree.
  *
  * A modified work tree does not prove that the work is there: the change may be just a log file. A branch or stash
- * counts as missing unless the work tree changes at least one of the same paths, as it does after `git merge --squash`.
+ * counts as merged if the work tree changes at least one of the same paths, as after `git merge --squash`.
  */
 async function findMissingWork(
   request: ReadWorkRequest,
@@ -76,7 +76,7 @@ async function findMissingWork(
   if (tips.length === 0) return [];
   const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
   const workTreePaths = new Set(await changedPaths(baseTree, tree, options));
-  const missingTipNames: string[] = [];
+  const missingTipDescriptions: string[] = [];
   for (const { description, commit, untrackedFilesCommit } of tips) {
     const paths = [
       ...(await changedPaths(baseTree, commit, options)),
@@ -84,9 +84,9 @@ async function findMissingWork(
         ? []
         : (await listTreeFiles(untrackedFilesCommit, options)).map(({ path }) => path)),
     ];
-    if (!paths.some((path) => workTreePaths.has(path))) missingTipNames.push(description);
+    if (!paths.some((path) => workTreePaths.has(path))) missingTipDescriptions.push(description);
   }
-  return missingTipNames;
+  return missingTipDescriptions;
 }
 
 /** Maximum number of branch and stash tips to inspect. */
@@ -97,7 +97,7 @@ interface UnmergedTip extends Tip {
   readonly untrackedFilesCommit: string | null;
 }
 
-/** Returns the agent's branch and stash tips that neither match the work tree nor are ancestors of HEAD. */
+/** Returns the agent's branch and stash tips whose changes are in neither the work tree nor the history of HEAD. */
 export async function findUnmergedTips(
   request: ReadWorkRequest,
   { head, tree, cloneObjectsEnv }: Work,
@@ -127,8 +127,8 @@ export async function findUnmergedTips(
 }
 
 /**
- * Returns the branch and stash tips that the agent created, except HEAD. These are the commits that the peer's own
- * repository lacks.
+ * Returns the branch and stash tips that the agent created, except HEAD. A tip is the agent's if the peer's own
+ * repository lacks its commit.
  */
 async function findAgentTips(request: ReadWorkRequest, head: Head): Promise<readonly Tip[]> {
   const skippedCommits = new Set([request.base, head.commit]);

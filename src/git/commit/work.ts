@@ -59,7 +59,7 @@ export interface StagedWork {
   readonly files: readonly IndexFile[];
   /** Nested repositories that the agent created in the clone. */
   readonly nestedRepos: readonly IndexFile[];
-  /** Conflicted files that have no conflict markers, because the file still equals one side of the merge. */
+  /** Files with an unresolved conflict but no conflict markers. Each still equals one side of the merge. */
   readonly unresolvedPaths: readonly string[];
   /**
    * Files whose staged version differs from the work tree. Possible causes: a mode changed only in the index, a sparse

@@ -9,7 +9,7 @@ import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /**
  * Paths of CI configuration. CI runs these files from every pushed branch, with the repository's secrets and before any
- * review. So changes to them are published only if the user allows it.
+ * review. So changes to these files are published only if the user allows it.
  *
  * Scripts that a workflow calls are not listed, because any file could be such a script. A project that runs scripts
  * with secrets on every branch already trusts everyone with push access.

@@ -12,24 +12,28 @@ export interface CheckoutResult {
 /**
  * Creates a branch for the commit and switches to it. If the name is taken, tries `<name>-local-2` and so on.
  *
- * Never loses the user's work. A branch with the user's commits is not reset, and no modified, untracked or ignored
- * file is overwritten.
+ * Preserves the user's work: never resets a branch with the user's commits, and never overwrites a modified, untracked
+ * or ignored file.
  */
 export async function checkOut(clone: LocalClone, preferredName: string, commit: CommitId): Promise<CheckoutResult> {
   const { options } = clone;
   for (let suffix = 1; ; suffix += 1) {
     const branch = suffix === 1 ? preferredName : `${preferredName}-local-${suffix}`;
     const tip = await resolveCommit(`refs/heads/${branch}`, options);
-    const contains = (descendant: string, ancestor: string) =>
+    const descendsFrom = (descendant: string, ancestor: string) =>
       gitSucceeds(['merge-base', '--is-ancestor', ancestor, descendant], options);
     const worktreePath = await gitOutput(['for-each-ref', '--format=%(worktreepath)', `refs/heads/${branch}`], options);
     if (worktreePath !== '' && worktreePath !== clone.root) continue;
-    if (tip !== null && (await contains(tip, commit))) return { branch, switchError: await switchTo(clone, [branch]) };
-    // This config key records the commit that we last put on the branch. If the tip still equals that commit, the user
-    // has added nothing. An ancestry test is not enough, because a task's checkpoints do not descend from each other.
+    if (tip !== null && (await descendsFrom(tip, commit)))
+      return { branch, switchError: await switchTo(clone, [branch]) };
+    // This config key records the commit that this function last put on the branch. If the tip still equals that
+    // commit, the user has added nothing. An ancestry test is not enough, because a task's newer saved work does not
+    // descend from its older saved work.
     const configKey = `branch.${branch}.peerCommit`;
     const canReset =
-      tip === null || tip === (await gitOutputOrNull(['config', configKey], options)) || (await contains(commit, tip));
+      tip === null ||
+      tip === (await gitOutputOrNull(['config', configKey], options)) ||
+      (await descendsFrom(commit, tip));
     if (!canReset) continue;
     const switchError = await switchTo(clone, ['--force-create', branch, commit]);
     // The current branch cannot be moved without updating the work tree, so try the next name.

@@ -20,7 +20,7 @@ const maxHeaderBytes = 256 * 1024;
 
 /**
  * Copies a bundle's packfile to `file` and parses the header. The copy is needed because the peer may delete the bundle
- * when a newer checkpoint arrives.
+ * when newer saved work arrives.
  */
 export async function splitBundle(bundle: string, file: string): Promise<BundlePack> {
   const handle = await open(bundle);

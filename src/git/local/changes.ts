@@ -54,8 +54,8 @@ export const countChangedFiles = ({ writtenFileSizes, deletedPaths, conflictedPa
   new Set([...writtenFileSizes.keys(), ...deletedPaths, ...conflictedPaths]).size;
 
 /**
- * Returns the files whose names suggest secrets, such as `.env`, and that are untracked or have changed since `base`.
- * Their contents may have been copied into an agent's conversation or into another file.
+ * Returns the files whose names suggest secrets, such as `.env`, if they are untracked or have changed since `base`. An
+ * agent's conversation or another file may quote their contents.
  */
 export async function findSecretFiles(
   { options }: LocalClone,

@@ -5,7 +5,7 @@ import { cloneGitOptions, cloneMirror } from '../clone.ts';
 import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
 import { type IndexFile, listTreeFiles } from '../commit/staging/index-files.ts';
 import { cloneSubmodules } from '../commit/submodules.ts';
-import { type GitRemote, git, redact } from '../git.ts';
+import { type GitRemote, git, redactUrlCredentials } from '../git.ts';
 import { gitOutputOrNull } from '../git-queries.ts';
 import type { Mirrors } from '../mirror.ts';
 import type { WorkspaceContext } from './workspace-context.ts';
@@ -17,8 +17,8 @@ export interface Baseline {
 }
 
 /**
- * Returns the baseline of a task. For a task on a pull request, the baseline excludes the whole pull request, because
- * fixing its failing tests is part of the task.
+ * Returns the baseline of a task. For a task on a pull request, the baseline is the merge base with the target branch,
+ * because fixing the pull request's failing tests is part of the task.
  */
 export async function findBaseline(
   { task, base, files, mergedCommit, mirror }: WorkspaceContext,
@@ -57,7 +57,7 @@ export async function withPristineClone<T>(
   const { root, repositoryName, mirrorDir, remote, commit, files, signal } = request;
   const clone = join(root, 'clone');
   await cloneMirror(clone, mirrorDir, signal);
-  await git(['config', 'remote.origin.url', redact(remote.url)], cloneGitOptions(clone, signal));
+  await git(['config', 'remote.origin.url', redactUrlCredentials(remote.url)], cloneGitOptions(clone, signal));
   await git(
     ['-c', 'checkout.workers=0', 'checkout', '--quiet', '--no-track', '-B', 'peer/base', commit],
     cloneGitOptions(clone, signal),

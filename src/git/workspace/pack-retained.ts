@@ -9,10 +9,7 @@ import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { listRetainedWorkspaces } from './retained.ts';
 import { commitMetadataOf, type TitledAttempt } from './workspace-context.ts';
 
-/**
- * Describes a new attempt that continues from a retained workspace: a folder with unsaved work that an earlier task
- * left on this PC.
- */
+/** A request to continue from a retained workspace: a folder with unsaved work that an earlier task left on this PC. */
 export interface PackRetainedRequest extends TitledAttempt {
   /** The folder that contains this PC's retained workspaces. */
   readonly workFolder: string;

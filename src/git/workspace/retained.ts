@@ -12,7 +12,7 @@ export interface RetainedWorkspace {
   readonly retainedAtMs: number;
 }
 
-/** How long a workspace is retained. Two weeks outlast most vacations. */
+/** How long a workspace is retained: two weeks. */
 const retentionMs = 14 * 24 * 60 * 60_000;
 
 /** Retains an attempt's folder by renaming it. Returns the new path. */

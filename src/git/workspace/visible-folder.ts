@@ -9,9 +9,9 @@ import { dirname, join, sep } from 'node:path';
 const visibleFolderName = 'issue-mesh-work';
 
 /**
- * Returns a non-hidden location for clones, next to the first hidden folder in the path `stateDir`. Not needed if a
- * sandbox mounts the clone at another path. Returns null if `stateDir` is not hidden, or if the location is on another
- * disk.
+ * Returns a non-hidden folder for clones, for use when no sandbox mounts them at another path. The folder is next to
+ * the first hidden folder in the path `stateDir`. Returns null if that path has no hidden folder, or if the result
+ * would be on another disk.
  */
 export async function findVisibleFolder(stateDir: string, purpose: string): Promise<string | null> {
   const realStateDir = await realpath(stateDir).catch(() => null);

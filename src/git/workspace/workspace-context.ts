@@ -76,8 +76,8 @@ export interface WorkspaceContext extends TitledAttempt {
    */
   readonly filesChangedSinceSession: readonly string[] | null;
   /**
-   * The saved work that the clone starts from. Null if there is none, or if no stored checkpoint equals the clone's
-   * initial files.
+   * The checkpoint (saved work) that the clone starts from. Null if there is none, or if the work had to be reapplied
+   * to a newer commit.
    */
   readonly restoredWork: RestoredWork | null;
 }

@@ -58,12 +58,14 @@ export class Workspace {
    */
   readonly filesChangedSinceSession: readonly string[] | null;
   readonly restoredWork: RestoredWork | null;
-  /** The result of the review. Later commits and checkpoints carry it as a git trailer. */
+  /** The result of the review. Later commits carry it as a git trailer. */
   reviewTrailer: ReviewTrailer | null;
   readonly #context: WorkspaceContext;
-  /** Files that setup or tests changed. They are not the agent's work, so commits exclude them. */
+  /** Files that setup or tests changed. Commits exclude these files, because they are not the agent's work. */
   #artifacts = noArtifacts;
-  /** The user's private files, such as `.env`, that were copied into the clone. They are never published. */
+  /**
+   * The user's private files, such as `.env`, that were copied into the clone for the agent to use. Never published.
+   */
   #lentFiles: readonly LentFile[] = [];
   /** Untracked files that existed before the agent started. */
   #preexistingFiles: ReadonlySet<string> = new Set();
@@ -127,7 +129,7 @@ export class Workspace {
    * processes have exited.
    */
   async makeReadable(): Promise<void> {
-    // Ignore errors: if the agent removed the folder, the next read reports it.
+    // Ignore errors: if the agent removed the folder, the next read reports the error.
     await chmod(this.#context.root, 0o700).catch(() => {});
     await makeReadable(this.clone, this.sessionDir);
   }
@@ -149,7 +151,7 @@ export class Workspace {
       const request = { ...this.#snapshotRequest(scratch, signal), verified: testsPassed };
       const snapshot = await takeSnapshot(request, isMirrorCurrent);
       if (snapshot.type !== 'commit') return snapshot;
-      // Replace `publishDir` instead of reusing it: the agent could have planted a repository there whose config runs a
+      // Replace `publishDir` instead of reusing it. The agent could have planted a repository there whose config runs a
       // command.
       await removeFolder(this.publishDir);
       await rename(request.publishDir, this.publishDir);
@@ -171,13 +173,13 @@ export class Workspace {
   }
 
   /**
-   * Moves the work onto the base branch's new history if that branch was force-pushed. Then removes workflow changes,
-   * as `toPublishable` does. Call this after a successful `refreshMirror`, just before publishing.
+   * Moves the work onto the base branch's new history if that branch was force-pushed. Then calls
+   * `removeWorkflowChanges`. Call this after a successful `refreshMirror`, just before publishing.
    *
    * @throws WorkspaceError `base-rewritten`.
    */
   async prepareToPublish(commit: CommitId, signal: AbortSignal): Promise<PublishableCommit> {
-    return this.toPublishable(await this.#moveToCurrentBase(commit, signal), signal);
+    return this.removeWorkflowChanges(await this.#moveToCurrentBase(commit, signal), signal);
   }
 
   async #moveToCurrentBase(commit: CommitId, signal: AbortSignal): Promise<CommitId> {
@@ -202,7 +204,7 @@ export class Workspace {
    * Returns the commit without its CI workflow changes, unless the task allows them. Also reverts those changes in the
    * clone, so that the tests run on what is published.
    */
-  async toPublishable(commit: CommitId, signal: AbortSignal): Promise<PublishableCommit> {
+  async removeWorkflowChanges(commit: CommitId, signal: AbortSignal): Promise<PublishableCommit> {
     if (this.#context.task.body.allowWorkflows || commit === this.#workflowFreeCommit)
       return { commit, excludedChanges: null };
     const result = await this.#withTempDir('workflows-', (scratch) =>
@@ -242,7 +244,7 @@ export class Workspace {
 
   /**
    * Runs a setup step, such as installing dependencies, before the agent starts. Files that the step changes are not
-   * published, unless the agent changes them later. `action` must terminate all its processes.
+   * published, unless the agent changes them later. `action` must terminate all processes that it starts.
    */
   async runSetupStep<T>(action: () => Promise<T>, signal: AbortSignal): Promise<T> {
     return this.#withTempDir('before-', async (folder) => {
@@ -417,7 +419,7 @@ export class Workspace {
     await writeArtifacts(this.#context.root, this.#artifacts);
   }
 
-  /** Records the tree of a checkpoint that was just saved. */
+  /** Records the git tree of the work that was just saved (a checkpoint). */
   async recordCheckpoint({ tree }: Pick<PackedWork, 'tree'>): Promise<void> {
     this.#savedTree = tree;
     await this.writeRecord();
@@ -438,7 +440,7 @@ export class Workspace {
 
   /**
    * Removes the folder and returns null. If the folder holds unsaved work and `shouldDiscardWork` is false, keeps the
-   * folder under a new name and returns that path. With `inBackground`, it does not wait until the files are deleted.
+   * folder under a new name and returns that path. With `inBackground`, returns before the files are deleted.
    */
   async close(shouldDiscardWork: boolean, { inBackground = false } = {}): Promise<string | null> {
     const { root, retainFolder, trashFolder, mirror, submodules } = this.#context;

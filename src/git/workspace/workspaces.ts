@@ -29,7 +29,7 @@ import type { Attempt, RestoredWork, WorkspaceContext } from './workspace-contex
 
 export interface OpenWorkspaceRequest extends Attempt {
   readonly remote: GitRemote;
-  /** The checkpoint to continue from. Null means a fresh start. */
+  /** The work that an earlier attempt saved. Null means a fresh start. */
   readonly savedWork: SavedCheckpoint | null;
   /**
    * An earlier task that left its workspace, with unsaved work, on this PC. If set, that workspace is used instead of
@@ -51,8 +51,9 @@ export interface OpenWorkspaceRequest extends Attempt {
 const folderPurpose = 'attempts';
 
 /**
- * Creates and cleans up the workspaces of this PC's attempts. Workspaces are in `<stateDir>/work` if a sandbox mounts
- * the clone at another path. Otherwise they are in a non-hidden folder, because many tools ignore hidden paths.
+ * Creates and cleans up the workspaces of this PC's attempts. Many tools ignore files below a hidden folder. So
+ * workspaces are in `<stateDir>/work` only if a sandbox mounts the clone at another path, and otherwise in a non-hidden
+ * folder.
  */
 export class Workspaces {
   readonly #stateDir: string;

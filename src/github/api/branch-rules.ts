@@ -51,7 +51,10 @@ const pullRequestRuleSchema = z.object({ required_review_thread_resolution: z.bo
 export interface MergeRules {
   /** The names of the checks that must pass. */
   readonly requiredChecks: ReadonlySet<string>;
-  /** Whether a ruleset requires all review threads to be resolved. Classic branch protection is not considered. */
+  /**
+   * Whether a ruleset requires all review threads to be resolved. Ignores classic branch protection, where only
+   * administrators can read this setting.
+   */
   readonly requiresResolvedThreads: boolean;
 }
 

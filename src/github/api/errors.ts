@@ -1,6 +1,6 @@
 /**
- * The environment variables that set GitHub's URL. Error messages print only these names, because a user may have put a
- * secret in a value by mistake.
+ * The environment variables that set GitHub's URL. Error messages name the variables without their values, because a
+ * user may have put a secret there by mistake.
  */
 export const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
 

@@ -42,7 +42,7 @@ export function installEtagCache(octokit: Octokit): void {
 
 /**
  * Adds a `next` link to a cached page that is full, so that pagination also checks the following page. An ETag covers
- * only the body, so the cached headers may predate that page.
+ * only the body, so it stays the same when a following page appears.
  */
 function withNextPageLink(response: OctokitResponse, url: URL): OctokitResponse {
   const { data, headers } = response;

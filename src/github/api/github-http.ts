@@ -87,7 +87,8 @@ export function createOctokit(settings: GitHubSettings, retryOptions: GitHubRetr
 const noop = (): void => {};
 
 /**
- * Whether a request is unsafe to retry. GraphQL requests never count as writes, because our mutations are idempotent.
+ * Whether a request is a write, and so unsafe to retry. GraphQL requests never count as writes, because our mutations
+ * are idempotent.
  */
 const isWrite = ({ method, url }: { readonly method: string; readonly url: string }): boolean =>
   method !== 'GET' && !isGraphql(url);
@@ -95,8 +96,8 @@ const isWrite = ({ method, url }: { readonly method: string; readonly url: strin
 const isGraphql = (url: string): boolean => url.endsWith('/graphql');
 
 /**
- * Whether a response body is valid. GitHub answers every read, except for logs, with an object or an array. Octokit
- * returns malformed JSON as a string.
+ * Whether a response body is valid. Octokit returns malformed JSON as a string, so only logs and the empty response to
+ * a write may be strings.
  */
 const isValidBody = (options: { readonly method: string; readonly url: string }, data: unknown): boolean =>
   options.url.endsWith('/logs') || (isWrite(options) && data === '') || (typeof data === 'object' && data !== null);
@@ -145,8 +146,8 @@ const readHeader = (failure: HttpFailure, name: string): string | null => {
 };
 
 /**
- * Whether a failure is a rate limit. A 403 can also mean a missing permission, so it needs further evidence. GitHub
- * returns 422 if many pull requests are opened in a short time.
+ * Whether a failure is a rate limit. A 403 alone is not enough, because it can also mean a missing permission. A 422
+ * occurs if many pull requests are opened in a short time.
  */
 const isRateLimit = (failure: HttpFailure): boolean =>
   failure.status === 429 ||

@@ -119,8 +119,8 @@ export class GitHub {
   }
 
   /**
-   * Returns the type of the entry at `path`, or null if the path does not exist. A null `branch` means the default
-   * branch.
+   * Returns the type of the entry at `path`, or null if the path does not exist. `link` means a symlink or a submodule.
+   * A null `branch` means the default branch.
    */
   async entryTypeAt(
     { owner, name }: RepositoryName,
@@ -189,8 +189,8 @@ export class GitHub {
   }
 
   /**
-   * Returns the repository's default pull request template, or else the default of the account that owns the
-   * repository. Ignores templates in a template folder, which GitHub does not apply automatically.
+   * Returns the repository's default pull request template. Falls back to the owner's account-wide template. Ignores
+   * templates in a template folder, which GitHub does not apply automatically.
    */
   async fetchPullTemplate(repository: RepositoryName): Promise<string | null> {
     const templates = await runGraphql(this.octokit, repository, templatesQuery, {});

@@ -20,7 +20,7 @@ const requirements = [
 ] as const;
 /**
  * Only a GitHub App can have the `checks` permission. With a fine-grained token, the mesh reads GitHub Actions jobs
- * instead.
+ * instead of checks.
  */
 const appOnlyRequirement = { what: 'read checks of other services', permission: 'checks', level: 'read' } as const;
 type Requirement = (typeof requirements)[number] | typeof appOnlyRequirement;
@@ -109,7 +109,7 @@ async function checkTokenPermissions(
   for (const requirement of requirements.filter(({ level }) => level === 'read')) {
     if (await isForbidden(readProbes[requirement.permission])) missing.push(toMissingPermission(requirement));
   }
-  // Test pushing only if the repository is on `serverUrl`. If only GITHUB_API_URL is set, `serverUrl` defaults to
+  // Test pushing only if the repository is on `serverUrl`. A user who sets only GITHUB_API_URL leaves `serverUrl` at
   // github.com, which must not receive an Enterprise token.
   if (repositoryUrl.startsWith(`${settings.serverUrl}/`) && !(await canPush(settings, { owner, name: repo })))
     missing.push({ what: 'push', permission: 'contents: write' });
@@ -148,9 +148,9 @@ const toMissingPermission = ({ what, permission, level }: Requirement): MissingP
   permission: `${permission}: ${level}`,
 });
 
-async function isForbidden(read: (() => Promise<unknown>) | undefined): Promise<boolean> {
+async function isForbidden(probe: (() => Promise<unknown>) | undefined): Promise<boolean> {
   try {
-    await read?.();
+    await probe?.();
     return false;
   } catch (error) {
     if (!(error instanceof ForgeError)) throw error;

@@ -2,10 +2,7 @@ import { z } from 'zod';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { GitHubLogin } from '../logins/login.ts';
 
-/**
- * The fraction of the GitHub rate limit that is reserved for other requests. Polling pauses when only this fraction
- * remains.
- */
+/** The fraction of the GitHub rate limit that polling never uses. Polling pauses when only this fraction remains. */
 const reservedFraction = 0.4;
 
 /** The rate limit status that GitHub reported for this PC's token. */

@@ -17,7 +17,7 @@ export interface GitHubSettings {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Caches the settings per environment, so that all callers share one login and its cached tokens. */
+/** Caches the settings per environment, so that all callers share the same credentials and cached tokens. */
 const settingsCache = new WeakMap<Environment, GitHubSettings>();
 
 /**

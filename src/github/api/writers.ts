@@ -25,7 +25,11 @@ export async function fetchPermission(
   return response === null ? 'none' : parseResponse(responseSchema, response.data).permission;
 }
 
-/** Checks that this PC's login may write to the repository. @throws ForgeError */
+/**
+ * Checks that this PC's token has write access to the repository.
+ *
+ * @throws ForgeError
+ */
 export async function requireWriteAccess(octokit: Octokit, repository: RepositoryName): Promise<void> {
   try {
     // Any username works here: GitHub rejects every permission query from a token without write access.

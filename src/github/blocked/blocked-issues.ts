@@ -20,7 +20,10 @@ interface BlockedIssuesDeps {
  */
 export class BlockedIssues {
   readonly #deps: BlockedIssuesDeps;
-  /** Issue numbers. Null until the first `sync`, which scans all labelled issues to find older "blocked" comments. */
+  /**
+   * The numbers of the blocked issues. Null until the first `sync`, which scans all labelled issues for older "blocked"
+   * comments.
+   */
   #blockedIssues: Set<number> | null = null;
 
   constructor(deps: BlockedIssuesDeps) {
@@ -55,7 +58,7 @@ export class BlockedIssues {
   }
 
   /** Returns whether the issue is blocked. If so, posts or updates the comment that lists its blockers. */
-  async checkBlocked(repository: RepositoryName, issue: number): Promise<boolean> {
+  async reportIfBlocked(repository: RepositoryName, issue: number): Promise<boolean> {
     const blockers = await this.#deps.client.fetchBlockers(repository, issue, this.#deps.roundsOf);
     if (blockers.length === 0) return false;
     await this.#deps.client.updateProgressComment(repository, issue, blockers);
@@ -76,7 +79,7 @@ export class BlockedIssues {
     for (const issue of this.#blockedIssues ?? []) {
       const isRunning = this.#deps.roundsOf(issueKey(repository, issue)).some(({ endedAt }) => endedAt === null);
       if (isRunning) this.#blockedIssues?.delete(issue);
-      else if (!(await this.checkBlocked(repository, issue))) unblocked.push(issue);
+      else if (!(await this.reportIfBlocked(repository, issue))) unblocked.push(issue);
     }
     return unblocked;
   }

@@ -40,7 +40,7 @@ export interface IssueWithBlockers extends IssueSnapshot {
    * The open issues that block this issue. Absent if the lookup failed, or if the response came from an older release.
    */
   readonly blockedBy?: readonly string[];
-  /** The open pull requests that will close this issue when merged. Optional for the same reasons as `blockedBy`. */
+  /** The open pull requests that will close this issue when merged. Absent in the same cases as `blockedBy`. */
   readonly solvedBy?: readonly string[];
 }
 
@@ -63,7 +63,7 @@ export async function fetchIssueWithBlockers(
   ]);
   const settings = gitHubSettings(env);
   const octokit = createOctokit(settings);
-  // The blocker and pull request lookups are only informational, so ignore their GitHub errors. They run concurrently
+  // Ignore GitHub errors of the blocker and pull request lookups, which are only informational. Both run concurrently
   // with `fetchIssue`, whose errors take precedence.
   const ignoreForgeError = <T>(lookup: Promise<T>): Promise<T | undefined> =>
     lookup.catch((error) => (error instanceof ForgeError ? undefined : Promise.reject(error)));

@@ -92,14 +92,17 @@ export class BlockedIssueClient {
   }
 
   /**
-   * Whether this account may have posted a comment for the mesh: it is a bot or has write access. The comment's hidden
-   * marker is no proof, because anyone can copy it.
+   * Whether this account could be one that the mesh comments with: a bot or a user with write access. A comment's
+   * hidden marker is no proof, because anyone can copy it.
    */
   async isTrustedAuthor(repository: RepositoryName, login: string): Promise<boolean> {
     return login.endsWith('[bot]') || new WriteAccessChecker(this.#octokit, repository).hasWriteAccess(login);
   }
 
-  /** Creates or updates the progress comment. An empty `blockers` list means that the issue is no longer waiting. */
+  /**
+   * Creates or updates the mesh's progress comment on the issue. An empty `blockers` list means that the issue is no
+   * longer waiting.
+   */
   async updateProgressComment(repository: RepositoryName, issue: number, blockers: readonly string[]): Promise<void> {
     const names = await Promise.all(blockers.map((blocker) => this.#publicNameOf(blocker, repository)));
     const body = `${progressMarker}\n${names.length === 0 ? idleText : blockedText([...new Set(names)])}`;

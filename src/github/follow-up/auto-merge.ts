@@ -36,7 +36,7 @@ const enableAutoMergeMutation = {
   fix: 'if nothing is left to wait for, merge it yourself, or require a review or checks',
 };
 
-/** With an administrator's token, this mutation bypasses branch rules. So always call `#isReady` first. */
+/** With an administrator's token, this mutation bypasses branch rules. So always call `#isReadyToMerge` first. */
 const mergeMutation = {
   query: `mutation Merge($id: ID!, $how: PullRequestMergeMethod!, $head: GitObjectID!) {
     mergePullRequest(input: { pullRequestId: $id, mergeMethod: $how, expectedHeadOid: $head }) {
@@ -68,11 +68,11 @@ export class AutoMerge {
   }
 
   /**
-   * Enables auto-merge, unless it was enabled before: a user may have turned it off on purpose. The exception is a pull
-   * request that the merge queue removed and whose checks the mesh has since fixed (`hasFixedChecks`).
+   * Enables auto-merge, but only once per pull request: a user may have turned it off on purpose. Enables it again only
+   * if the merge queue removed the pull request and the mesh has since fixed its checks (`hasFixedChecks`).
    *
-   * GitHub refuses auto-merge if all `requiredChecks` have already passed. The method then merges immediately. Returns
-   * true only in that case.
+   * GitHub refuses auto-merge if all `requiredChecks` have already passed. In that case, this method merges immediately
+   * and returns true. Otherwise it returns false.
    */
   async enable(pull: OpenPull, hasFixedChecks: boolean, requiredChecks: ReadonlySet<string>): Promise<boolean> {
     const { repository, number, base, nodeId: id, head } = pull;
@@ -85,7 +85,7 @@ export class AutoMerge {
       return false;
     } catch (error) {
       const isRefused = error instanceof ForgeError && error.code === 'forbidden';
-      if (!isRefused || requiredChecks.size === 0 || !(await this.#isReady(pull, requiredChecks))) throw error;
+      if (!isRefused || requiredChecks.size === 0 || !(await this.#isReadyToMerge(pull, requiredChecks))) throw error;
       await runGraphql(this.#octokit, repository, mergeMutation, { id, how: mergeMethod, head });
       return true;
     }
@@ -96,7 +96,10 @@ export class AutoMerge {
     await this.#octokit.rest.pulls.updateBranch({ owner, repo, pull_number: number, expected_head_sha: head });
   }
 
-  async #isReady({ repository, number, checks }: OpenPull, requiredChecks: ReadonlySet<string>): Promise<boolean> {
+  async #isReadyToMerge(
+    { repository, number, checks }: OpenPull,
+    requiredChecks: ReadonlySet<string>,
+  ): Promise<boolean> {
     const hasPassed = (name: string): boolean => {
       const namedChecks = checks.filter((check) => check.name === name);
       return namedChecks.length > 0 && namedChecks.every(({ state }) => state === 'passed');

@@ -21,8 +21,8 @@ const maxAnnotations = 30;
 
 const passingConclusions = new Set(['success', 'neutral', 'skipped']);
 /**
- * Conclusions that are neither a pass nor a fixable failure. `startup_failure` is included because it means a broken
- * workflow file, which has no log and which an agent may not change without permission.
+ * Conclusions that are neither a pass nor a fixable failure. `startup_failure` means a broken workflow file. That
+ * failure has no log, and an agent needs the user's permission to change the file.
  */
 const inconclusiveConclusions = new Set(['cancelled', 'stale', 'action_required', 'startup_failure']);
 
@@ -165,7 +165,10 @@ export class CheckClient {
     return rules;
   }
 
-  /** Whether GitHub has allowed all requests so far for the repository's check runs and commit statuses. */
+  /**
+   * Whether the token can read the repository's check runs and commit statuses. True until GitHub denies such a
+   * request.
+   */
   canReadAllChecks({ owner, repo }: RepoParams): boolean {
     return !['runs', 'statuses'].some((endpoint) => this.#forbiddenUntil.has(`${endpoint} ${owner}/${repo}`));
   }

@@ -140,8 +140,8 @@ function reviewDecisionOf(reviews: readonly z.infer<typeof reviewStateSchema>[])
 }
 
 /**
- * Review states that can request work. `COMMENTED` is included because the mesh may open pull requests with the user's
- * own token, and GitHub does not let users request changes on their own pull requests.
+ * Review states that can request work. `COMMENTED` counts too, because GitHub does not let users request changes on
+ * their own pull requests. The mesh may have opened the pull request with the user's token.
  */
 const actionableStates = new Set(['CHANGES_REQUESTED', 'COMMENTED']);
 
@@ -167,8 +167,8 @@ const reviewSchema = z
   );
 
 /**
- * Converts a conversation comment into a reply in the review thread that it answers. Returns an empty list for any
- * other comment. The mesh posts such comments when GitHub rejects a reply in the thread itself.
+ * Converts a top-level comment on the pull request into a reply in the review thread that it answers. The mesh posts
+ * such comments when GitHub rejects a reply in the thread itself. Returns an empty list for any other comment.
  */
 function toThreadReply(
   { user, body, created_at }: Comment,
@@ -177,8 +177,8 @@ function toThreadReply(
   const thread = parseAnsweredThread(body ?? '');
   const at = wallMs(Date.parse(created_at));
   const previous = lineComments.findLast((comment) => comment.thread === thread && comment.at <= at);
-  // Use a fractional id to keep the thread's order: threads are sorted by id, and conversation comments have ids from
-  // another sequence.
+  // Use a fractional id to sort the reply right after `previous`. Threads are sorted by id, and top-level comments have
+  // ids from another sequence.
   return previous
     ? [{ ...previous, id: previous.id + 0.5, by: loginOf(user), body: body ?? '', at, editedAt: at }]
     : [];
@@ -254,8 +254,9 @@ export class PullClient {
 
   /**
    * Reads a pull request. Returns only its final state if it is no longer open.
-   * `isWorkRequest` selects the comments that ask the mesh for work. It is applied to the pull request's conversation,
-   * and to the comments posted on `issue` while the agent was working.
+   *
+   * `isWorkRequest` selects the comments that ask the mesh for work. The candidates are the pull request's top-level
+   * comments, and the comments posted on `issue` while the agent was working.
    */
   async read(
     { owner, name }: OpenPull['repository'],
@@ -278,7 +279,7 @@ export class PullClient {
     );
     const issues = new IssueClient(this.#octokit, { owner, name });
     const openedAt = pull.created_at ?? 0;
-    const commentsDuringWork = (issue === null ? [] : await issues.listComments(issue.number)).filter(
+    const issueCommentsDuringWork = (issue === null ? [] : await issues.listComments(issue.number)).filter(
       ({ created_at }) => {
         const at = Date.parse(created_at);
         return at > (issue?.askedAt ?? 0) && at <= openedAt;
@@ -295,7 +296,7 @@ export class PullClient {
       await this.#octokit.paginate(pulls.listReviewComments, listParams),
     );
     const workRequests = [
-      ...toWorkRequests(commentsDuringWork).map((request) => ({
+      ...toWorkRequests(issueCommentsDuringWork).map((request) => ({
         ...request,
         ...(issue !== null && { issue: issue.number }),
       })),
@@ -332,7 +333,7 @@ export class PullClient {
     return queueStateFromEvents(await new IssueClient(this.#octokit, repository).listEvents(number));
   }
 
-  /** Fetches the data that the planner asked for. */
+  /** Fetches the data for a query from `planPullStep`. */
   async runQuery(pull: OpenPull, { topic, checks }: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]> {
     const params = { owner: pull.repository.owner, repo: pull.repository.name };
     switch (topic) {
@@ -385,7 +386,8 @@ export class PullClient {
   }
 
   /**
-   * Returns why the mesh cannot handle a command that was given on the pull request at time `at`, or null if it can.
+   * Returns why the mesh cannot handle a command that a user posted on the pull request at time `at`. Returns null if
+   * the mesh can handle it.
    */
   async findCommandObstacle(
     { owner, name }: OpenPull['repository'],

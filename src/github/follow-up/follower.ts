@@ -25,12 +25,12 @@ export interface FollowerDeps {
   readonly mesh: PullMesh;
   readonly now: () => WallMs;
   readonly canRequestWork: (login: string) => Promise<boolean>;
-  /** Whether a conversation comment requests a change. */
+  /** Whether a top-level comment on a pull request asks for a change. */
   readonly isWorkRequest: (body: string) => boolean;
   /**
    * Applies the command in a review comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
-   * if the comment is only a command, with no work for an agent. In a reply, `/peer` is work: it asks the agent to
-   * address the thread.
+   * if the comment is only a command, with no work for an agent. A `/peer` reply returns false, because it asks the
+   * agent to address the thread.
    */
   readonly handleCommand: (
     issue: number,
@@ -67,7 +67,10 @@ export class Follower {
   readonly #deps: FollowerDeps;
   /** Keyed by pull request number. */
   #pollStates = new Map<number, PullPollState>();
-  /** When the batch query for fingerprints started to fail. Null while it succeeds. */
+  /**
+   * When the batch query for fingerprints started to fail. A fingerprint shows whether a pull request has changed. Null
+   * while the query succeeds.
+   */
   #batchQueryFailingSince: number | null = null;
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
@@ -103,8 +106,8 @@ export class Follower {
     );
     const fingerprints = await client.fetchFingerprints(repository, unmergedNumbers, isAutoMergeEnabled);
     this.#batchQueryFailingSince = fingerprints === null ? (this.#batchQueryFailingSince ?? now()) : null;
-    // A fingerprint shows whether a pull request has changed. While fingerprints are unavailable, skip idle pull
-    // requests for a while, so that one failed query does not cause thousands of reads.
+    // While fingerprints are unavailable, skip idle pull requests (those with a `digest`) for a while. Otherwise one
+    // failed query could cause thousands of reads.
     const shouldSkipIdle =
       this.#batchQueryFailingSince !== null && now() - this.#batchQueryFailingSince < recheckIntervalMs;
     const updates: PullRequestStatus[] = [];
@@ -201,13 +204,14 @@ export class Follower {
       runQuery: (query) => client.runQuery(pull, query),
       perform: (action) => this.#perform(repository, snapshot, pollState, action),
     });
-    const waits = findMergeBlockers({ ...snapshot, cache: pollState.cache, now: now() });
+    const mergeBlockers = findMergeBlockers({ ...snapshot, cache: pollState.cache, now: now() });
     const status = {
-      ...toPullStatus(repository, trackedPull.number, pull, waits, now()),
+      ...toPullStatus(repository, trackedPull.number, pull, mergeBlockers, now()),
       isStopped: snapshot.isStopped,
     };
-    // An unchanged digest makes later polls skip this pull request. Store it only if the REST API, which may lag,
-    // reports the same head as the fingerprint.
+    // The digest hashes the fingerprint and the mesh's state. Later polls skip this pull request while the digest is
+    // unchanged. The REST API may lag, so store the digest only if the REST API and the fingerprint agree on the head
+    // commit.
     return isIdle && fingerprint?.headRefOid === pull.head ? { ...status, digest: computeDigest() } : status;
   }
 

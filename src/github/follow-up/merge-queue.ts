@@ -22,7 +22,7 @@ export const isRemovedByQueue = ({ event, actor }: ApiIssueEvent): boolean =>
  * Fetches the last removal or push, whichever is newer. Uses GraphQL because the REST API reports neither the reason
  * for a removal nor the tested commit.
  */
-const lastRemovalDocument = `query LastRemoval($owner: String!, $name: String!, $number: Int!) {
+const lastRemovalQueryText = `query LastRemoval($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) {
     pullRequest(number: $number) {
       timelineItems(last: 1, itemTypes: [REMOVED_FROM_MERGE_QUEUE_EVENT, PULL_REQUEST_COMMIT, HEAD_REF_FORCE_PUSHED_EVENT]) {
@@ -37,7 +37,7 @@ const timelineItemSchema = z
   .partial();
 
 const lastRemovalQuery = {
-  query: lastRemovalDocument,
+  query: lastRemovalQueryText,
   schema: z
     .object({
       repository: z.object({

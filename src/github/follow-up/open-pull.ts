@@ -31,7 +31,10 @@ export interface LineComment {
 export interface PullReview {
   /** Set for a conversation comment. */
   readonly isComment?: true;
-  /** Set if the comment was posted on the issue, before the pull request was opened. Holds the issue's number. */
+  /**
+   * The number of the issue on which the comment was posted, before the pull request was opened. Absent if the comment
+   * is on the pull request.
+   */
   readonly issue?: number;
   readonly id: number;
   /** The author's login. */

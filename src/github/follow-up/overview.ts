@@ -6,8 +6,8 @@ import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
 
 /**
- * The overview is a batched GraphQL query that shows which pull requests have changed. Up to this number of pull
- * requests, it is skipped: conditional REST requests do not count against the rate limit, but GraphQL queries do.
+ * The overview is a batched GraphQL query that shows which pull requests have changed. With this many pull requests or
+ * fewer, the overview is skipped: GraphQL queries count against the rate limit, but conditional REST requests do not.
  */
 const maxPullsWithoutOverview = 3;
 /** Batch size. GitHub aborts a query after 10 seconds. */
@@ -56,7 +56,8 @@ const schema = z.object({ repository: z.record(z.string(), fingerprintSchema.nul
 /**
  * Fetches the fingerprints of many pull requests in batches. Returns null on a network or server error. The caller must
  * read each pull request that is missing from the result.
- * `isAutoMergeEnabled` also requests `mergeStateStatus`, which GitHub is slow to compute.
+ *
+ * If `isAutoMergeEnabled` is true, also requests `mergeStateStatus`, which GitHub is slow to compute.
  */
 export async function readOverview(
   octokit: Octokit,

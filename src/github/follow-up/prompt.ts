@@ -2,7 +2,7 @@ import { oneLine } from '../../base/lines.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { visibleText } from '../issue-text.ts';
 import { stripInvisible } from '../text/invisible.ts';
-import { isOwnComment } from '../text/replies.ts';
+import { isMeshPullComment } from '../text/replies.ts';
 import type { FailedCheck, OpenPull } from './open-pull.ts';
 import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
 
@@ -49,7 +49,7 @@ function formatThread({ id, comments }: ReviewThread): string {
   const [firstComment] = comments;
   if (firstComment === undefined) return '';
   const commentLines = comments.map(
-    ({ by, body }) => `${isOwnComment(body) ? 'You' : by}: ${visibleText(body).trim()}`,
+    ({ by, body }) => `${isMeshPullComment(body) ? 'You' : by}: ${visibleText(body).trim()}`,
   );
   return [
     `Comment ${id} on ${firstComment.path}, ${firstComment.position}:`,

@@ -14,9 +14,9 @@ interface PullCommandsDeps {
 }
 
 /**
- * Handles user commands on pull requests, which have the same syntax as on issues. A command on one of the mesh's pull
- * requests also applies to its issue. A start command on someone else's pull request makes the mesh adopt and follow
- * it.
+ * Handles user commands on pull requests. The syntax is the same as on issues. A command on one of the mesh's pull
+ * requests also applies to the linked issue. A start command on someone else's pull request makes the mesh adopt
+ * (follow) that pull request.
  */
 export class PullCommands {
   readonly #deps: PullCommandsDeps;
@@ -27,8 +27,8 @@ export class PullCommands {
   }
 
   /**
-   * Adapts the context that handles commands on issues, so that it handles commands on pull requests. The result only
-   * records commands. `Follower` starts the tasks.
+   * Returns a variant of the issue event `context` for events on pull requests. The variant validates each command and
+   * records it in the history, but starts and stops no tasks. `Follower` does that at its next poll.
    */
   eventContextFor(context: EventContext, repository: RepositoryName): EventContext {
     const { client, mesh, history } = this.#deps;

@@ -13,7 +13,7 @@ export interface TrackedPull {
   readonly task: TaskId | null;
   /** The issue that the pull request addresses, and when the task was requested. */
   readonly issue: { readonly number: number; readonly askedAt: WallMs } | null;
-  /** The comments that the agent already received while it worked on the issue. */
+  /** The ids of the comments that the agent already received while it worked on the issue. */
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */
   readonly askedAt?: WallMs;
@@ -28,7 +28,7 @@ export interface FollowUpTask {
   readonly cancelledAt: WallMs | null;
   /** The commit that the task pushed. */
   readonly commit: CommitId | null;
-  /** The review bodies and conversation comments that the task answered. */
+  /** The ids of the reviews and top-level comments that the task answered. */
   readonly answeredCommentIds: readonly number[];
   /** The review threads that the task addresses. */
   readonly threadIds?: readonly number[];

@@ -2,13 +2,13 @@ import type { TaskSource } from '../../protocol/record.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
-import { isOwnComment } from '../text/replies.ts';
+import { isMeshPullComment } from '../text/replies.ts';
 import type { LineComment, OpenPull, PullCheck, PullReview } from './open-pull.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
-const keyOf = ({ repository, number }: OpenPull, need: PullEvent['kind'], id: string): TaskKey =>
-  pullKey(repository, number, { kind: need, id });
+const keyOf = ({ repository, number }: OpenPull, kind: PullEvent['kind'], id: string): TaskKey =>
+  pullKey(repository, number, { kind, id });
 
 /**
  * Follow-up work that an open pull request needs. The key identifies the triggering event, so submitting the same need
@@ -45,13 +45,13 @@ export interface ReviewThread {
 export interface FollowUpContext {
   readonly now: WallMs;
   /**
-   * Returns the task key to submit. This is normally `key` itself. If a user stopped that task and later resumed the
-   * work, it is a new key, so that the task can run again.
+   * Returns the task key to submit, normally `key` itself. Returns a new key if a user stopped that task and later
+   * resumed the work, so that the task can run again.
    */
   effectiveKey(key: TaskKey): TaskKey;
   /** Whether a need with this key has been handled or is being handled. */
   isHandled(key: TaskKey): boolean;
-  /** Whether a task has already answered the body of the review with this id. */
+  /** Whether a task has already answered the review body or top-level comment with this id. */
   hasReply(reviewId: number): boolean;
   /** Whether this user is authorized to give the mesh work. */
   canRequestWork(login: string): boolean;
@@ -87,7 +87,7 @@ function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed 
     })
     .slice(0, Limits.reviewThreads);
   const reviews = pull.reviews
-    .filter((comment) => !isNonActionable(comment.body) && !isOwnComment(comment.body) && !isForOtherBot(comment))
+    .filter((comment) => !isNonActionable(comment.body) && !isMeshPullComment(comment.body) && !isForOtherBot(comment))
     .filter(({ id, by }) => context.canRequestWork(by) && !context.hasReply(id))
     .slice(0, Limits.reviewThreads);
   const newestRequest = [...threadRequests.map(({ request }) => request), ...reviews]
@@ -102,10 +102,13 @@ function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed 
 const praisePattern = /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love)$/i;
 const fillerPattern =
   /^(?:looks?|to|me|you|very|so|much|a|lot|this|that|is|it|work|job|one|all|well|done|really|and|for|the|by)$/i;
-/** Words of agreement. In a reply, they approve a suggestion and so request work. Elsewhere they are only courtesy. */
+/**
+ * Words of agreement. In a reply, such a word approves a suggestion and so requests work. Elsewhere it is only a
+ * courtesy.
+ */
 const agreementPattern = /^(?:ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
 
-/** Whether a comment has no words, or only praise or agreement. */
+/** Whether a comment requests no work: it has no words, or only words of courtesy. */
 function isNonActionable(body: string, isReply = false): boolean {
   if (/[?👎]/u.test(body)) return false;
   const words = body.match(/[\p{L}\p{N}]+/gu) ?? [];
@@ -122,17 +125,17 @@ type AuthoredComment = Pick<LineComment, 'by' | 'body'>;
 const botSuffix = '[bot]';
 
 /**
- * Whether a comment is from an authorized user or from the mesh. Anyone can copy the mesh's hidden marker, so the
- * marker counts only in a bot's comment. The mesh comments as a bot when it uses a GitHub App.
+ * Whether a comment is from an authorized user or from the mesh, which comments as a bot when it uses a GitHub App. The
+ * mesh's hidden marker counts only in a bot's comment, because anyone can copy the marker.
  */
 const isTrustedComment = ({ by, body }: AuthoredComment, { canRequestWork }: FollowUpContext): boolean =>
-  canRequestWork(by) || (by.endsWith(botSuffix) && isOwnComment(body));
+  canRequestWork(by) || (by.endsWith(botSuffix) && isMeshPullComment(body));
 
 /** Returns the mention names of other bots that reviewed the pull request: `coderabbitai` for `coderabbitai[bot]`. */
 const otherBotNames = ({ comments, reviews }: OpenPull): ReadonlySet<string> =>
   new Set(
     [...comments, ...reviews].flatMap(({ by, body }) =>
-      by.endsWith(botSuffix) && !isOwnComment(body) ? [by.slice(0, -botSuffix.length).toLowerCase()] : [],
+      by.endsWith(botSuffix) && !isMeshPullComment(body) ? [by.slice(0, -botSuffix.length).toLowerCase()] : [],
     ),
   );
 
@@ -159,11 +162,13 @@ function findOpenRequest(
     return index >= firstUnansweredIndex && isTrusted(comment) && !isNonActionable(comment.body, isReply);
   });
   const request = comments[requestIndex];
-  const isSettled = comments.slice(requestIndex + 1).some(({ by }) => by !== request?.by);
-  return request === undefined || isSettled || comments.filter(isMeshReply).length >= maxReplies ? null : request;
+  const isAnsweredByAnotherUser = comments.slice(requestIndex + 1).some(({ by }) => by !== request?.by);
+  return request === undefined || isAnsweredByAnotherUser || comments.filter(isMeshReply).length >= maxReplies
+    ? null
+    : request;
 }
 
-const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isOwnComment(body);
+const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isMeshPullComment(body);
 
 /**
  * Groups comments into threads, each ending at its last trusted comment. Earlier untrusted comments are kept as

@@ -18,8 +18,8 @@ export interface AppSettings {
 }
 
 /**
- * Offset in seconds that backdates the App's JWT. GitHub accepts a JWT for at most 10 minutes, by its own clock.
- * Centering that window on the current time tolerates 5 minutes of clock skew.
+ * Offset in seconds that backdates the App's JWT. A JWT is valid for at most 10 minutes, and GitHub checks this against
+ * its own clock. Centering those 10 minutes on the current time tolerates 5 minutes of clock skew.
  */
 const jwtTimeOffsetSeconds = -270;
 

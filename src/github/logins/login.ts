@@ -14,8 +14,8 @@ export interface RepositoryName {
 export interface GitHubLogin {
   readonly type: 'token' | 'gh' | 'app';
   /**
-   * Whether credentials existed at the last check. The value is cached, because a peer must answer a request for bids
-   * synchronously.
+   * Whether credentials existed at the last check. The value is cached, because a peer must decide synchronously
+   * whether it can take a task.
    */
   readonly isAvailable: boolean;
   /** Advice for the user if GitHub rejects the token. */
@@ -58,7 +58,7 @@ export function recordAuthResult(login: GitHubLogin, isAccepted: boolean): void 
   else rejectedLogins.add(login);
 }
 
-/** Returns why this PC cannot use GitHub, as last known, or null if it can. */
+/** Returns the last known reason why this PC cannot use GitHub, or null if there is none. */
 export function findLoginProblem(login: GitHubLogin): AccessCause | null {
   if (!login.isAvailable) return { code: 'no-token' };
   return rejectedLogins.has(login) ? { code: 'token-rejected' } : null;

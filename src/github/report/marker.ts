@@ -19,4 +19,5 @@ export const isProgressComment = (body: string | null | undefined): boolean =>
 export const isBlockedComment = (body: string | null | undefined): boolean =>
   isProgressComment(body) && body?.includes(blockedMarker) === true;
 
+/** Whether the comment starts with a marker, as the mesh's comments on issues do. */
 export const isMeshComment = (body: string | null | undefined): boolean => body?.startsWith(markerPrefix) ?? false;

@@ -28,8 +28,8 @@ import {
 import type { ReportedTask } from './progress-text.ts';
 
 /**
- * How long to wait after a restart before reporting on tasks from before the restart. Their state is stale until this
- * PC has synced with the others.
+ * How long to wait after a restart before reporting on older tasks. The state of those tasks is stale until this PC has
+ * synced with the other PCs.
  */
 const catchUpMs = 20_000;
 /** Results older than this are assumed to have been reported already, by whichever PC polled the repository then. */
@@ -56,8 +56,8 @@ type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
 
 /**
  * Maintains one progress comment on each issue that the mesh works on. Any PC can find the comment by its hidden marker
- * and update it. A comment counts only if its author is this PC's account or has write access, so that outsiders cannot
- * plant a fake.
+ * and update it. To keep outsiders from planting a fake, the comment's author must be this PC's account or have write
+ * access.
  */
 export class ProgressComments {
   readonly #github: GitHub;
@@ -108,8 +108,8 @@ export class ProgressComments {
       };
       const trackedIssue = this.#trackedIssues.get(key) ?? newTrackedIssue;
       const taskCount = tasksByKey.get(key)?.length ?? 0;
-      // Reset the cache for a new task. Another PC may have written its comment, and a comment that a user deleted for
-      // an earlier task must be created again.
+      // Reset the cache for a new task, because another PC may have written about that task. The reset also lets the
+      // mesh recreate a comment that a user deleted during an earlier task.
       if (taskCount > trackedIssue.taskCount)
         trackedIssue.cache = { ...emptyReportCache, lastWriteAt: trackedIssue.cache.lastWriteAt };
       if (taskCount < trackedIssue.taskCount) trackedIssue.cache = { ...trackedIssue.cache, comments: null };
@@ -141,8 +141,8 @@ export class ProgressComments {
   #shouldReport(repository: WatchedRepository, { task, pull, base }: ReportedTask): boolean {
     if (parseIssueKey(task.key)?.repository !== watchKeyOf(repository)) return false;
     const createdAt = Date.parse(task.createdAt);
-    // Skip manually submitted tasks that predate the watch. Include later ones: a manual submit can race with the
-    // label, and both yield the same task.
+    // Skip manually submitted tasks that predate the watch. Report later manual tasks: a manual submit can race with
+    // the label, and both yield the same task.
     if (task.trigger === null && createdAt < repository.since) return false;
     const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
     // A merge into a non-default branch leaves the issue open, so its comment needs a final update.
@@ -201,7 +201,7 @@ export class ProgressComments {
         return;
       }
       case 'read': {
-        const comments = await this.#filterOwnComments(
+        const comments = await this.#filterProgressComments(
           await issues.listComments(issue),
           new WriteAccessChecker(this.#github.octokit, repository),
         );
@@ -245,7 +245,7 @@ export class ProgressComments {
         uncachedIssues.length,
       );
       for (const trackedIssue of uncachedIssues) {
-        const comments = await this.#filterOwnComments(commentsByIssue.get(trackedIssue.issue) ?? [], writers);
+        const comments = await this.#filterProgressComments(commentsByIssue.get(trackedIssue.issue) ?? [], writers);
         if (comments.length > 0) trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
       }
       return true;
@@ -258,7 +258,7 @@ export class ProgressComments {
   }
 
   /** Returns the mesh's own progress comments, oldest first. */
-  async #filterOwnComments(
+  async #filterProgressComments(
     comments: readonly Comment[],
     writers: WriteAccessChecker,
   ): Promise<readonly PostedComment[]> {

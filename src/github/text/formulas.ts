@@ -17,7 +17,10 @@ const safeCommands = new Set(
   ].flatMap((names) => names.split(' ')),
 );
 
-/** Maximum formula length in characters. Without a limit, deeply nested formulas would take too long to scan. */
+/**
+ * Maximum length of a formula whose braces are matched, in characters. Without a limit, deeply nested formulas would
+ * take too long to scan.
+ */
 const maxFormulaLength = 5_000;
 
 /**
@@ -60,7 +63,7 @@ function findFormulaEnd(text: string, start: number, closingIndexes: ClosingInde
   if (isSpace(contentStart)) return null;
   const index = closingIndexes[delimiter].get(start) ?? Number.POSITIVE_INFINITY;
   if (index < contentStart + maxFormulaLength) return isSpace(index - 1) ? null : index + delimiter.length;
-  // The braces are unbalanced, so ignore them.
+  // The braces are unbalanced or the formula is too long. Ignore the braces and use the next delimiter.
   const end = text.indexOf(delimiter, contentStart);
   return end < 0 ? null : end + delimiter.length;
 }

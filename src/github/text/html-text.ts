@@ -32,7 +32,7 @@ const literalTagPattern = /<\/?(?:title|style|xmp|iframe|noembed|noframes|script
 type HiddenRegion =
   | { readonly type: 'comment' }
   | { readonly type: 'element'; readonly name: string }
-  /** An attribute value, which ends at `quote`. */
+  /** The inside of a quoted attribute value. `quote` is the character that ends it. */
   | { readonly type: 'value'; readonly quote: string };
 
 /**

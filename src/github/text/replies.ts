@@ -64,9 +64,11 @@ function formatFallbackReply({ commit, files }: ChangeSummary): string {
 }
 
 /**
- * Builds the replies of a follow-up: one in each review thread, and one in the conversation for each comment or review
- * body that requested work. `eventId` identifies what triggered the follow-up. It goes into each reply's hidden marker,
- * so that two tasks for the same event reply only once.
+ * Builds the replies of a follow-up. Each review thread gets a reply. Each top-level comment or review body that
+ * requested work gets a reply in the pull request's conversation.
+ *
+ * `eventId` identifies what triggered the follow-up. The id goes into each reply's hidden marker, so that two tasks for
+ * the same event reply only once.
  */
 export function buildReplies(
   source: Pick<PullSource, 'threads' | 'reviews' | 'comments' | 'onIssue' | 'url'>,
@@ -97,7 +99,8 @@ export function buildReplies(
 
 /** Returns a hidden HTML comment that identifies a comment as the mesh's own, regardless of which account posted it. */
 const eventMarker = (eventId: string): string => `<!-- issue-mesh: event ${eventId} -->`;
-export const isOwnComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
+/** Whether the comment has the hidden marker that the mesh puts in its comments on pull requests. */
+export const isMeshPullComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
 
 /**
  * Converts a thread reply into a conversation reply. This is the fallback if GitHub rejects the reply in its thread.

@@ -38,8 +38,8 @@ class MarkdownWriter {
   readonly #rules: RewriteRules;
   readonly #htmlExtractor: HtmlTextExtractor;
   /**
-   * Code spans of the current paragraph. In the text, each span is replaced by its index between two
-   * `placeholderMark`s.
+   * Code spans of the current paragraph. While the paragraph is rendered, a placeholder stands for each span: its index
+   * between two `placeholderMark`s.
    */
   readonly #codeSpans: string[] = [];
   #position = 0;

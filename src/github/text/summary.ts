@@ -9,6 +9,7 @@ const maxLength = 20_000;
 /**
  * Sanitizes an agent's summary or reply for a pull request. The text is untrusted, because a hostile issue may have
  * dictated it.
+ *
  * The result has no mentions, issue references, images or external links. Headings become bold text, so that they
  * cannot imitate the mesh's own headings.
  */

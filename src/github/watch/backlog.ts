@@ -20,7 +20,9 @@ const issueSchema = z.object({ number: z.int().positive(), pull_request: z.unkno
 
 /**
  * Lists the open issues that have the watch label, oldest first. Checks that an authorized account added each label,
- * because issue forms can label a stranger's issue automatically. @throws ForgeError
+ * because issue forms can label an outsider's issue automatically.
+ *
+ * @throws ForgeError
  */
 export async function fetchBacklog(octokit: Octokit, watch: Watch): Promise<readonly LabelledIssue[]> {
   const labelledIssues: LabelledIssue[] = [];

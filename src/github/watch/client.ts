@@ -93,11 +93,11 @@ export class WatchClient {
     throw new ForgeError('not-found', message, `to watch the new one, run \`peer watch --repo ${slug}\``, 404);
   }
 
-  /** Fetches a repository. `about` is the request option that selects which GitHub login sends the request. */
-  async #fetchRepository(route: string, about: RepositoryName): Promise<ResolvedRepository> {
+  /** Fetches a repository. The request uses the credentials for the repository `repositoryName`. */
+  async #fetchRepository(route: string, repositoryName: RepositoryName): Promise<ResolvedRepository> {
     const repository = parseResponse(
       repositorySchema,
-      (await this.#octokit.request(route, { request: { about } })).data,
+      (await this.#octokit.request(route, { request: { about: repositoryName } })).data,
     );
     return { owner: repository.owner.login, name: repository.name, id: repository.id };
   }

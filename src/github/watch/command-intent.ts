@@ -48,9 +48,10 @@ const maxClassifiedLength = 500;
 /**
  * Classifies the text after `/peer` as a start or a stop.
  *
- * Text that starts with a stop word or a remark describes work only if it has enough content words: `stop the page from
- * jumping` describes work, but `stop it` is a stop. Any other text describes work, unless it is a question or refers
- * only to the mesh, such as `show logs`.
+ * Text that starts with a stop word or a remark describes work only if it has enough content words. For example, `stop
+ * the page from jumping` describes work, but `stop it` is a stop.
+ *
+ * Any other text describes work, unless it is a question or refers only to the mesh, such as `show logs`.
  */
 export function classifyIntent(line: string): CommandIntent {
   const text = line.slice(0, maxClassifiedLength);
@@ -66,11 +67,11 @@ export function classifyIntent(line: string): CommandIntent {
     const isWork = !isStop && words.filter((word) => !meshWords.has(word)).length >= 4;
     return { type: startsWithStop && !isWork ? 'stop' : 'start', isVague: !isStop && !isWork, isBareCommand: false };
   }
-  const isPlain = startPattern.test(firstWord) && words.slice(1).every((word) => meshWords.has(word));
+  const isBareCommand = startPattern.test(firstWord) && words.slice(1).every((word) => meshWords.has(word));
   const contentWords = words.filter((word) => !meshWords.has(word) && !statusWords.has(word) && !/^\d+$/.test(word));
   const describesWork = startPattern.test(firstWord) || contentWords.length > 1;
   const isQuestion = /\?[\s*_!?]*$/.test(text) && !/^\W*(?:can|could|would|will)\b/i.test(text);
-  return { type: 'start', isVague: !isPlain && (!describesWork || isQuestion), isBareCommand: isPlain };
+  return { type: 'start', isVague: !isBareCommand && (!describesWork || isQuestion), isBareCommand };
 }
 
 const segmenter = new Intl.Segmenter('en', { granularity: 'word' });

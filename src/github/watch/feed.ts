@@ -23,7 +23,8 @@ export interface FeedSource<Item> {
 const overlapMs = 5 * 60_000;
 
 /**
- * Incrementally reads the new items of a paginated list. The caller commits each read after it has handled the items.
+ * Incrementally reads the new items of a paginated list. After handling the items of a read, the caller must call the
+ * `commit` function that came with them.
  */
 export class Feed<Item> {
   readonly #source: FeedSource<Item>;

@@ -25,7 +25,7 @@ export interface EventContext {
   readonly history: Pick<TriggerHistory, 'add' | 'stoppedAt'>;
   now(): WallMs;
   isSpecialty(name: string): boolean;
-  /** Returns all tasks of the issue. */
+  /** Returns all tasks of the issue. Each task is one round of work. */
   rounds(issue: number): readonly IssueRound[];
   fetchPermission(login: string): Promise<Permission>;
   /**
@@ -40,8 +40,8 @@ export interface EventContext {
   /** Starts work on the issue. Returns null on success, or the reason for the refusal. */
   start(trigger: TriggerEvent): Promise<string | null>;
   /**
-   * Returns the follow-up tasks of a pull request. Comments are forwarded to the agents of these tasks. Defaults to
-   * `rounds`.
+   * Returns the follow-up tasks of a pull request, whose agents receive its comments. If absent, the tasks from
+   * `rounds` receive them.
    */
   readonly followUps?: (pull: number) => readonly IssueRound[];
   /** Forwards the comment to the running agent. If no agent is running, the comment starts a new task later. */
@@ -94,12 +94,12 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     if (refusal === null) authorizedTriggers.push(trigger);
     else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
   });
-  // Apply nothing if a permission check failed. The latest authorized trigger wins, and the unchecked trigger may be
-  // the latest.
+  // Apply nothing if a permission lookup hit a transient error. The latest authorized trigger wins, and the unchecked
+  // trigger may be the latest.
   if (!allChecked) return false;
-  const clearTriggers = authorizedTriggers.filter(({ isVague }) => !isVague);
-  for (const trigger of clearTriggers) context.history.add(trigger);
-  const allApplied = await tryEach(latestPerIssue(clearTriggers), (trigger) => applyTrigger(context, trigger));
+  const unambiguousTriggers = authorizedTriggers.filter(({ isVague }) => !isVague);
+  for (const trigger of unambiguousTriggers) context.history.add(trigger);
+  const allApplied = await tryEach(latestPerIssue(unambiguousTriggers), (trigger) => applyTrigger(context, trigger));
   const allAnswered = await tryEach(latestPerIssue(authorizedTriggers), async (trigger) => {
     const reply = replyFor(trigger);
     if (reply !== null) await context.reply(trigger, reply);

@@ -42,7 +42,9 @@ const closerQuery = {
 
 /**
  * Whether the issue was closed by merging a pull request that a mesh opened for it. `knownPulls` may lack a new pull
- * request, so the branch name is checked too. @throws ForgeError
+ * request, so the branch name is checked too.
+ *
+ * @throws ForgeError
  */
 export async function isSolved(
   octokit: Octokit,
@@ -57,7 +59,9 @@ export async function isSolved(
 
 /**
  * Returns the repository that currently contains the issue, or null if the issue was deleted or converted to a
- * discussion. GitHub does not always list an event for those changes. @throws ForgeError
+ * discussion. GitHub does not always list an event for those changes.
+ *
+ * @throws ForgeError
  */
 export async function findIssueRepository(
   octokit: Octokit,

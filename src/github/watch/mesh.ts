@@ -14,12 +14,12 @@ export interface WatcherMesh extends PullMesh {
     readonly watch: Watch;
     /** Whether this PC polls the repository. */
     readonly isOurs: boolean;
-    /** Set if polling is left to a peer on a newer release that shares no protocol version with this peer. */
+    /** Set if this PC leaves the polling to a peer on a newer, incompatible release. */
     readonly isLeft?: true;
   }[];
   /** Advertises which watched repositories this PC can currently poll. */
   advertisePollable(keys: readonly WatchKey[]): Promise<void>;
-  /** Returns all tasks with this key. */
+  /** Returns all tasks with this key. Each task is one round of work on the issue. */
   rounds(key: TaskKey): readonly IssueRound[];
   /** Returns the issues of a repository that have an open task. */
   openIssues(repository: RepositoryName): readonly number[];

@@ -36,7 +36,9 @@ const accountSchema = z.object({ login: z.string(), id: z.int(), type: z.string(
 
 /**
  * Validates a watch request, and returns the watch and notices for the user. Creates the label on GitHub if it is
- * missing. `currentWatch` is the existing watch of a repository with the same name, if any. @throws ForgeError
+ * missing. `currentWatch` is the existing watch of a repository with the same name, if any.
+ *
+ * @throws ForgeError
  */
 export async function prepareWatch(
   octokit: Octokit,
@@ -72,7 +74,7 @@ export async function prepareWatch(
     label: effectiveLabel,
     bots: allowedBots,
     budgetUsd: budgetUsd ?? existingWatch?.budgetUsd ?? null,
-    // If the label changed, ignore earlier events: nobody added the new label in order to start work.
+    // If the label changed, ignore earlier events: users who added that label before did not mean to start work.
     since: isSameLabel ? existingWatch.since : serverTimeOf(headers),
   };
   // Keep all validation above this point, because `ensureLabel` may change the repository.
@@ -93,13 +95,13 @@ type RepoParams = { readonly owner: string; readonly repo: string };
 
 /**
  * Resolves a bot name to its account. `@renovate` also matches `renovate[bot]`, the login of the GitHub App. This is
- * safe, because GitHub does not let an app take the name of someone else's account. `about` is the request option that
- * selects which GitHub login sends the request.
+ * safe, because GitHub does not let an app take the name of someone else's account. The request uses the credentials
+ * for `repository`.
  */
-async function resolveBot(rest: RestApi, input: string, about: RepositoryName): Promise<Watch['bots'][number]> {
+async function resolveBot(rest: RestApi, input: string, repository: RepositoryName): Promise<Watch['bots'][number]> {
   const login = input.replace(/^@/, '');
   for (const username of [login, `${login}[bot]`]) {
-    const response = await nullIfNotFound(rest.users.getByUsername({ username, request: { about } }));
+    const response = await nullIfNotFound(rest.users.getByUsername({ username, request: { about: repository } }));
     const account = response && parseResponse(accountSchema, response.data);
     if (account?.type === 'Bot') return { login: account.login, id: account.id };
   }

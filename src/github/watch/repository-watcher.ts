@@ -11,7 +11,7 @@ import { BlockedIssues } from '../blocked/blocked-issues.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
 import { withFormerName } from '../former-name.ts';
-import { isOwnComment } from '../text/replies.ts';
+import { isMeshPullComment } from '../text/replies.ts';
 import type { WatchClient } from './client.ts';
 import { fromComment, fromListedEvent, type IssueEvent, type ListedEvent, type WatchedComment } from './events.ts';
 import { Feed } from './feed.ts';
@@ -69,7 +69,7 @@ export class RepositoryWatcher {
     const isAuthorized = async (login: string): Promise<boolean> =>
       !login.endsWith('[bot]') && hasWriteAccess(await this.#permissionOf(login));
     const parseUnambiguousCommand = (body: string): PeerCommand | null => {
-      const command = isOwnComment(body) ? null : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
+      const command = isMeshPullComment(body) ? null : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
       return command?.isVague ? null : command;
     };
     const describesWork = ({ type, isBareCommand }: PeerCommand): boolean => type === 'start' && !isBareCommand;
@@ -104,7 +104,7 @@ export class RepositoryWatcher {
     return this.#refusals;
   }
 
-  /** Why auto-merge does not work for the mesh's pull requests although it was requested, or null. */
+  /** Why the mesh's pull requests cannot be auto-merged. Null if they can, or if auto-merge was not requested. */
   get mergeProblem(): string | null {
     return this.#pullFollower.autoMergeProblem;
   }
@@ -119,7 +119,9 @@ export class RepositoryWatcher {
 
   /**
    * Handles all events since the last poll. Returns the watch with the repository's current name. If the repository was
-   * renamed, no events are handled. @throws ForgeError
+   * renamed, no events are handled.
+   *
+   * @throws ForgeError
    */
   async poll(): Promise<Watch> {
     const since = relevantSince(this.watch, this.#now());
@@ -165,7 +167,9 @@ export class RepositoryWatcher {
     return true;
   }
 
-  /** Starts work on an issue that is no longer blocked. The event that added the label counts however old it is. */
+  /**
+   * Starts work on an issue that is no longer blocked. Accepts the event that added the label regardless of its age.
+   */
   async #startUnblocked(issue: number): Promise<void> {
     const events = await this.#client.fetchIssueEvents(this.watch, issue);
     const lastTrigger = events.findLast(
@@ -226,7 +230,7 @@ export class RepositoryWatcher {
           ? [{ requestedAt: wallMs(0), endedAt: null, pull: null, isBlocked: true }]
           : []),
       ],
-      isBlocked: (issue) => this.#blockedIssues.checkBlocked(repository, issue),
+      isBlocked: (issue) => this.#blockedIssues.reportIfBlocked(repository, issue),
       fetchPermission: (login) => this.#permissionOf(login),
       isFull: () => mesh.isFull(),
       postpone: (issue) => this.#postponedIssues.add(issue),

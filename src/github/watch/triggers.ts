@@ -1,7 +1,7 @@
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { isMeshComment } from '../report/marker.ts';
-import { isOwnComment } from '../text/replies.ts';
+import { isMeshPullComment } from '../text/replies.ts';
 import type { Account, IssueEvent } from './events.ts';
 import { parsePeerCommand } from './peer-command.ts';
 
@@ -26,8 +26,8 @@ export interface TriggerEvent {
 }
 
 /**
- * Events older than this are ignored, even if they were never handled. The limit lets a mesh catch up after a few days
- * offline. It must stay below the retention time of tasks.
+ * Events older than this are ignored, even if they were never handled. The limit is long enough for a mesh to catch up
+ * after a few days offline. It must stay below the retention time of tasks.
  */
 export const maxEventAgeMs = 14 * 24 * 3_600_000;
 
@@ -50,7 +50,7 @@ export function toTrigger(
     return { ...bareTrigger, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
   }
   // The mesh's own comments may quote a `/peer` line.
-  if (isMeshComment(event.body) || isOwnComment(event.body)) return null;
+  if (isMeshComment(event.body) || isMeshPullComment(event.body)) return null;
   const command = parsePeerCommand(event.body, isSpecialty);
   const previousCommand = event.previousBody === null ? null : parsePeerCommand(event.previousBody, isSpecialty);
   if (command === null || (previousCommand?.type === command.type && previousCommand.isVague === command.isVague))
@@ -96,7 +96,7 @@ export function clarifyIfAnswer(trigger: TriggerEvent, rounds: readonly IssueRou
 /**
  * Whether the trigger still needs handling. Several peers see the same event, and see it again after a restart.
  *
- * - A start needs handling only if every round ended before it or is still blocked.
+ * - A start needs handling only if every round is blocked or ended before the trigger.
  * - A stop needs handling if an earlier round is open, has a pull request, or has a failure to dismiss. Repeating a
  *   stop is harmless.
  * - A vague trigger never needs handling.
@@ -121,8 +121,8 @@ export const isInstructionDuringWork = (
   rounds.some(({ requestedAt, endedAt }) => requestedAt < at && (endedAt === null || at <= endedAt));
 
 /**
- * Returns the newest pull request whose work was stopped by a stop trigger at the time `at`. Returns null if the issue
- * had no pull request, or if the trigger cancelled an open task.
+ * Returns the pull request to which a stop trigger at time `at` applied: the issue's newest pull request. Returns null
+ * if the issue had none, or if the trigger cancelled an open task.
  */
 export function findStoppedPull(at: WallMs, rounds: readonly IssueRound[]): number | null {
   const wasOverBeforeStop = ({ requestedAt, endedAt, pull }: IssueRound): boolean =>

@@ -10,8 +10,8 @@ const maxCommentAgeMs = 24 * 3_600_000;
  */
 export function replyToUnactionable(trigger: TriggerEvent, rounds: readonly IssueRound[], now: WallMs): string | null {
   const { type, event, issue, comment, isVague, at } = trigger;
-  // A task that was requested at the time of the comment was started by the comment, possibly by a PC on an older
-  // version.
+  // If a task has the comment's time as its request time, the comment started that task. A PC on an older version may
+  // have done so even for a vague comment.
   const isHandled = rounds.some(({ requestedAt }) => requestedAt === at);
   if (event !== 'comment' || isHandled || at + maxCommentAgeMs < now) return null;
   const intro = `About [this comment](#issuecomment-${comment}):`;
@@ -26,7 +26,7 @@ export function replyToUnactionable(trigger: TriggerEvent, rounds: readonly Issu
       ].join('\n'),
     ].join('\n\n');
   const hasEndedWithoutPull = (round: IssueRound): boolean => hasEndedBefore(at, round) && round.pull === null;
-  // A stop command also dismisses a failed task. A comment that has dismissed a task, or will, needs no reply.
+  // A stop command also dismisses a failed task. In that case the comment has an effect and needs no reply.
   const hasNothingToDismiss = ({ needsPerson, dismissedAt = wallMs(0) }: IssueRound): boolean =>
     needsPerson !== true && dismissedAt < at;
   const isIdle = rounds.every((round) => hasEndedWithoutPull(round) && hasNothingToDismiss(round));

@@ -45,7 +45,7 @@ export interface PollStatus {
   /** Why this PC cannot poll the repository, or null if it can. */
   readonly problem: string | null;
   readonly refusals: readonly RejectedTrigger[];
-  /** Why auto-merge does not work although it was requested, or null. */
+  /** Why pull requests cannot be auto-merged. Null if they can, or if auto-merge was not requested. */
   readonly mergeProblem: string | null;
 }
 
@@ -93,7 +93,7 @@ export class Watcher {
     for (const { key, watch, isOurs } of watches) {
       const existingState = this.#states.get(key);
       if (existingState === undefined) {
-        const repository = new RepositoryWatcher(watch, client, mesh, () => clock.now(), onTrigger);
+        const repositoryWatcher = new RepositoryWatcher(watch, client, mesh, () => clock.now(), onTrigger);
         const initialState = {
           canPoll: false,
           checkedAt: 0,
@@ -103,7 +103,7 @@ export class Watcher {
           isPollRequested: false,
           cancelTimer: () => {},
         };
-        const state: WatchState = { ...initialState, repositoryWatcher: repository, isPoller: isOurs };
+        const state: WatchState = { ...initialState, repositoryWatcher, isPoller: isOurs };
         this.#states.set(key, state);
         this.#schedule(key, state, 0);
         continue;
@@ -182,7 +182,8 @@ export class Watcher {
       if (watchKeyOf(currentWatch) === key && (isPoller || isPollRequested))
         currentWatch = await state.repositoryWatcher.poll();
       await this.#updateWatch(key, state, currentWatch);
-      // The last request may have exhausted the quota. Throwing here hands polling to another PC and warns the user.
+      // The last request may have exhausted the quota. In that case this call throws, which hands polling to another PC
+      // and warns the user.
       this.#options.client?.requireQuota();
       this.#recordSuccess(key, state);
     } catch (error) {
@@ -202,7 +203,10 @@ export class Watcher {
     return canPoll && isRecent ? repositoryWatcher.watch : repositoryWatcher.checkAccess();
   }
 
-  /** Any PC that notices a rename reports it to the mesh. Only the poller adds a missing repository id. */
+  /**
+   * Sends the repository's current name and id to the mesh. Any PC reports a rename, but only the poller adds a missing
+   * id.
+   */
   async #updateWatch(key: WatchKey, { repositoryWatcher, isPoller }: WatchState, currentWatch: Watch): Promise<void> {
     const isRenamed = watchKeyOf(currentWatch) !== key;
     if (!isRenamed && (!isPoller || currentWatch.id === repositoryWatcher.watch.id)) return;

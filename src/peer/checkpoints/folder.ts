@@ -14,7 +14,7 @@ const minFreeBytes = 1024 * 1024 * 1024;
 /** Free space is checked each time this many bytes of an incoming copy have been written. */
 const spaceCheckIntervalBytes = 64 * 1024 * 1024;
 
-/** `damaged`: the hash does not match. `nowhere`: no peer has the checkpoint. */
+/** `damaged` means that the hash does not match. `nowhere` means that no peer has the checkpoint. */
 export type CheckpointErrorCode = 'too-large' | 'damaged' | 'nowhere' | 'disk-full';
 
 export class CheckpointError extends Error {
@@ -37,8 +37,8 @@ export class CheckpointFolder {
   }
 
   /**
-   * Moves the file into checkpoint storage, and returns its hash and size. @throws CheckpointError `too-large`,
-   * `disk-full`.
+   * Moves the file into checkpoint storage, and returns its hash and size.
+   * @throws CheckpointError `too-large` or `disk-full`.
    */
   async save(task: TaskId, file: string): Promise<{ readonly blob: BlobId; readonly bytes: number }> {
     const { size: bytes } = await stat(file);
@@ -78,14 +78,14 @@ export class CheckpointFolder {
     return null;
   }
 
-  /** Deletes all checkpoints of the task except `keptBlob`. */
-  async remove(task: TaskId, keptBlob: BlobId | null = null): Promise<void> {
+  /** Deletes all checkpoints of the task except `blobToKeep`. */
+  async remove(task: TaskId, blobToKeep: BlobId | null = null): Promise<void> {
     const folder = join(this.#folder, task);
     const names = await readdir(folder).catch(() => null);
     // Most tasks end without a checkpoint.
     if (names === null) return;
-    if (keptBlob === null || !names.includes(keptBlob)) return rm(folder, { recursive: true, force: true });
-    for (const name of names) if (name !== keptBlob) await rm(join(folder, name), { force: true });
+    if (blobToKeep === null || !names.includes(blobToKeep)) return rm(folder, { recursive: true, force: true });
+    for (const name of names) if (name !== blobToKeep) await rm(join(folder, name), { force: true });
   }
 
   /** Removes partial copies that a killed peer left behind, and the folders of tasks that are no longer needed. */

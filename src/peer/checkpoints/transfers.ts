@@ -25,8 +25,8 @@ export interface CheckpointTransfersDeps {
 }
 
 /**
- * Delay before each try to send a user's uploaded work to a peer. Retries are needed because a peer refuses the copy
- * until it has received the task.
+ * Delay before each attempt to send a user's uploaded work to a peer. The peer refuses the copy until it has received
+ * the task, so the sender retries.
  */
 const sendDelaysMs = [0, 500, 2_000];
 
@@ -34,8 +34,8 @@ const sendDelaysMs = [0, 500, 2_000];
 export class CheckpointTransfers {
   readonly #deps: CheckpointTransfersDeps;
   /**
-   * Keys of the outgoing transfers in progress, as `<task> <peer>`. Each task has at most one transfer to each peer at
-   * a time.
+   * The outgoing transfers in progress, as `<task> <peer>`. A task has at most one transfer per peer, so that transfers
+   * to a slow peer do not pile up.
    */
   readonly #activeTransfers = new Set<string>();
 
@@ -135,13 +135,13 @@ export class CheckpointTransfers {
   }
 
   /**
-   * Deletes all checkpoints of the task except `keptBlob`. Failures are only logged, because the peer removes leftovers
-   * when it next starts.
+   * Deletes all checkpoints of the task except `blobToKeep`. A failure is only logged, because the peer removes
+   * leftovers when it next starts.
    */
-  async remove(task: TaskId, keptBlob: BlobId | null = null): Promise<void> {
+  async remove(task: TaskId, blobToKeep: BlobId | null = null): Promise<void> {
     const { folder, log } = this.#deps;
     await folder
-      .remove(task, keptBlob)
+      .remove(task, blobToKeep)
       .catch((error: unknown) => log('checkpoint-not-removed', { task, reason: String(error) }));
   }
 

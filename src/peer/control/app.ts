@@ -64,12 +64,10 @@ export interface ControlAppDeps {
    * Turns a user's request into a task draft, with notices to show to the user.
    * @throws ControlError
    */
-  readonly createDraft: (
-    request: TaskRequest,
-  ) => Promise<{ readonly createDraft: Draft; readonly notes: readonly string[] }>;
+  readonly createDraft: (request: TaskRequest) => Promise<{ readonly draft: Draft; readonly notes: readonly string[] }>;
   readonly watchService: WatchService;
   /**
-   * Returns the agent costs that this PC has recorded. If this function is null, costs are derived from the known
+   * Returns the agent costs that this PC has recorded. If `readCosts` is null, the costs are derived from the known
    * tasks.
    */
   readonly readCosts: (() => readonly CostRow[]) | null;
@@ -149,7 +147,7 @@ export function createControlApp(
     if (!request.success) return errorResponse(c, 'bad-request', formatValidationError(request.error));
     const { notes, ...draftResult } = await createDraft(request.data);
     // This is the only place where user input is validated against the task limits.
-    const validated = localDraftSchema.safeParse(draftResult.createDraft);
+    const validated = localDraftSchema.safeParse(draftResult.draft);
     if (!validated.success) return errorResponse(c, 'bad-request', formatValidationError(validated.error));
     return submit(c, service, { draft: validated.data, again: request.data.again, notes });
   });
@@ -180,8 +178,8 @@ export function createControlApp(
     return withTask(c, service, dismiss, findTaskToRetry);
   });
   /**
-   * Starts the next round of an ended task, possibly with more permissions. If an agent is still running, sends it the
-   * user's text as a note instead.
+   * Starts the next round of an ended task, possibly with more permissions. If the task or its retry is still open,
+   * sends the user's text to the agent as a note instead.
    */
   app.post('/api/tasks/:id/retry', async (c) => {
     const body = retryRequestSchema.safeParse((await readJsonBody(c)) ?? {});
@@ -234,7 +232,8 @@ export function createControlApp(
   app.post('/api/stop', (c) => stop(c, false));
   app.post('/api/restart', (c) => stop(c, true));
   app.onError((error, c) => {
-    if (error instanceof ControlError && hasHttpStatus(error.code)) return errorResponse(c, error.code, error.message);
+    if (error instanceof ControlError && isHttpErrorCode(error.code))
+      return errorResponse(c, error.code, error.message);
     const request = `${c.req.method} ${c.req.path}`;
     log('error', 'request-failed', { request, reason: error.message });
     log('debug', 'request-failed', { request, stack: error.stack });
@@ -246,7 +245,9 @@ export function createControlApp(
   return app;
 }
 
-/** Returns the id of the task that retried this task, or null if there is no retry or it has ended. */
+/**
+ * Returns the id of this task's retry (its newest later round), or null if there is no retry or the retry has ended.
+ */
 function findOpenSuccessor(service: PeerService, task: FoundTask): TaskId | null {
   const view = service.view();
   const successorId = foundTaskJson(view, task).retriedAs;
@@ -264,7 +265,7 @@ function alreadyPublishedWarnings({ task, state: { phase }, pull, resolution }: 
   return [`pull request #${pullRequest.number} stays as it is, and this work opens another one`];
 }
 
-const hasHttpStatus = (code: ControlErrorCode): code is keyof typeof HttpStatusByCode => code in HttpStatusByCode;
+const isHttpErrorCode = (code: ControlErrorCode): code is keyof typeof HttpStatusByCode => code in HttpStatusByCode;
 
 /** Returns why the task cannot be dismissed, or null if it can. */
 function findDismissRefusal({ status, pruned, retriedAs, result, repository }: TaskJson): string | null {

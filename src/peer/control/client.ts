@@ -30,8 +30,8 @@ export { ControlError } from './errors.ts';
 export type { Submitted } from './schemas.ts';
 
 /**
- * Load node:http without `import`, which would evaluate all of its exports. One of them loads Node's `fetch`, and that
- * takes a quarter of the run time of `peer status`.
+ * Load node:http without `import`, which would evaluate every export. One export loads Node's `fetch`, which would take
+ * a quarter of the run time of `peer status`.
  */
 const { request } = process.getBuiltinModule('node:http');
 
@@ -43,6 +43,7 @@ const loadWatchSchemas = () => import('./watch-schemas.ts');
 
 /** Must exceed the time that the peer itself waits for a submit or cancel to complete. */
 const requestTimeoutMs = 30_000;
+/** Timeout of a watch request that also submits the issues that already have the label. */
 const backlogTimeoutMs = 15 * 60_000;
 /** Must exceed the keep-alive interval of the peer's event stream. */
 const streamIdleTimeoutMs = 25_000;
@@ -151,7 +152,7 @@ export class ControlClient {
   }
 
   async watch(body: WatchRequest): Promise<WatchReply> {
-    // Reading and submitting each issue of a backlog takes about a second.
+    // Reading and submitting one issue takes about a second.
     const timeoutMs = body.backlog ? backlogTimeoutMs : requestTimeoutMs;
     return this.requestJson('/api/watches', (await loadWatchSchemas()).watchReplySchema, {
       method: 'POST',
@@ -168,8 +169,8 @@ export class ControlClient {
   }
 
   /**
-   * Pauses or resumes the peer. A paused peer takes no new work. Resuming also makes the peer forget which agents have
-   * hit a usage limit.
+   * Pauses or resumes the peer. A paused peer takes no new work. Resuming also clears the agents' recorded usage
+   * limits.
    */
   async pauseOrResume(action: 'pause' | 'resume', forMs?: number): Promise<{ readonly until?: string | undefined }> {
     const body = forMs === undefined ? undefined : { forMs };

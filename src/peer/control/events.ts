@@ -7,7 +7,7 @@ import type { PeerService } from '../service.ts';
 import { foundTaskJson, historyEntryJson } from './json.ts';
 import { findTaskById } from './lookup.ts';
 
-/** Enough for a client that was disconnected for a few minutes. */
+/** Enough to replay the events that a client missed while it was disconnected for a few minutes. */
 const maxBufferedEvents = 1_000;
 /** Interval between SSE keep-alive comments. After a longer silence, a client may assume that the peer is dead. */
 const keepAliveIntervalMs = 10_000;

@@ -104,7 +104,7 @@ function triggerJson(source: TaskSource): TaskJson['trigger'] {
   return { event: knownOrNewer(event, TriggerEvents), by, at: toIso(at) };
 }
 
-/** Converts all tasks to JSON. Each task links to the task that it retries and to its own retry, if known. */
+/** Converts all tasks to JSON, each with links to its previous round and its newest later round. */
 export function tasksJson(view: Pick<View, 'tasks' | 'rounds' | 'peers'>): TaskJson[] {
   const peers = view.peers();
   return view
@@ -225,7 +225,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
     versions: Object.fromEntries(view.versions()),
     spend: spendJson(view.spend()),
     lost: view.lostPeers().map(({ peer, name, lostAt }) => ({ peer, name, lostAt: toIso(lostAt) })),
-    refused: [...service.listRejections()],
+    refused: [...service.refusedPeers()],
     problems: [
       ...service.problems().map((problem) => ({ type: problem.type, text: formatProblem(problem) })),
       ...watchProblems(service, watchService),
@@ -361,7 +361,7 @@ function branchStateJson({ task, resolution }: TaskView): { readonly branchState
 
 /**
  * Returns `unknownSince` if an open pull request's state is stale. `seenAt` is when a peer last saw the pull request on
- * GitHub, or the task's end time if no peer has seen it.
+ * GitHub. It defaults to the task's end, when the pull request was known to be open.
  */
 const stalenessJson = (state: PullRequestStatus['state'], seenAt: WallMs | null): { readonly unknownSince?: string } =>
   state === 'open' && seenAt !== null && Date.now() - seenAt > pullStaleAfterMs ? { unknownSince: toIso(seenAt) } : {};

@@ -1,4 +1,5 @@
-import { clipText, sanitizeLine } from '../../base/console-text.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
 import { isTerminal, type TaskResult, type TaskState } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
@@ -25,17 +26,18 @@ const maxCandidates = 10;
  * Finds a task by its issue (`7`, `#7`, `shop#7`, `acme/shop#7`, a URL), its pull request, its id or an id prefix. If
  * the task was retried, returns the newest round.
  */
-export const findTask = (view: TaskIndex, text: string): LookupResult => findTaskWith(view, text, [findPullOpeners]);
+export const findTask = (view: TaskIndex, text: string): LookupResult =>
+  findTaskWith(view, text, [findTasksThatOpenedPull]);
 
 /**
- * Like `findTask`, but a pull request number first matches the newest failed follow-up task on that pull request.
- * Retrying the task that opened the pull request would open a second pull request.
+ * Like `findTask`, but a pull request number first matches that pull request's newest failed follow-up task, then an
+ * open follow-up task. Retrying the original task would open a second pull request.
  */
 export const findTaskToRetry = (view: TaskIndex, text: string): LookupResult =>
   findTaskWith(view, text, [
     createFollowUpFinder(({ phase }) => phase.name === 'failed'),
     createFollowUpFinder((state) => !isTerminal(state)),
-    findPullOpeners,
+    findTasksThatOpenedPull,
   ]);
 
 /**
@@ -43,7 +45,7 @@ export const findTaskToRetry = (view: TaskIndex, text: string): LookupResult =>
  * opened the pull request has already ended.
  */
 export const findTaskToCancel = (view: TaskIndex, text: string): LookupResult =>
-  findTaskWith(view, text, [createFollowUpFinder((state) => !isTerminal(state)), findPullOpeners]);
+  findTaskWith(view, text, [createFollowUpFinder((state) => !isTerminal(state)), findTasksThatOpenedPull]);
 
 /** Finds tasks by issue or pull request number. */
 type TaskFinder = (view: TaskIndex, reference: NumberReference) => readonly TaskId[];
@@ -130,8 +132,7 @@ const findIssueTasks: TaskFinder = (view, reference) =>
     }),
   );
 
-/** Finds the tasks that opened a pull request with the given number. */
-const findPullOpeners: TaskFinder = (view, reference) =>
+const findTasksThatOpenedPull: TaskFinder = (view, reference) =>
   newestRoundOfEachKey(
     listEntries(view).filter(({ key, pull }) => {
       if (pull?.number !== reference.number || parsePullKey(key)?.number === pull.number) return false;
@@ -145,8 +146,8 @@ const findPullOpeners: TaskFinder = (view, reference) =>
   );
 
 /**
- * Returns a finder that looks at each pull request with the given number and picks its newest follow-up task that
- * matches `predicate`.
+ * Creates a finder for follow-up tasks. For each pull request with the given number, the finder returns the newest
+ * follow-up that matches `predicate`.
  */
 function createFollowUpFinder(predicate: (state: TaskState) => boolean): TaskFinder {
   return (view, reference) => {
@@ -187,9 +188,9 @@ const entriesWithIdPrefix = (view: TaskIndex, prefix: string): readonly TaskEntr
   listEntries(view).filter(({ id }) => id.startsWith(prefix));
 
 /**
- * Formats the "no such task" message. If the input ends in a number of at least 3 digits, suggests the tasks whose ids
- * start with those digits. The input may be `acme/shop#8719` although the user typed the id prefix `8719`, because the
- * CLI adds the current repository.
+ * Formats the "no such task" message. The user may have meant an id prefix that has only digits, so the message
+ * suggests the tasks whose ids start with the number. In a clone, the CLI has already turned `8719` into
+ * `acme/shop#8719`. Numbers below 100 get no suggestions, because too many ids start with them.
  */
 export function describeMissingTask(view: TaskIndex, input: string): string {
   const [, digits = null] = /(?:^|#)(\d{3,7})$/.exec(input) ?? [];
@@ -197,7 +198,7 @@ export function describeMissingTask(view: TaskIndex, input: string): string {
   const suggestions = digits === null ? [] : entriesWithIdPrefix(view, digits).slice(0, maxCandidates);
   if (suggestions.length === 0) return `there is no task ${subject}: \`peer tasks\` lists them`;
   const suggestionList = suggestions
-    .map(({ id, title }) => `${shortTaskId(id)} (${clipText(sanitizeLine(title), 60)})`)
+    .map(({ id, title }) => `${shortTaskId(id)} (${clip(sanitizeLine(title), 60)})`)
     .join(' or ');
   return `there is no task ${subject}: to name a task by its id, type ${suggestionList}`;
 }

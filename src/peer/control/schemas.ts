@@ -61,7 +61,7 @@ export const nodeJsonSchema = z.object({
   startedAt: timestampSchema,
   addresses: z.array(z.string()),
   traffic: z.object({ sentBytes: z.number(), receivedBytes: z.number() }),
-  /** The description of itself that this peer advertises to other peers. */
+  /** The status that this peer advertises to other peers. */
   advert: peerJsonSchema.nullable(),
 });
 export type NodeJson = z.infer<typeof nodeJsonSchema>;
@@ -121,11 +121,10 @@ export const retryRequestSchema = z.strictObject({
   /** Timeout of each attempt of the retry. Defaults to the previous timeout. */
   timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
   model: modelSchema.exactOptional(),
-  /** The answer to the agent's question. If the task is still running, its agent receives the text as a note. */
+  /** The answer to the agent's question. If the task has not ended, its agent receives the text as a note. */
   answer: boundedText(Limits.answer).exactOptional(),
   /**
-   * Additional instructions for the agent of the retry. If the task is still running, its agent receives the text as a
-   * note.
+   * Free-form instructions for the agent. If the task or its retry has not ended, the agent receives them as a note.
    */
   words: boundedText(Limits.answer).exactOptional(),
 });
@@ -146,8 +145,8 @@ export const submitReplySchema = z.discriminatedUnion('type', [
     notes: noticesSchema,
   }),
   /**
-   * Too few electors (the peers that store the task) have it so far: `stored` out of `electors`. The peer keeps
-   * retrying.
+   * The task is not yet stored on a majority of its electors (the peers that keep its state). `stored` and `electors`
+   * are counts. The peer keeps retrying.
    */
   z.object({
     type: z.literal('pending'),
@@ -196,7 +195,7 @@ export type DismissReply = z.infer<typeof dismissReplySchema>;
 
 /** The reply to `adopt`, which continues a task after most of its electors are permanently lost. */
 export const adoptReplySchema = z.discriminatedUnion('type', [
-  /** The task continues without the lost electors, which `givenUp` lists. */
+  /** The task continues without the lost electors. `givenUp` lists those electors. */
   z.object({ type: z.literal('adopted'), ...taskReferenceFields, givenUp: z.array(peerIdSchema) }),
   /** A majority of the electors is reachable, so the task needs no adoption. */
   z.object({ type: z.literal('has-quorum'), ...taskReferenceFields }),
@@ -206,7 +205,7 @@ export const adoptReplySchema = z.discriminatedUnion('type', [
 ]);
 export type AdoptReply = z.infer<typeof adoptReplySchema>;
 
-/** A chunk of an attempt's log, or in `unavailable` the reason why the log cannot be read. */
+/** A chunk of an attempt's log. If the log cannot be read, `unavailable` says why. */
 export const logReplySchema = z.union([
   z.object({
     attempt: z.int(),

@@ -6,14 +6,15 @@ import type { Repository } from '../../protocol/record.ts';
 import type { PeerView, Stall, TaskView } from '../core/step/io.ts';
 
 /**
- * Predicts why no PC will take an open task, from the status (advert) that each peer publishes. The mesh itself reports
- * such a stall only after several seconds without a bid. Returns null if any peer can take the task or is merely busy.
+ * Returns the task's stall: the reason why no PC takes the task. The mesh reports a stall only after several seconds
+ * without a bid. Until then, this function predicts it from each peer's advert (status broadcast). Predicts no stall if
+ * any peer can take the task or is merely busy.
  */
 export function predictStall({ task, state, stalled }: TaskView, peers: readonly PeerView[]): Stall | null {
   if (stalled !== null || state.phase.name !== 'open' || peers.length === 0) return stalled;
   const { requires, repository } = task.body;
   const declines = peers.flatMap(({ advert }) => {
-    const bidder = { ...advert, running: 0, warm: false, attemptsDone: 0, attemptsEnded: 0 };
+    const bidder = { ...advert, running: 0, warm: false, attemptsSucceeded: 0, attemptsEnded: 0 };
     const answer = computeBid(requires, bidder, findAdvertisedDecline(advert, repository));
     return answer.type === 'decline' ? [{ name: advert.name, decline: answer }] : [];
   });
@@ -29,7 +30,7 @@ export function refreshStall({ task, stalled, answers }: TaskView, peers: readon
   const { requires, repository } = task.body;
   const answersByPeer = new Map(answers.map(({ peer, answer }) => [peer, answer]));
   const declines = peers.flatMap(({ advert }) => {
-    const bidder = { ...advert, warm: false, attemptsDone: 0, attemptsEnded: 0 };
+    const bidder = { ...advert, warm: false, attemptsSucceeded: 0, attemptsEnded: 0 };
     const answer = computeBid(requires, bidder, findAdvertisedDecline(advert, repository));
     const previousAnswer = answersByPeer.get(advert.peer);
     const stillValidDecline =
@@ -40,7 +41,7 @@ export function refreshStall({ task, stalled, answers }: TaskView, peers: readon
   return declines.length === 0 ? stalled : { type: 'declined', declined: groupDeclines(declines) };
 }
 
-/** Decline reasons that adverts also carry. For these, the current advert overrides an earlier decline. */
+/** Decline reasons that also appear in adverts. The current advert overrides an earlier decline with such a reason. */
 const advertisedCauses: ReadonlySet<Cause['code']> = new Set<Cause['code']>([
   ...(['busy', 'draining', 'paused', 'requires', 'no-capacity', 'no-executor', 'agent-fails'] as const),
   ...(['login-rejected', 'no-credit', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget'] as const),

@@ -34,7 +34,7 @@ export const watchJsonSchema = z.object({
       problem: z.string().nullable(),
       /** Why auto-merge does not work although it was requested. Absent if there is no problem. */
       mergeProblem: z.string().exactOptional(),
-      /** Recent requests to start or stop work that were rejected. */
+      /** Recent requests to start or stop work that were refused, for example because the user lacks permission. */
       refused: z.array(
         z.object({
           issue: z.int(),

@@ -28,8 +28,8 @@ export const workJsonSchema = z.object({ repository: knownRepositorySchema, work
 export type WorkJson = z.infer<typeof workJsonSchema>;
 
 /**
- * A user's request to take over a task from the mesh. `by` is the name of the user's PC. With `cancel`, the task ends
- * even if no agent is running, which deletes its saved work.
+ * A user's request to take over a task from the mesh. `by` is the name of the user's PC. If no agent is working on the
+ * task, `cancel` ends the task anyway and deletes its saved work.
  */
 export const takeOverRequestSchema = z.strictObject({ by: nameSchema, cancel: z.boolean() });
 

@@ -11,9 +11,7 @@ import type { Worker } from './worker/worker.ts';
 const statusDebounceMs = 1_000;
 /** Gossip can get lost, so each new status is sent this many times. */
 const newStatusSendCount = 3;
-/**
- * An unchanged advert is resent once per this number of intervals. Neighbours need the resend only to compare clocks.
- */
+/** An unchanged advert is resent after this many intervals. Neighbours need the resend only to compare clocks. */
 const idleResendIntervals = 8;
 
 /**
@@ -26,7 +24,7 @@ export class Adverts {
   readonly #funds: Funds;
   readonly #pollers: Pollers;
   #lastSentStatus: AdvertStatus | null = null;
-  /** The name under which other peers currently know this peer, from its hello or its last advert. */
+  /** The name that other peers know this peer by, from its last advert or from its greeting on a new connection. */
   #advertisedName: string;
   #intervalsSinceChange = 0;
   #isDebouncing = false;
@@ -63,7 +61,7 @@ export class Adverts {
   /** Debounces status changes: a burst produces one advert, or none if the changes cancel out. */
   advertiseIfChanged(step: Step): void {
     const status = this.currentStatus(step.wallMs);
-    if (status.name !== this.#advertisedName || isUrgent(status, this.#lastSentStatus))
+    if (status.name !== this.#advertisedName || hasUsageLimitChanged(status, this.#lastSentStatus))
       return this.#advertise(step, true);
     if (this.#isDebouncing || isEqualIgnoringSpend(status, this.#lastSentStatus)) return;
     this.#isDebouncing = true;
@@ -75,20 +73,20 @@ export class Adverts {
   }
 
   /**
-   * Records another peer's spending today, which counts towards the mesh budget. Also records the usage limit of its
-   * account, which this peer may share.
+   * Records another peer's spending today, which counts towards the mesh budget. Also records the usage limit that its
+   * model account has reached. The limit applies here too if both peers use the same account.
    */
   recordPeerFunds({ peer, spentToday, account }: Advert): void {
     this.#funds.spending.recordRemote(peer, spentToday);
     this.#funds.setRemoteLimit(peer, account);
   }
 
-  #advertise(step: Step, isUrgent = false): void {
+  #advertise(step: Step, isUrgentChange = false): void {
     const status = this.currentStatus(step.wallMs);
     if (!isEqual(status, this.#lastSentStatus)) this.#intervalsSinceChange = 0;
     this.#lastSentStatus = status;
     this.#advertisedName = status.name;
-    this.#membership.advertise(status, isUrgent, step);
+    this.#membership.advertise(status, isUrgentChange, step);
   }
 
   currentStatus(now: WallMs): AdvertStatus {
@@ -110,10 +108,10 @@ export class Adverts {
 const isEqual = (a: AdvertStatus, b: AdvertStatus | null): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 /**
- * Whether the account's usage limit changed. A new limit is advertised immediately, because a peer at its limit is
- * about to offer its tasks to other peers.
+ * A changed usage limit is advertised immediately, because a peer at its limit is about to offer its tasks to other
+ * peers.
  */
-const isUrgent = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
+const hasUsageLimitChanged = (a: AdvertStatus, b: AdvertStatus | null): boolean =>
   b !== null && a.account?.limit?.until !== b.account?.limit?.until;
 
 /**

@@ -74,11 +74,11 @@ export class Core {
   }
 
   /** Returns whether a peer is a member, removed or unknown, based only on its id. */
-  standing(peer: PeerId): MembershipStatus {
+  membershipStatusOf(peer: PeerId): MembershipStatus {
     return this.#machines.members.statusOf(peer);
   }
 
-  /** Whether this peer leads the task. I1: at any time, at most one peer returns true for a task. */
+  /** Whether this peer leads the task. At most one peer returns true at any time (I1 in docs/protocol.md). */
   isLeaderOf(task: TaskId, now: Now): boolean {
     return this.#machines.leaders.isLeaderOf(task, now);
   }
@@ -120,7 +120,7 @@ export class Core {
     if (hasRestarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
     adverts.recordPeerFunds(hello.advert);
     resolutions.sendToNewPeer(peer, hello.role === 'client', step);
-    sync.onUp(peer, step);
+    sync.onPeerUp(peer, step);
     incompatiblePeers.onPeerUp(peer, step);
     leaders.reevaluateAll(step);
   }

@@ -126,7 +126,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
 
 /**
  * Sends a task's record to a peer that lacks it, then resends the messages that the peer could not handle without the
- * record. Sends a tombstone instead if the task was pruned or is too old.
+ * record. Sends a tombstone instead if the task was pruned, or if it is too old and the recipient is not a new elector.
  */
 function sendTaskRecord(
   { config, catalogue, generations, leaders }: Machines,

@@ -28,10 +28,7 @@ interface TaskDataOwners {
   readonly resolutions: Resolutions;
 }
 
-/**
- * Time for all online peers to learn that a task has ended. A task is not pruned as surplus before this time has
- * passed.
- */
+/** Time for all online peers to learn that a task has ended. Until then, `#pruneSurplus` ignores the task. */
 const endPropagationMs = 60_000;
 
 /**
@@ -48,8 +45,8 @@ export class Pruning {
   readonly #owners: TaskDataOwners;
   readonly #pullRequests: PullRequestCache;
   /**
-   * For each abandoned task, the time since which a majority of its electors has been online. If those electors store
-   * the task, they will soon elect a leader.
+   * For each abandoned task, when a majority of its electors came online. If those electors store the task, they will
+   * soon elect a leader.
    */
   readonly #quorumOnlineSince = new Map<TaskId, MonoMs>();
   /** Ended tasks whose checkpoints were deleted because no retry or follow-up can use them any more. */
@@ -110,7 +107,7 @@ export class Pruning {
   }
 
   /**
-   * Deletes an abandoned task once a majority of its electors has been online for `electorateRepairDelayMs` without electing a
+   * Deletes an abandoned task if a majority of its electors stays online for `electorateRepairDelayMs` and elects no
    * leader. The wait is needed because a clock change can make a new task look old. The task is never deleted during a
    * live lease, because this peer's vote must outlast the lease.
    */

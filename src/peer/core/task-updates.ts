@@ -30,8 +30,8 @@ export class TaskUpdates {
   readonly #deps: ElectorDeps;
   readonly #listeners: Listeners;
   /**
-   * The last task that this peer refused, either as too old or because its submitter has too many open tasks.
-   * Remembered because the task's summary usually arrives next.
+   * The last task that this peer refused, either as too old or because its submitter has too many open tasks. The
+   * task's summary usually arrives next, and needs this record.
    */
   #lastRefusedTask: Task | null = null;
 
@@ -67,7 +67,7 @@ export class TaskUpdates {
     if (catalogue.isPruned(task.id)) return from === null ? undefined : catalogue.tombstones.send(from, task.id, step);
     // An old task may have ended and been pruned here. Refuse the task, so that a peer that was offline for long cannot
     // restart it.
-    const isRefused = isOld(task, step, config.timing) || catalogue.openTasks.isOverLimit(task.body.submitter);
+    const isRefused = isOld(task, step, config.timing) || catalogue.openTasks.isAtHardLimit(task.body.submitter);
     const isExpected = catalogue.get(task.id) !== undefined || generations.moves.isAwaitingRecord(task.id);
     if (isRefused && !isExpected) {
       this.#lastRefusedTask = task;
@@ -118,9 +118,9 @@ export class TaskUpdates {
   }
 
   /**
-   * Builds a tombstone from the summary of a task that this peer has pruned or refused. Returns null if there is no new
-   * end to record.
-   * - Pruned task: the summary may come from another fork of the task, whose end replaces the stored one.
+   * Builds a tombstone from the summary of a task that this peer has pruned or refused. Returns null unless the summary
+   * reports a new end of the task.
+   * - Pruned task: the summary may come from another fork of the task. A newer end replaces the stored end.
    * - Refused task: the sender's clock is behind. Recording the end stops the sender from resending the task.
    */
   #tombstoneFromSummary({ task, state, version }: Summary): Tombstone | null {

@@ -43,6 +43,7 @@ export class CoreView {
     return membership.peerViews(this.#now, adverts.currentStatus(this.#now.wallMs), funds.spending);
   }
 
+  /** Returns the clock offsets of this peer and of recently seen peers, sorted by name. */
   clocks(): readonly PeerClock[] {
     return this.#machines.membership.clockOffsets(this.#now);
   }
@@ -147,7 +148,7 @@ export class CoreView {
   }
 
   /** Returns the status that decides how long other modules keep their data about a task. */
-  fate(id: TaskId): RetentionStatus {
+  retentionStatus(id: TaskId): RetentionStatus {
     const { catalogue } = this.#machines;
     const entry = catalogue.get(id);
     const tombstone = catalogue.tombstones.get(id);
@@ -158,8 +159,8 @@ export class CoreView {
 
   /**
    * Whether this peer accepts the checkpoint `blob` from the peer `from`. A new checkpoint must come from a current or
-   * former worker of the task. A checkpoint that the task's state already lists may come from any peer, because its id
-   * is a content hash.
+   * former worker of the task. A checkpoint that the task already lists may come from any peer: its id is a content
+   * hash, and any holder may send it to new electors.
    */
   acceptsCheckpoint(id: TaskId, blob: BlobId, from: PeerId): boolean {
     const { catalogue, registers } = this.#machines;

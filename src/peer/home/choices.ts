@@ -1,6 +1,6 @@
 /**
- * The allowed values of the `executor` setting. These lists have their own file so that the CLI can use them without
- * loading the schema of `config.json`.
+ * The allowed values of the `executor` setting. The lists in this file are separate from `config.ts`, so that the CLI
+ * can use them without loading the schema.
  */
 export const Executors = ['auto', 'claude-code', 'anthropic', 'codex', 'command', 'acp'] as const;
 export type ExecutorSetting = (typeof Executors)[number];

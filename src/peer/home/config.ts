@@ -257,8 +257,8 @@ const settingNames = Object.keys(configSchema.shape);
 const isUnknownSetting = (name: string): boolean => !settingNames.includes(name);
 
 /**
- * Whether the name resembles a known setting. The key `comment` resembles `command`, but is allowed because users put
- * remarks in it.
+ * Whether an unknown name resembles a known setting. `comment` resembles `command` but is not a typo: users put remarks
+ * under that key.
  */
 const isTypo = (name: string): boolean => name !== 'comment' && findClosestWord(name, settingNames) !== null;
 

@@ -13,10 +13,7 @@ export interface Home {
   readonly identity: string;
   /** The mesh's name and key. */
   readonly mesh: string;
-  /**
-   * Holds the peer name last given with `--name`. That name overrides the hostname. A name in config.json overrides
-   * both.
-   */
+  /** Holds the peer name last given with `--name`. Precedence: config.json, then this file, then the hostname. */
   readonly name: string;
   /** The user's defaults for `peer start`. The file is optional. */
   readonly config: string;

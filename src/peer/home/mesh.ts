@@ -54,8 +54,11 @@ const meshFileSpec: JsonFileSpec<MeshFile> = {
 };
 
 /**
- * Loads the credentials for the key in `PEER_MESH_KEY` if it is set, otherwise from mesh.json. Returns null if neither
- * exists. Members that were removed in another mesh file on this PC also count as removed in the result.
+ * Loads the mesh credentials, or returns null if there are none. If `PEER_MESH_KEY` is set, that key selects the mesh.
+ * Otherwise mesh.json does.
+ *
+ * A PC can hold several mesh files: mesh.json and `mesh-<id>.json`. The result includes the member removals from all of
+ * these files, so that switching keys does not readmit a removed PC.
  * @throws HomeError `bad-mesh-key`, `bad-mesh`, `not-a-member`.
  */
 export async function loadMesh(
@@ -80,7 +83,7 @@ export async function loadMesh(
   return mesh === null || removals.length === 0 ? mesh : { ...mesh, members: [...(mesh.members ?? []), ...removals] };
 }
 
-/** Returns the member entries that remove a PC, unless a later entry adds that PC again. */
+/** Returns the signed removal of each PC that was removed and not invited again. */
 function findRemovals({ members = [] }: MeshCredentials): readonly SignedMember[] {
   const decodedMembers = members.flatMap((member) => verifyMember(member, () => true, wallMs(Date.now())) ?? []);
   const latestByPeer = new Map(decodedMembers.map((member) => [member.body.peer, member]));
@@ -171,16 +174,24 @@ export async function joinMesh(
 /** Returns the credentials with a new member list and a possibly rotated key. */
 export function withMembers(
   mesh: MeshCredentials,
-  { key, change }: MeshKey,
+  { key, change: keyRotation }: MeshKey,
   members: readonly SignedMember[],
 ): MeshCredentials {
   const formerKeys = allKeysOf(mesh).filter((knownKey) => !isSameKey(knownKey, key));
-  return { ...mesh, key, change, members, firstKey: firstKeyOf(mesh), formerKeys: formerKeys.slice(0, maxFormerKeys) };
+  return {
+    ...mesh,
+    key,
+    change: keyRotation,
+    members,
+    firstKey: firstKeyOf(mesh),
+    formerKeys: formerKeys.slice(0, maxFormerKeys),
+  };
 }
 
 /**
  * Saves the credentials to mesh.json. If that file holds a different mesh, writes `mesh-<id>.json` instead, because
- * `PEER_MESH_KEY` may select a mesh temporarily. `removedBy` is the name of the PC that removed this PC from the mesh.
+ * `PEER_MESH_KEY` may select a mesh temporarily. Pass `removedBy` if this PC was removed from the mesh: it names the PC
+ * that did so.
  */
 export async function saveMesh(home: Home, mesh: MeshCredentials, removedBy?: string): Promise<void> {
   const file = await readMeshFile(home.mesh);
@@ -210,12 +221,23 @@ async function readMeshFile(path: string): Promise<MeshFile | null> {
 
 const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'));
 
-function toCredentials({ name, key, addresses, change, members, formerKeys, firstKey }: MeshFile): MeshCredentials {
+function toCredentials({
+  name,
+  key,
+  addresses,
+  change: keyRotation,
+  members,
+  formerKeys,
+  firstKey,
+}: MeshFile): MeshCredentials {
   const base = { name, key: Buffer.from(key, 'hex'), addresses };
   if (firstKey === undefined) return base;
   return {
     ...base,
-    change: change && { edit: { count: change.count, by: change.by }, signature: fromBase64(change.signature) },
+    change: keyRotation && {
+      edit: { count: keyRotation.count, by: keyRotation.by },
+      signature: fromBase64(keyRotation.signature),
+    },
     firstKey: Buffer.from(firstKey, 'hex'),
     members: members.map(([bytes, signature]) => ({ bytes: fromBase64(bytes), signature: fromBase64(signature) })),
     formerKeys: formerKeys.map((hex) => Buffer.from(hex, 'hex')),
@@ -233,7 +255,7 @@ function parseEnvMeshKey(text: string): Uint8Array {
 }
 
 function serializeMesh(
-  { name, key, addresses, firstKey, change, members = [], formerKeys = [] }: MeshCredentials,
+  { name, key, addresses, firstKey, change: keyRotation, members = [], formerKeys = [] }: MeshCredentials,
   removedBy?: string,
 ): string {
   const encode = (bytes: Uint8Array, encoding: 'hex' | 'base64'): string => Buffer.from(bytes).toString(encoding);
@@ -244,7 +266,7 @@ function serializeMesh(
     addresses,
     // Omit these fields until a PC is invited or removed, to keep the file simple.
     ...(firstKey !== undefined && {
-      change: change ? { ...change.edit, signature: encode(change.signature, 'base64') } : null,
+      change: keyRotation ? { ...keyRotation.edit, signature: encode(keyRotation.signature, 'base64') } : null,
       members: members.map(({ bytes, signature }) => [encode(bytes, 'base64'), encode(signature, 'base64')]),
       formerKeys: formerKeys.map((formerKey) => encode(formerKey, 'hex')),
       firstKey: encode(firstKey, 'hex'),

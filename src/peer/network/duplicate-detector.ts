@@ -32,8 +32,8 @@ export class DuplicateDetector {
   /** Neighbours that have accepted this process since they last reported a different process. */
   readonly #acceptingNeighbours = new Map<PeerId, true>();
   /**
-   * The start time of the suspected duplicate that each neighbour last reported. Only a second report counts as
-   * evidence, because after a restart of this peer, each neighbour may report the previous process once.
+   * The start time of the suspected duplicate that each neighbour last reported. Only a neighbour's second report
+   * counts as evidence: after this peer restarts, the first report may refer to its previous process.
    */
   readonly #reportedStartTimes = new Map<PeerId, number>();
   #lastDetection: { readonly instance: ProcessInstance; readonly detectedAt: number } | null = null;

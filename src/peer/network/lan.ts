@@ -47,9 +47,9 @@ export class LanConnector {
     this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
     this.recordNeighbourPresence();
     const trackedObstacles = this.obstacleTracker.list(!this.hasHadNeighbour);
-    // Report a multicast send error only if this peer has no neighbours. If it has some, it does not need the failing
-    // interface.
-    const errorCode = this.deps.neighbours() === 0 ? this.discovery.sendErrorCode() : null;
+    // Report a multicast send error only if this peer has no neighbours. A peer with neighbours does not need the
+    // failing interface.
+    const errorCode = this.deps.countNeighbours() === 0 ? this.discovery.sendErrorCode() : null;
     return errorCode === null ? trackedObstacles : [{ type: 'sending-refused', code: errorCode }, ...trackedObstacles];
   }
 
@@ -66,7 +66,7 @@ export class LanConnector {
   }
 
   private recordNeighbourPresence(): void {
-    this.hasHadNeighbour ||= this.deps.neighbours() > 0;
+    this.hasHadNeighbour ||= this.deps.countNeighbours() > 0;
   }
 
   private onAnnouncement(announcement: PeerAnnouncement): void {

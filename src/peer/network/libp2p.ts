@@ -11,9 +11,9 @@ import {
   closeRelayedConnections,
   connectionsTo,
   hasDirectConnection,
+  messageProtocol,
   openRoute,
   openTransferStream,
-  protocol,
   toRoute,
 } from './dialing/connections.ts';
 import { Dialer } from './dialing/dialer.ts';
@@ -137,8 +137,8 @@ class Libp2pNetwork implements Network {
 
   private async startOn(listen: readonly string[], handler: NetworkHandler): Promise<void> {
     const isLinkUp = (peer: PeerId): boolean => this.neighbours.get(peer)?.isUp() ?? false;
-    // Also trust a non-member whose link is up. A link only comes up for a non-member that has proved to be a member's
-    // client.
+    // Trust members, and any peer whose link is up. The second case covers CLI clients, whose hello proves that a
+    // member vouches for them.
     const isTrusted = (peer: PeerId): boolean =>
       this.admission.getMembershipStatus(peer) === 'member' || isLinkUp(peer);
     const node = await createNode({
@@ -165,7 +165,7 @@ class Libp2pNetwork implements Network {
     this.addNodeListeners(node, withCrashOnError(handler));
     try {
       await node.handle(
-        protocol,
+        messageProtocol,
         (stream, connection) =>
           this.onIncomingStream(toRoute(stream, connection), connection.remotePeer.toString() as PeerId),
         { maxInboundStreams: 8, runOnLimitedConnection: true },
@@ -233,7 +233,7 @@ class Libp2pNetwork implements Network {
   }
 
   changeKey(key: Uint8Array): void {
-    if (this.keyring.rotate(key) && this.runningState !== null) this.dialer.retryMissing();
+    if (this.keyring.rotate(key) && this.runningState !== null) this.dialer.retryUnreachable();
   }
 
   invite(secret: Uint8Array, durationMs: number): void {
@@ -270,7 +270,7 @@ class Libp2pNetwork implements Network {
           address.encapsulate(`/p2p/${this.self}`),
         ),
       getNeighbour: (peer) => this.neighbours.get(peer),
-      neighbours: () => this.countLinkedNeighbours(),
+      countNeighbours: () => this.countLinkedNeighbours(),
       onAddressLost: (peer, isStale) => this.onAddressLost(peer, isStale),
       onProblem: (reason) => this.log({ event: 'multicast-failed', reason }),
     });
@@ -285,13 +285,13 @@ class Libp2pNetwork implements Network {
     if (firstAddress === undefined || this.pendingJoinAddresses.has(firstAddress)) return;
     this.pendingJoinAddresses.add(firstAddress);
     const { privateKey, handshakeIdentity = privateKey } = this.options;
-    const request = (host: PeerId): Uint8Array => this.admission.buildJoinRequest(host);
+    const buildRequest = (recipient: PeerId): Uint8Array => this.admission.buildJoinRequest(recipient);
     for (const key of this.keyring.handshakeKeys) {
       const attempts = addresses.map((address) =>
         sendJoinRequest(address, {
           key,
           privateKey: handshakeIdentity,
-          buildRequest: request,
+          buildRequest,
           expectedPeer: peerIdInAddress(address),
         }),
       );
@@ -412,7 +412,7 @@ class Libp2pNetwork implements Network {
       // Delete a disconnected neighbour that has no known address. This peer cannot dial it, so the neighbour must
       // reconnect.
       const isUnreachable = this.dialer.addresses(peer).length === 0;
-      if (isUnreachable && neighbour.isGone() && !neighbourDeps.isConnected(peer)) {
+      if (isUnreachable && neighbour.isInactive() && !neighbourDeps.isConnected(peer)) {
         this.neighbours.delete(peer);
         this.dialer.remove(peer);
       }

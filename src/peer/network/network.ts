@@ -86,7 +86,10 @@ export interface NetworkHandler {
   onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /** Handles a download. Resolves to the file's chunks, or null if this peer does not have the file. */
   onGet(from: PeerId, name: string): Promise<AsyncIterable<Uint8Array> | null>;
-  /** Whether gossip from the peer `from` is currently accepted. Other gossip is neither delivered nor forwarded. */
+  /**
+   * Whether gossip from the peer `from` is currently accepted. If false, that gossip is neither delivered nor
+   * forwarded.
+   */
   mayGossip(from: PeerId): boolean;
   /**
    * Handles a gossip message with a verified signature. `from` is the author, not the peer that forwarded the message.

@@ -63,19 +63,19 @@ class LevelStore implements Store {
   async open(): Promise<StoreContents> {
     const expectedWrites = await this.#writeCountFile.read();
     try {
-      return await this.#read(expectedWrites);
+      return await this.#openAndRead(expectedWrites);
     } catch (error) {
       if (!isCorruption(error)) throw await toOpenError(this.#folder, error);
     }
     const movedTo = await this.#moveCorruptFolder(expectedWrites);
     try {
-      return { ...(await this.#read(expectedWrites)), dataLoss: { type: 'damaged', movedTo } };
+      return { ...(await this.#openAndRead(expectedWrites)), dataLoss: { type: 'damaged', movedTo } };
     } catch (error) {
       throw await toOpenError(this.#folder, error);
     }
   }
 
-  async begin(quarantineKeys: readonly string[]): Promise<number> {
+  async recordStart(quarantineKeys: readonly string[]): Promise<number> {
     const values = await this.#requireDatabase().getMany([...quarantineKeys]);
     this.#counts = { ...this.#counts, starts: this.#counts.starts + 1 };
     await this.#writeBatch(quarantineKeys.flatMap((key, index) => createQuarantineOperations(key, values[index])));
@@ -107,7 +107,7 @@ class LevelStore implements Store {
     await this.#writeCountFile.close();
   }
 
-  async #read(expectedWrites: number | null): Promise<StoreContents> {
+  async #openAndRead(expectedWrites: number | null): Promise<StoreContents> {
     // Create the database here, not in the constructor: `new Level` immediately opens and locks the folder.
     const options = { keyEncoding: 'utf8', valueEncoding: 'view', ...bufferSizes } as const;
     const db = new Level<string, Uint8Array>(this.#folder, options) as Level<string, Uint8Array> & Database;

@@ -26,7 +26,7 @@ export interface StoreContents {
 export interface Store {
   /**
    * Locks the store folder for this process and reads its contents. Any data loss is reported again on every open until
-   * `begin` is called.
+   * `recordStart` is called.
    * @throws StoreError `locked` if another process uses the folder, `unreadable` or `newer-format`.
    */
   open(): Promise<StoreContents>;
@@ -35,7 +35,7 @@ export interface Store {
    * write quarantines the records in `quarantineKeys`: they stay on disk but are never read again.
    * @throws StoreError `unwritable`.
    */
-  begin(quarantineKeys: readonly string[]): Promise<number>;
+  recordStart(quarantineKeys: readonly string[]): Promise<number>;
   /**
    * Writes the records atomically and resolves once they are durable (fsync). Concurrent calls take effect in call
    * order.

@@ -7,7 +7,7 @@ import type { Store } from './store.ts';
  */
 export const createVolatileStore = (): Store => ({
   open: () => Promise.resolve({ stored: emptyStoredState(), unreadable: [], dataLoss: null }),
-  begin: () => Promise.resolve(1),
+  recordStart: () => Promise.resolve(1),
   write: () => Promise.resolve(),
   compact: () => Promise.resolve(),
   close: () => Promise.resolve(),

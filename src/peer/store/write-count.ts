@@ -15,8 +15,9 @@ export class WriteCountFile {
   #file: FileHandle | null = null;
 
   /**
-   * If `shouldFlushDrive` is true, `set` flushes the drive's cache before it updates the count. macOS needs this:
-   * LevelDB's `fsync` leaves a batch in that cache, whereas Node's `fsync` (`F_FULLFSYNC`) flushes all of it.
+   * If `shouldFlushDrive` is true, `set` flushes the drive's cache before it updates the count, so that the batch is
+   * durable first. macOS needs this: LevelDB's `fsync` leaves the batch in that cache. Node's `fsync` uses
+   * `F_FULLFSYNC`, which flushes the whole cache.
    */
   constructor(storeFolder: string, shouldFlushDrive = isMac) {
     this.#shouldFlushDrive = shouldFlushDrive;

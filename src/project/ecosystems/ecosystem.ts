@@ -26,8 +26,8 @@ export interface InstallCommand extends ProjectCommand {
    */
   readonly fallbacks?: readonly ProjectCommand[];
   /**
-   * Regenerates code that the install generates from the sources. Runs when a cached install from an earlier commit is
-   * restored.
+   * Reruns the install's code generation. Needed after a cached install from an earlier commit is restored, because the
+   * sources may have changed.
    */
   readonly refresh?: ProjectCommand;
 }

@@ -63,7 +63,7 @@ async function getInstallCommandLines(
       const isYarnClassic =
         !root.tree.has('.yarnrc.yml') &&
         !/^yarn@(?!1\.)/.test(root.manifest.packageManager) &&
-        !(await root.tree.contains(['yarn.lock'], /^__metadata:/m));
+        !(await root.tree.anyContentMatches(['yarn.lock'], /^__metadata:/m));
       return isYarnClassic
         ? ['yarn install --frozen-lockfile', 'yarn install --pure-lockfile']
         : ['yarn install --immutable', 'yarn install --no-immutable'];
@@ -82,7 +82,8 @@ async function findInstallCommand(root: NodePackage): Promise<InstallCommand | n
   const refresh = createRunScriptsCommand(root, manager, findCodegenScripts(manifest));
   // Yarn Plug'n'Play creates `.pnp.cjs` instead of node_modules.
   const isPnp =
-    tree.has('.yarnrc.yml') && !(await tree.contains(['.yarnrc.yml'], /^nodeLinker:\s*["']?(?:node-modules|pnpm)/m));
+    tree.has('.yarnrc.yml') &&
+    !(await tree.anyContentMatches(['.yarnrc.yml'], /^nodeLinker:\s*["']?(?:node-modules|pnpm)/m));
   return {
     ...createCommand(tree, hasLockFile ? strictLine : lenientLine),
     outputPath: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules',

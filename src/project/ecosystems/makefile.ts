@@ -7,7 +7,7 @@ const makefileNames = ['GNUmakefile', 'makefile', 'Makefile'];
  * Whether the Makefile defines the target. Handles rules with several targets and ignores assignments like `test := x`.
  */
 const hasTarget = (project: Tree, target: string): Promise<boolean> =>
-  project.contains(makefileNames, new RegExp(`^(?:[\\w-]+ +)*${target}(?: +[\\w-]+)*[ \\t]*::?(?![:=])`, 'm'));
+  project.anyContentMatches(makefileNames, new RegExp(`^(?:[\\w-]+ +)*${target}(?: +[\\w-]+)*[ \\t]*::?(?![:=])`, 'm'));
 
 /** Returns `make test`, or the GNU-style `make check`, or null if neither target exists. */
 export async function findMakeTestCommand(project: Tree): Promise<ProjectCommand | null> {

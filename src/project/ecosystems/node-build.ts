@@ -18,13 +18,13 @@ export const findCodegenScripts = ({ scripts }: PackageJson): readonly string[] 
  */
 export async function needsBuild(pkg: NodePackage, members: readonly NodePackage[] = []): Promise<boolean> {
   const { scripts } = pkg.manifest;
-  const scriptsRunWithTests = [
+  const installAndTestScripts = [
     scripts.pretest,
     scripts.test,
     ...findCodegenScripts(pkg.manifest).map((name) => scripts[name]),
   ];
   if (
-    scriptsRunWithTests.some((scriptText) =>
+    installAndTestScripts.some((scriptText) =>
       /\b(?:run|yarn|pnpm|run-s|npm-run-all)\s.*\bbuild(?![\w:/-])/.test(scriptText ?? ''),
     )
   )
@@ -40,7 +40,7 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
 function hasGeneratedEntryPoint({ tree, manifest: { main, exports } }: NodePackage): boolean {
   const entries =
     JSON.stringify([main, exports]).match(new RegExp(`(?<="(?:\\./)?)${outputFolderPattern}/`, 'g')) ?? [];
-  return entries.some((folder) => tree.matching(new RegExp(`^${folder}`)).length === 0);
+  return entries.some((folder) => tree.pathsMatching(new RegExp(`^${folder}`)).length === 0);
 }
 
 /** Creates a predicate for workspace members that must be built because another member depends on them. */
@@ -60,7 +60,7 @@ const toRunScriptPattern = (name: string): string => `\\b(?:npm|pnpm|yarn|bun|tu
 const buildThenTestPattern = new RegExp(`${toRunScriptPattern('build')}(?![\\w:-])[^]*${toRunScriptPattern('test')}`);
 
 async function ciBuildsBeforeTests(root: Tree): Promise<boolean> {
-  for (const path of root.matching(/^\.github\/workflows\/[^/]+\.ya?ml$/).slice(0, 30)) {
+  for (const path of root.pathsMatching(/^\.github\/workflows\/[^/]+\.ya?ml$/).slice(0, 30)) {
     const jobs = Object.values(workflowSchema.safeParse(tryParseYaml(await root.read(path))).data?.jobs ?? {});
     if (jobs.some(({ steps }) => buildThenTestPattern.test(steps.map(({ run }) => run).join('\n')))) return true;
   }
@@ -74,7 +74,7 @@ async function ciBuildsBeforeTests(root: Tree): Promise<boolean> {
 async function testsUseBuildOutput(pkg: NodePackage): Promise<boolean> {
   const { tree, manifest } = pkg;
   const outputFolders = ['dist', 'build', 'lib', 'out'].filter(
-    (name) => name === 'dist' || tree.matching(new RegExp(`^${name}/`)).length === 0,
+    (name) => name === 'dist' || tree.pathsMatching(new RegExp(`^${name}/`)).length === 0,
   );
   const folderPattern = `(?:${outputFolders.join('|')})`;
   if (new RegExp(`(?:^|[\\s'"])(?:\\./)?${folderPattern}/`).test(manifest.scripts.test ?? '')) return true;
@@ -84,5 +84,8 @@ async function testsUseBuildOutput(pkg: NodePackage): Promise<boolean> {
   const importPattern = new RegExp(
     `(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folderPattern}['"/]${selfImportPattern})`,
   );
-  return tree.contains(tree.matching(/(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/), importPattern);
+  return tree.anyContentMatches(
+    tree.pathsMatching(/(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/),
+    importPattern,
+  );
 }

@@ -51,7 +51,7 @@ export async function findMemberFolders({ tree, manifest }: NodePackage): Promis
   const includePatterns = globs.filter((glob) => !glob.startsWith('!')).map(globToRegExp);
   const excludePatterns = globs.filter((glob) => glob.startsWith('!')).map((glob) => globToRegExp(glob.slice(1)));
   return tree
-    .matching(/\/package\.json$/)
+    .pathsMatching(/\/package\.json$/)
     .map(folderOf)
     .filter(
       (folder) =>

@@ -22,7 +22,7 @@ export const python: Ecosystem = {
   // Includes the sources of native extensions, because the install compiles them.
   inputs:
     /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
-  isImplicitRootProject: (root) => root.matching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
+  isImplicitRootProject: (root) => root.pathsMatching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
   isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
   findInstallCommand,
   findSuites: async (project) => [await findSuite(project)].filter((suite) => suite !== null),
@@ -101,7 +101,7 @@ async function findInstallCommand(project: Tree): Promise<InstallCommand | null>
   const isPackage =
     project.has('setup.py') || pyproject.project !== undefined || pyproject['build-system'] !== undefined;
   const needsPytest = (await findSuite(project))?.name === 'pytest';
-  const requirementsFiles = project.matching(requirementsFilePattern).filter((path) => !/\bdocs?\b/.test(path));
+  const requirementsFiles = project.pathsMatching(requirementsFilePattern).filter((path) => !/\bdocs?\b/.test(path));
   const dependencyArgs = [
     ...requirementsFiles.map((path) => `-r ${path}`),
     ...collectTestRequirements(pyproject['dependency-groups']).map(shellQuote),
@@ -120,7 +120,7 @@ function createPipInstall(
   needsPytest: boolean,
 ): InstallCommand {
   // Remove .venv on failure: a partial environment would hide the system packages. Leave a committed .venv alone.
-  const cleanUpScript = project.matching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
+  const cleanUpScript = project.pathsMatching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
   const createPipCommand = (name: string, args: readonly string[]): ProjectCommand => {
     const uvScript = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${args.join(' ')};`;
     const pipScript = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${args.join(' ')};`;
@@ -151,12 +151,12 @@ function createPipInstall(
 }
 
 async function usesPytest(project: Tree, testFiles: readonly string[]): Promise<boolean> {
-  const configFiles = [...manifestNames, 'tox.ini', ...project.matching(requirementsFilePattern)];
+  const configFiles = [...manifestNames, 'tox.ini', ...project.pathsMatching(requirementsFilePattern)];
   return (
     project.has('pytest.ini') ||
-    project.matching(/(?:^|\/)conftest\.py$/).length > 0 ||
-    (await project.contains(configFiles, /\bpytest\b/)) ||
-    (await project.contains(testFiles, /^(?:import pytest|from pytest|(?:async )?def test_)/m))
+    project.pathsMatching(/(?:^|\/)conftest\.py$/).length > 0 ||
+    (await project.anyContentMatches(configFiles, /\bpytest\b/)) ||
+    (await project.anyContentMatches(testFiles, /^(?:import pytest|from pytest|(?:async )?def test_)/m))
   );
 }
 
@@ -169,13 +169,13 @@ const pythonShim =
 
 /** Finds the test command of a project that does not use pytest. */
 async function findCustomRunner(project: Tree, testFiles: readonly string[]): Promise<ProjectCommand | null> {
-  const [script] = project.matching(/^(?:tests\/)?runtests\.py$/);
+  const [script] = project.pathsMatching(/^(?:tests\/)?runtests\.py$/);
   if (script !== undefined) return createCommand(project, `python3 ${script}`);
   if (project.has('manage.py')) return createCommand(project, 'python3 manage.py test');
   const makeCommand = await findMakeTestCommand(project);
   if (makeCommand?.name === 'make test')
     return usesUv(project) ? makeCommand : { ...makeCommand, line: `${pythonShim}; make test` };
-  if (!(await project.contains(testFiles, /\bunittest\b/))) return null;
+  if (!(await project.anyContentMatches(testFiles, /\bunittest\b/))) return null;
   // unittest discovery descends only into packages, so a test folder without __init__.py must be named explicitly.
   const folder = ['tests', 'test'].find(
     (name) => testFiles.some((path) => path.startsWith(`${name}/`)) && !project.has(`${name}/__init__.py`),
@@ -184,12 +184,12 @@ async function findCustomRunner(project: Tree, testFiles: readonly string[]): Pr
 }
 
 async function findSuite(project: Tree): Promise<TestSuite | null> {
-  const testFiles = project.matching(testFilePattern);
+  const testFiles = project.pathsMatching(testFilePattern);
   const isPytest = await usesPytest(project, testFiles);
   if (
     testFiles.length === 0 &&
     !project.has('pytest.ini') &&
-    !(await project.contains(manifestNames, /^\[tool[.:]pytest/m))
+    !(await project.anyContentMatches(manifestNames, /^\[tool[.:]pytest/m))
   )
     return null;
   const customRunner = isPytest ? null : await findCustomRunner(project, testFiles);
@@ -206,6 +206,6 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
       noTestsCheck,
     };
   // Put the clone first on PYTHONPATH, so the tests do not import another installed copy of the package.
-  const pythonPath = project.matching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
+  const pythonPath = project.pathsMatching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
   return { ...runner, line: `export PYTHONPATH="${pythonPath}"; ${runner.line}`, noTestsCheck };
 }

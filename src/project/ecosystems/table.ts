@@ -55,7 +55,7 @@ const go: Ecosystem = {
   findSuites: async (project) => [
     {
       ...createCommand(project, 'go test ./...'),
-      ...(project.matching(/_test\.go$/).length === 0 && { noTestsCheck: '[ $code = 0 ]' }),
+      ...(project.pathsMatching(/_test\.go$/).length === 0 && { noTestsCheck: '[ $code = 0 ]' }),
     },
   ],
 };
@@ -74,7 +74,7 @@ const createJvmCommand = (
 
 const jvmSourcePattern = /\.(?:java|kt|scala|groovy)$/;
 const hasJvmTests = (project: Tree): boolean =>
-  project.matching(/(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|scala|groovy)$/).length > 0;
+  project.pathsMatching(/(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|scala|groovy)$/).length > 0;
 
 const maven: Ecosystem = {
   name: 'Maven',
@@ -107,8 +107,8 @@ const gradle: Ecosystem = {
 };
 
 /**
- * The CMake build folder. The name does not clash with project folders. Folders named `.*cache` are left out of
- * commits.
+ * The CMake build folder. No project uses this name, and commits leave out folders whose name starts with a dot and
+ * ends in `cache`.
  */
 const cmakeBuildFolder = '.cmake-cache';
 const cmake: Ecosystem = {
@@ -118,8 +118,8 @@ const cmake: Ecosystem = {
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
   findInstallCommand: noInstall,
   findSuites: async (project) => {
-    const cmakeFiles = ['CMakeLists.txt', ...project.matching(/\/CMakeLists\.txt$|\.cmake$/)];
-    if (!(await project.contains(cmakeFiles, /enable_testing|include\s*\(\s*CTest/i))) return [];
+    const cmakeFiles = ['CMakeLists.txt', ...project.pathsMatching(/\/CMakeLists\.txt$|\.cmake$/)];
+    if (!(await project.anyContentMatches(cmakeFiles, /enable_testing|include\s*\(\s*CTest/i))) return [];
     const build = `cmake -S . -B ${cmakeBuildFolder} && cmake --build ${cmakeBuildFolder} --parallel "$(getconf _NPROCESSORS_ONLN)"`;
     return [
       {
@@ -145,8 +145,8 @@ const ruby: Ecosystem = {
     ],
   }),
   findSuites: async (project) => {
-    const hasSpecs = project.matching(/^spec\/.*_spec\.rb$/).length > 0;
-    const hasTests = project.matching(/^test\/.*(?:_test\.rb|\btest_[^/]*\.rb)$/).length > 0;
+    const hasSpecs = project.pathsMatching(/^spec\/.*_spec\.rb$/).length > 0;
+    const hasTests = project.pathsMatching(/^test\/.*(?:_test\.rb|\btest_[^/]*\.rb)$/).length > 0;
     const runner = project.has('bin/rails') ? 'ruby bin/rails test' : 'rake test';
     return [
       ...(hasSpecs ? [createCommand(project, 'bundle exec rspec')] : []),
@@ -166,7 +166,7 @@ const php: Ecosystem = {
     outputPath: 'vendor',
   }),
   findSuites: async (project) => {
-    if (await project.contains(['composer.json'], /"test"\s*:\s*["[]/))
+    if (await project.anyContentMatches(['composer.json'], /"test"\s*:\s*["[]/))
       return [createCommand(project, 'composer test', 'composer run-script --timeout=0 --no-interaction test')];
     if (!project.has('phpunit.xml', 'phpunit.xml.dist', 'phpunit.dist.xml')) return [];
     const runner = project.has('tests/Pest.php') ? 'pest' : 'phpunit';
@@ -176,7 +176,7 @@ const php: Ecosystem = {
 
 /** Picks the solution or project file explicitly: `dotnet` fails if a folder has several. */
 const findDotnetTarget = (project: Tree): string =>
-  shellQuote(`./${project.matching(/^[^/]+\.slnx?$/)[0] ?? project.matching(/^[^/]+\.[cf]sproj$/)[0]}`);
+  shellQuote(`./${project.pathsMatching(/^[^/]+\.slnx?$/)[0] ?? project.pathsMatching(/^[^/]+\.[cf]sproj$/)[0]}`);
 
 const dotnet: Ecosystem = {
   name: '.NET',
@@ -187,9 +187,9 @@ const dotnet: Ecosystem = {
   findInstallCommand: async (project) =>
     createCommand(project, 'dotnet restore', `dotnet restore ${findDotnetTarget(project)}`),
   findSuites: async (project) => {
-    const buildFiles = project.matching(/(?:test|spec)[^/]*\.[cf]sproj$|Directory\.Build\.props$/i);
-    const hasTests = await project.contains(
-      [...buildFiles, ...project.matching(/\.[cf]sproj$/)],
+    const buildFiles = project.pathsMatching(/(?:test|spec)[^/]*\.[cf]sproj$|Directory\.Build\.props$/i);
+    const hasTests = await project.anyContentMatches(
+      [...buildFiles, ...project.pathsMatching(/\.[cf]sproj$/)],
       /Test\.Sdk|IsTestProject|xunit|nunit|mstest|TUnit/i,
     );
     return hasTests ? [createCommand(project, 'dotnet test', `dotnet test ${findDotnetTarget(project)}`)] : [];
@@ -202,7 +202,8 @@ const elixir: Ecosystem = {
   sources: /\.exs?$/,
   inputs: /(?:^|\/)mix\.(?:exs|lock)$/,
   findInstallCommand: async (project) => {
-    if (!(await project.contains(project.matching(/(?:^|\/)mix\.exs$/), /^[^#\n]*\{:\w+,\s*(?:"|git)/m))) return null;
+    if (!(await project.anyContentMatches(project.pathsMatching(/(?:^|\/)mix\.exs$/), /^[^#\n]*\{:\w+,\s*(?:"|git)/m)))
+      return null;
     const installToolsScript = 'mix local.hex --force --if-missing && mix local.rebar --force --if-missing';
     return {
       ...createCommand(
@@ -214,7 +215,7 @@ const elixir: Ecosystem = {
     };
   },
   findSuites: async (project) =>
-    project.matching(/_test\.exs$/).length > 0 ? [createCommand(project, 'mix test')] : [],
+    project.pathsMatching(/_test\.exs$/).length > 0 ? [createCommand(project, 'mix test')] : [],
 };
 
 /**

@@ -19,13 +19,17 @@ export type SetupStep = { readonly command: ProjectCommand } & (
   | { readonly type: 'failed'; readonly failure: CommandFailure }
 );
 
+/** The dependency cache, and the inputs needed to restore or save one repository's entry. */
 export interface WarmCacheContext {
   readonly cache: WarmCache;
   readonly repository: Repository;
-  readonly folders: FreshFolders;
+  readonly attemptFolders: FreshFolders;
   /** Part of the cache key: everything outside the repository that the install result depends on. */
   readonly fingerprint: string;
-  /** False if the clone contains code that no user has approved yet. An install of such code must not be cached. */
+  /**
+   * Whether the install may be saved to the cache. True only if all code in the clone is trusted, meaning that a user
+   * has accepted it.
+   */
   readonly canSave: boolean;
 }
 
@@ -47,8 +51,8 @@ interface InstallState {
   readonly inputHash: string;
   readonly failure: CommandFailure | null;
   /**
-   * How many fallback commands were tried until the unmodified project installed. Zero if the primary install command
-   * worked.
+   * The number of fallback commands that were needed to install the project before the agent changed it. Zero if the
+   * primary command worked.
    */
   readonly neededFallbackCount: number;
 }
@@ -59,7 +63,7 @@ const hashInputs = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem
 export class Installer {
   /**
    * The environment problem that made an install command fail. Kept even if a fallback command succeeds, because the
-   * problem may explain later test failures.
+   * fallback may skip something that the tests need.
    */
   obstacle: Obstacle | null = null;
   readonly #options: InstallerOptions;
@@ -95,7 +99,7 @@ export class Installer {
   }
 
   /**
-   * Runs the user's setup command. The cache never replaces the run, because the command may have side effects such as
+   * Runs the user's setup command. The command runs even on a cache hit, because it may have side effects such as
    * starting a server. Only the package managers' caches are saved and restored.
    */
   async #setUpCustom(
@@ -106,7 +110,7 @@ export class Installer {
     deadline: Deadline,
   ): Promise<SetupStep> {
     if (!(await this.#options.canRun(command))) return { type: 'lacks-program', command };
-    await warmCache?.cache.restore(warmCache.repository, null, warmCache.folders);
+    await warmCache?.cache.restore(warmCache.repository, null, warmCache.attemptFolders);
     const failure = await this.#runCustom(command, allProjects, deadline);
     this.obstacle = failure?.obstacle ?? failure?.suspectedObstacle ?? null;
     if (failure !== null) return { type: 'failed', command, failure };
@@ -114,7 +118,7 @@ export class Installer {
       await warmCache.cache.save(
         warmCache.repository,
         { key: null, sources: root.hash(), outputs: [], fallbacks: {} },
-        warmCache.folders,
+        warmCache.attemptFolders,
       );
     return { type: 'ran', command };
   }
@@ -145,7 +149,7 @@ export class Installer {
     ];
     const key = createHash('sha256').update(JSON.stringify(keyParts)).digest('hex');
     const untrackedBefore = warmCache?.canSave ? await listUntracked(root) : [];
-    const restoredEntry = (await warmCache?.cache.restore(warmCache.repository, key, warmCache.folders)) ?? null;
+    const restoredEntry = (await warmCache?.cache.restore(warmCache.repository, key, warmCache.attemptFolders)) ?? null;
     const steps: SetupStep[] = [];
     for (const [project, install] of runnableInstalls) {
       if (restoredEntry !== null && (install.outputPath === undefined || hasInstallOutput(project))) {
@@ -173,7 +177,7 @@ export class Installer {
       await warmCache.cache.save(
         warmCache.repository,
         { key, sources: root.hash(), outputs, fallbacks },
-        warmCache.folders,
+        warmCache.attemptFolders,
       );
     }
     return steps;

@@ -27,8 +27,8 @@ export async function lendFiles(
   const files: LentFile[] = [];
   const missing: { readonly path: string; readonly why: string }[] = [];
   for (const [path, sourcePath] of Object.entries(sourcePathsByClonePath)) {
-    const why = await lendFile(clone, path, sourcePath.replace(/^~(?=\/)/, homedir()), files);
-    if (why !== null) missing.push({ path, why });
+    const failureReason = await lendFile(clone, path, sourcePath.replace(/^~(?=\/)/, homedir()), files);
+    if (failureReason !== null) missing.push({ path, why: failureReason });
   }
   const excludePatterns = files.map(({ path }) => `/${path.replaceAll(/[\\*?[\]!# ]/g, '\\$&')}\n`);
   if (excludePatterns.length > 0) await appendFile(join(clone, '.git', 'info', 'exclude'), excludePatterns.join(''));

@@ -36,7 +36,7 @@ const maxBytes = { repository: 4 * gib, all: 20 * gib };
 const maxAgeMs = 30 * 24 * 60 * 60_000;
 /** Free disk space that must remain after a copy. */
 const minFreeBytes = 5 * gib;
-/** A package cache that grew by less than this fraction is not saved again. */
+/** An entry that holds only package caches is saved again only if it grew by more than this fraction. */
 const minGrowthRatio = 0.02;
 /** Copying hundreds of thousands of small files takes minutes. */
 const copyTimeoutMs = 10 * 60_000;
@@ -78,10 +78,10 @@ export class WarmCache {
   readonly #queueTails = new Map<string, Promise<void>>();
   readonly #abortController = new AbortController();
 
-  constructor(stateFolder: string, freeBytes: FreeSpaceReader) {
+  constructor(stateFolder: string, getFreeBytes: FreeSpaceReader) {
     this.#folder = join(stateFolder, 'downloads');
     this.#stagingFolder = join(stateFolder, 'tmp');
-    this.#getFreeBytes = freeBytes;
+    this.#getFreeBytes = getFreeBytes;
   }
 
   /**

@@ -51,16 +51,20 @@ export class FailureCollector {
   }
 }
 
+/**
+ * `same`: the change added no failure. `worse`: the change added the failure lines in `added`. `unclear`: the outputs
+ * differ, but one of them has no recognizable failure line.
+ */
 export type FailureComparison =
   | { readonly type: 'same' | 'unclear' }
   | { readonly type: 'worse'; readonly added: readonly string[] };
 
 /** Compares a command's failure on the changed code with its failure on the base commit. */
-export function compareFailures(changeRun: FailureSummary, baseRun: FailureSummary): FailureComparison {
-  if (changeRun.digest === baseRun.digest) return { type: 'same' };
-  if (changeRun.failureLines.size === 0 || baseRun.failureLines.size === 0) return { type: 'unclear' };
-  const added = [...changeRun.failureLines].flatMap(([key, lines]) => {
-    const baseLines = baseRun.failureLines.get(key) ?? [];
+export function compareFailures(runWithChange: FailureSummary, runOnBase: FailureSummary): FailureComparison {
+  if (runWithChange.digest === runOnBase.digest) return { type: 'same' };
+  if (runWithChange.failureLines.size === 0 || runOnBase.failureLines.size === 0) return { type: 'unclear' };
+  const added = [...runWithChange.failureLines].flatMap(([key, lines]) => {
+    const baseLines = runOnBase.failureLines.get(key) ?? [];
     return lines.length > baseLines.length ? lines.filter((line) => !baseLines.includes(line)) : [];
   });
   return added.length === 0 ? { type: 'same' } : { type: 'worse', added };

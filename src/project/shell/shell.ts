@@ -83,7 +83,7 @@ const setupTimeoutMs = 10 * 60_000;
 /** Creates one deadline that all setup steps share. */
 export function createSetupDeadline({ wallMs, idleMs }: TimeLimits, signal: AbortSignal): Deadline {
   const endsAt = performance.now() + Math.min(setupTimeoutMs, wallMs);
-  // Return at least 1 ms, because 0 means no limit.
+  // Return at least 1 ms, even after the deadline has passed.
   return { remainingLimits: () => ({ wallMs: Math.max(1, endsAt - performance.now()), idleMs }), signal };
 }
 
@@ -113,7 +113,8 @@ export class Shell {
   }
 
   /**
-   * Runs a command. Returns null if it succeeds.
+   * Runs a command. Returns null if it succeeds. With `mayLeaveServers`, its background processes keep running
+   * afterwards.
    * @throws the signal's reason if aborted.
    */
   async run(
@@ -122,8 +123,8 @@ export class Shell {
     deadline: Deadline,
     mayLeaveServers = false,
   ): Promise<CommandFailure | null> {
-    // A sandbox has its own /tmp, so create a temp folder only without one. Keep the path short: a Unix socket path is
-    // limited to 103 bytes.
+    // A sandbox has its own /tmp, so a temp folder is needed only for unconfined commands. Keep the path short: a Unix
+    // socket path is limited to 103 bytes.
     if (!this.isConfined) this.#tempDir ??= await mkdtemp(join(tmpdir(), 'peer-'));
     return this.withServersResumed(() => this.#run(stage, command, deadline, mayLeaveServers));
   }
@@ -131,12 +132,12 @@ export class Shell {
   async #run(
     stage: CommandStage,
     command: ProjectCommand,
-    { remainingLimits: currentLimits, signal }: Deadline,
+    { remainingLimits: getRemainingLimits, signal }: Deadline,
     mayLeaveServers: boolean,
   ) {
     const { sandbox, paths, tagPrefix, onEvent } = this.#options;
     const processTag = `${tagPrefix}${randomUUID()}`;
-    const limits = currentLimits();
+    const limits = getRemainingLimits();
     const startedAt = performance.now();
     onEvent({ type: 'started', stage, command });
     const confinedCommand = await sandbox.confine(

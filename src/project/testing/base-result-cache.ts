@@ -5,8 +5,8 @@ const failureTtlMs = 60 * 60_000;
 const maxResults = 200;
 
 /**
- * Caches test suite results for the base commit, keyed by commit and command. `get` returns null if the suite did not
- * fail, and undefined on a cache miss.
+ * Caches test suite results for the base commit, keyed by commit and command. `get` returns the failure, null for a
+ * successful run, or undefined on a cache miss.
  */
 export class BaseResultCache {
   readonly #results = new Map<string, { readonly failure: CommandFailure | null; readonly atMs: number }>();

@@ -14,9 +14,9 @@ const stageOrder: readonly CommandStage[] = ['install', 'build', 'test'];
 export interface VerdictInput {
   readonly plan: Pick<TestPlan, 'unaffectedSuites' | 'untestedPaths'>;
   readonly results: readonly SuiteResult[];
-  /** Failures on the base commit, by suite id. A suite that did not fail there has no entry. */
+  /** The suites that fail on the base commit (without the change), by suite id. */
   readonly baseFailures: ReadonlyMap<string, CommandFailure>;
-  /** An environment problem that may explain failures although the test output does not mention it. */
+  /** An environment problem that the test output does not mention, but that may explain the failures. */
   readonly suspectedObstacle: Obstacle | null;
 }
 

@@ -56,7 +56,8 @@ export function verdictFromTrailer(verified: boolean | null): Verdict {
 }
 
 /**
- * Returns the cause if the tests did not pass for a reason unrelated to the change. Returns null in all other cases.
+ * Returns the problem that kept the tests from passing, such as a blocked host. Returns null if the tests passed, the
+ * change is at fault, or the cause is unknown.
  */
 export function toTestProblem(verdict: Verdict): TestProblem | null {
   if (verdict.type === 'not-run') return verdict.obstacle ?? null;

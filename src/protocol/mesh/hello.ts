@@ -67,8 +67,8 @@ export const advertSchema = extensible({
   /** Why the peer cannot work on GitHub tasks. Absent if it can. */
   noGitHub: causeSchema.optional(),
   /**
-   * The model account that the peer's agents use. Peers with the same account share its usage limits. `id` is a hash,
-   * and `limit` is the limit currently reached, if any. Absent if there is no such account.
+   * The model account that the peer's agents use, if any. Peers with the same account share its usage limits. `id` is a
+   * hash of the account. `limit` is set while the account has reached a usage limit.
    */
   account: z.object({ id: z.string().max(100), limit: usageLimitSchema.nullable() }).optional(),
   /**
@@ -77,9 +77,9 @@ export const advertSchema = extensible({
    */
   spentToday: daySpendSchema.optional(),
   /**
-   * Hash of the peer's "circle": its own id and the ids of all peers connected to it. If all of these peers report the
-   * same hash, they are fully connected and need no gossip. Absent in a large mesh. The oldest issue-mesh release never
-   * sends it.
+   * The membership hash: a hash of this peer's id and the ids of all peers connected to it. If all of these peers
+   * report the same hash, they are fully connected and need no gossip. Absent in a large mesh, and in the oldest
+   * issue-mesh release.
    */
   circle: z.string().max(16).optional(),
   /**
@@ -124,7 +124,8 @@ export const helloSchema = extensible({
   /** Identifies the sender's running process. */
   run: processInstanceSchema.optional(),
   /**
-   * The receiver's process as the sender last saw it. Lets the receiver detect that another process uses its identity.
+   * The last process that the sender accepted under the receiver's peer id. Lets the receiver detect that another
+   * process uses its identity.
    */
   met: processInstanceSchema.optional(),
 });

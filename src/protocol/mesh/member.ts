@@ -57,30 +57,29 @@ export function verifyMember(signed: SignedMember, verify: Verify, now: WallMs):
  */
 export type MembershipStatus = 'member' | 'removed' | 'unknown';
 
-/**
- * A rotation of the mesh key. The author signs the rotation, so that a faulty member cannot rotate the key by accident.
- */
-const keyChangeSchema = z.object({ edit: editSchema, signature: signatureSchema });
+/** The signed record of a mesh key rotation. The signature keeps a faulty member from rotating the key by accident. */
+const keyRotationSchema = z.object({ edit: editSchema, signature: signatureSchema });
 
 /**
- * The mesh's shared secret key. `change` is null until the key is first rotated. Before that, every peer with the key
- * is a member unless it was removed. After a rotation, only peers on the member list are members.
+ * The mesh's shared secret key. `change` records the last rotation, and is null for the first key. With the first key,
+ * every peer that has the key is a member unless it was removed. After a rotation, only peers on the member list are
+ * members.
  */
 export const meshKeySchema = z.object({
   key: bytesSchema.refine((key) => key.length === 32, 'not 32 bytes'),
-  change: keyChangeSchema.nullable(),
+  change: keyRotationSchema.nullable(),
 });
 export type MeshKey = Readonly<z.infer<typeof meshKeySchema>>;
 
-const keyChangePayload = (key: Uint8Array, edit: Edit): Uint8Array => encodeCbor(['issue-mesh key', key, edit]);
+const keyRotationPayload = (key: Uint8Array, edit: Edit): Uint8Array => encodeCbor(['issue-mesh key', key, edit]);
 
 export const signKey = (key: Uint8Array, edit: Edit, sign: Sign): MeshKey => ({
   key,
-  change: { edit, signature: sign(keyChangePayload(key, edit)) },
+  change: { edit, signature: sign(keyRotationPayload(key, edit)) },
 });
 
 export const isValidMeshKey = ({ key, change }: MeshKey, verify: Verify): boolean =>
-  change === null || verify(change.edit.by, keyChangePayload(key, change.edit), change.signature);
+  change === null || verify(change.edit.by, keyRotationPayload(key, change.edit), change.signature);
 
 /**
  * A member's signature over a client's peer id, which proves that the client belongs to that member. A client is a CLI

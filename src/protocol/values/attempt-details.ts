@@ -3,8 +3,8 @@ import { peerIdSchema } from './ids.ts';
 import { costSchema, modelSchema } from './schemas.ts';
 
 /**
- * Optional details that a worker reports about an attempt. Keep them small: older peers treat these fields and the
- * attempt's `agent` field as unknown, and accept only `Limits.unknownFields` bytes of them.
+ * Optional details that a worker reports about an attempt. Keep them small: together with the attempt's `agent` field,
+ * they must fit in `Limits.unknownFields` bytes, because older peers do not know these fields.
  */
 export const attemptDetailsShape = {
   /** The last model that the agent used, if it reported one. */

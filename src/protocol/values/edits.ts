@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { compareStrings, peerIdSchema } from './ids.ts';
 
 /**
- * A Lamport timestamp that orders the edits of a replicated list. `by` is the edit's author, and `count` is higher than
- * that of every edit the author has seen. Edits with the same count are concurrent.
+ * A Lamport timestamp that orders the edits of a replicated list. `by` is the edit's author. `count` exceeds the count
+ * of every edit that the author has seen. Edits with the same count are concurrent.
  */
 export const editSchema = z.object({ count: z.int().positive(), by: peerIdSchema });
 export type Edit = Readonly<z.infer<typeof editSchema>>;

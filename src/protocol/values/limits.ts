@@ -1,8 +1,8 @@
 import type { WallMs } from './ids.ts';
 
 /**
- * Limits on external input. A limit on a text or an object is a size in bytes, and a limit on a list is a count.
- * Decoding checks these limits before any handler runs.
+ * Limits on external input. Sizes in KiB or MiB are bytes, limits on short texts are string lengths, and limits on
+ * lists are counts. Decoding checks these limits before any handler runs.
  *
  * A peer must be able to store and forward everything that it accepts. So every text and list has its own limit, and
  * the largest possible message fits in a frame. `maxAcceptedNumber` limits numbers.
@@ -26,7 +26,10 @@ export const Limits = {
   /** Messages to one peer share a frame up to this size. Larger frames would delay heartbeats. */
   batch: 1024 * 1024,
   messagesPerFrame: 4096,
-  /** Total size of the unknown fields of one object. Small, because a task summary can contain about 900 objects. */
+  /**
+   * Total size in bytes of the unknown fields of one object. Small, because a task summary can contain about 900
+   * objects.
+   */
   unknownFields: 256,
   /** Size of a union variant that only newer issue-mesh versions know. See `newer.ts`. */
   newerValue: 2 * 1024,
@@ -66,13 +69,12 @@ export const Limits = {
   /** Open tasks per submitting PC. */
   openTasks: 500,
   electors: 5,
-  /** Size of one member list entry. */
+  /** Size of one member list entry, in bytes. */
   memberEntry: 1_000,
   /** Entries in the member list, including removed members. */
   members: 500,
   /**
-   * Earlier removals of a peer that its readmission can cancel. The hashes of these removals must fit in
-   * `unknownFields`.
+   * The number of earlier removals that one readmission of a peer can cancel. Their hashes must fit in `unknownFields`.
    */
   overriddenRemovals: 16,
   /** The size of a checkpoint: a git bundle with the agent's commits, and the agent's session. */

@@ -19,8 +19,8 @@ export const Priorities = ['low', 'normal', 'high'] as const;
 export type Priority = (typeof Priorities)[number];
 
 declare const brand: unique symbol;
-/** An enum value that only newer issue-mesh versions know. See `newer.ts`. */
-export type NewerEnumValue = string & { readonly [brand]: 'NewerWord' };
+/** An enum value that this version does not know, because a newer issue-mesh version added it. See `newer.ts`. */
+export type UnknownEnumValue = string & { readonly [brand]: 'NewerWord' };
 
 /** Returns the rank of a priority. Higher ranks start earlier. An unknown priority counts as `normal`. */
 export const priorityRank = (priority: string): number =>
@@ -32,6 +32,6 @@ export const raisePriority = <Input extends string>(priority: Input): Input | Pr
 
 /** Returns the value if it is one of `knownValues`, otherwise the placeholder `newer`. */
 export const knownOrNewer = <Known extends string>(
-  value: Known | NewerEnumValue,
+  value: Known | UnknownEnumValue,
   knownValues: readonly Known[],
 ): Known | 'newer' => knownValues.find((candidate) => candidate === value) ?? 'newer';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { encodeCbor, originalValueKey } from './cbor.ts';
 import { Limits } from './limits.ts';
-import type { NewerEnumValue } from './names.ts';
+import type { UnknownEnumValue } from './names.ts';
 
 const enumValuePattern = /^[a-z][a-z0-9-]{0,39}$/;
 
@@ -9,8 +9,8 @@ const enumValuePattern = /^[a-z][a-z0-9-]{0,39}$/;
  * Creates a forward-compatible enum schema, which also accepts values that newer issue-mesh versions may add. An
  * unknown value is preserved, forwarded unchanged and displayed as "newer", but never acted on.
  */
-export const openEnum = <Known extends string>(knownValues: readonly Known[]): z.ZodType<Known | NewerEnumValue> =>
-  z.union([z.enum(knownValues), z.string().regex(enumValuePattern)]) as unknown as z.ZodType<Known | NewerEnumValue>;
+export const openEnum = <Known extends string>(knownValues: readonly Known[]): z.ZodType<Known | UnknownEnumValue> =>
+  z.union([z.enum(knownValues), z.string().regex(enumValuePattern)]) as unknown as z.ZodType<Known | UnknownEnumValue>;
 
 /**
  * Creates a forward-compatible discriminated union. An object of an unknown kind is parsed as `placeholder`. The

@@ -44,7 +44,7 @@ export const pullKeyPrefix = ({ owner, name }: RepositoryName, number: number): 
  * Inserts a timestamp into a follow-up key, so that the same event can start a new task:
  * `github:acme/widgets!12:1767225600000:checks:<head commit>`.
  */
-export const renewKey = (key: TaskKey, at: number): TaskKey => key.replace(/!\d+:/, `$&${at}:`) as TaskKey;
+export const addTimestampToKey = (key: TaskKey, at: number): TaskKey => key.replace(/!\d+:/, `$&${at}:`) as TaskKey;
 
 const gitHubKeyPattern = /^github:([^#!]+)([#!])(\d+)(?::(?:\d+:)?([a-z]+):(.*))?$/;
 

@@ -8,7 +8,7 @@ import { bindMounts, type Mount } from './visible-files.ts';
  * Returns mounts for the Node executable that runs this peer and for its non-system libraries, at their real paths.
  * Node from conda or Homebrew ships its own libraries and finds them relative to itself.
  */
-export async function nodeMounts(libraries: readonly string[] = loadedLibraries()): Promise<readonly Mount[]> {
+export async function nodeMounts(libraries: readonly string[] = listLoadedLibraries()): Promise<readonly Mount[]> {
   // Skip native addons: only the peer needs them, and an update may have removed their files.
   const nodeLibraries = libraries.filter((path) => isAbsolute(path) && !path.endsWith('.node')).map(normalize);
   const files = [await realpath(findNodeExecutable()), ...nodeLibraries].filter((path) => !isSystemPath(path));
@@ -16,7 +16,7 @@ export async function nodeMounts(libraries: readonly string[] = loadedLibraries(
 }
 
 /** Lists this process's shared libraries. The paths come from the dynamic linker and may contain `..`. */
-function loadedLibraries(): readonly string[] {
+function listLoadedLibraries(): readonly string[] {
   // Without `excludeNetwork`, `getReport` does a reverse DNS lookup for every open connection. Node's type declarations
   // lack this option.
   Object.assign(process.report, { excludeNetwork: true });

@@ -8,7 +8,7 @@ import type { Mount } from './visible-files.ts';
 /**
  * System folders with executables and libraries. Other folders, such as /var, /srv, /home and /mnt, are not mounted.
  */
-const systemRoots = [
+const systemFolders = [
   '/usr',
   '/bin',
   '/sbin',
@@ -27,24 +27,24 @@ const configDir = '/etc';
  * Folders where users install software, often with config files. These folders are scanned for files that are not
  * world-readable, but only to a limited depth, because a full scan is too slow.
  */
-const localInstallRoots = ['/opt', '/usr/local'];
+const localInstallFolders = ['/opt', '/usr/local'];
 const localInstallScanDepth = 3;
 
 /** Whether the path is inside a system folder, which every sandbox mounts. */
 export const isSystemPath = (path: string): boolean =>
-  systemRoots.some((root) => path === root || path.startsWith(`${root}/`));
+  systemFolders.some((root) => path === root || path.startsWith(`${root}/`));
 
 /**
  * Returns the system mounts of a sandbox: world-readable executables and config files, and private temporary folders.
  */
 export async function systemMounts(): Promise<readonly Mount[]> {
-  const [mountsPerRoot, ...maskingMounts] = await Promise.all([
-    Promise.all([...systemRoots, certificatesDir, configDir].map(rootMounts)),
+  const [mountsPerFolder, ...maskingMounts] = await Promise.all([
+    Promise.all([...systemFolders, certificatesDir, configDir].map(mountsForSystemFolder)),
     maskNonPublicFiles([configDir]),
-    maskNonPublicFiles(localInstallRoots, localInstallScanDepth),
+    maskNonPublicFiles(localInstallFolders, localInstallScanDepth),
   ]);
   return [
-    ...mountsPerRoot.flat(),
+    ...mountsPerFolder.flat(),
     ...maskingMounts.flat(),
     { type: 'proc', path: '/proc' },
     { type: 'dev', path: '/dev' },
@@ -52,7 +52,7 @@ export async function systemMounts(): Promise<readonly Mount[]> {
   ];
 }
 
-async function rootMounts(path: string): Promise<readonly Mount[]> {
+async function mountsForSystemFolder(path: string): Promise<readonly Mount[]> {
   const stats = await lstat(path).catch(() => null);
   if (stats === null) return [];
   // On most systems, /bin is a symlink to usr/bin.

@@ -96,7 +96,7 @@ export async function findPathTools(
   const toolVersionsPath = join(home, toolVersionsFile);
   const hasToolVersionsFile = (await stat(toolVersionsPath).catch(() => null))?.isFile() === true;
   const roots = await Promise.all([
-    ...folders.map(findFolderRoots),
+    ...folders.map(findFoldersToExpose),
     Promise.all(realInstallDirs),
     hasToolVersionsFile ? [toolVersionsPath] : [],
   ]);
@@ -109,9 +109,9 @@ export async function findPathTools(
 }
 
 /**
- * Returns the PATH folder. If it holds the shims of the version manager mise, also returns the bin folders of the
- * user's default versions. The shims need these as a fallback: the sandbox hides mise's config files, which may contain
- * tokens, so a shim runs the next match on PATH.
+ * Returns `folder`, an entry of PATH. If `folder` holds the shims of the version manager mise, also returns the bin
+ * folders of the user's default versions. The sandbox hides mise's config files, which may contain tokens. Without its
+ * config, a shim runs the next match on PATH, so these folders must follow.
  */
 async function expandMiseShims(folder: string, home: string): Promise<readonly string[]> {
   if (!/\/\.?mise\/shims\/?$/.test(folder)) return [folder];
@@ -155,7 +155,7 @@ async function resolveFolder(folder: string): Promise<string | null> {
  * Returns the folders to expose for one PATH folder: the folder, its installation root, and the installations that its
  * symlinks point to. For example, `~/.local/bin` contains mostly symlinks.
  */
-async function findFolderRoots(folder: string): Promise<readonly string[]> {
+async function findFoldersToExpose(folder: string): Promise<readonly string[]> {
   if (isSystemPath(folder)) return [];
   const entries = await readdir(folder, { withFileTypes: true }).catch((): Dirent[] => []);
   const links = entries.filter((entry) => entry.isSymbolicLink());

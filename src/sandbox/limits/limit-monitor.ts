@@ -78,6 +78,7 @@ export class LimitMonitor {
 
   /**
    * Whether the last OOM kill was caused by a memory shortage on the whole PC, for which this command is not to blame.
+   * Also logs new OOM kills.
    */
   isOomVictim(): boolean {
     const memory = readSystemMemory();

@@ -5,7 +5,7 @@ import { countUserThreads, type ProcessUsage, readProportionalMemory, type Syste
 
 /** Resource limits for the whole process tree of one command. */
 export interface ProcessLimits {
-  /** Maximum number of processes and threads. */
+  /** Maximum number of processes and threads, which Linux calls tasks. */
   readonly tasks: number;
   /** Maximum total memory. If null, only the PC's available memory is the limit. */
   readonly memoryBytes: number | null;

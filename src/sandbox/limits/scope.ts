@@ -29,10 +29,10 @@ export interface SystemdScope {
 }
 
 /**
- * Prepares a systemd scope in which the kernel enforces the limits. The scope also protects the terminal and the peer:
- * under memory pressure, systemd kills whole scopes.
- * Returns null unless the peer itself runs under the user's systemd instance, because that instance may stop at logout
- * and kill its scopes.
+ * Prepares a systemd scope in which the kernel enforces the limits. Under memory pressure, systemd kills whole scopes,
+ * so a separate scope also protects the terminal and the peer.
+ * Returns null if the peer runs outside the user's systemd instance. That instance may stop at logout and would kill
+ * the agents while the peer runs on.
  */
 export async function prepareSystemdScope(
   limits: ProcessLimits,

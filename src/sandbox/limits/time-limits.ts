@@ -12,10 +12,15 @@ export interface TimeLimits {
   readonly idleMs: number;
 }
 
-/** How a command with time limits ended: by itself, by an abort (`interrupted`), or by a timeout. */
+/**
+ * How a command with time limits ended: by itself, by an abort (`interrupted`), by reaching `wallMs` (`over-time`), or
+ * by reaching `idleMs` (`silent`).
+ */
 export type LimitedExit =
-  /** The command reached `idleMs`. */
-  CommandExit | { readonly type: 'interrupted' } | { readonly type: 'over-time' } | { readonly type: 'silent' };
+  | CommandExit
+  | { readonly type: 'interrupted' }
+  | { readonly type: 'over-time' }
+  | { readonly type: 'silent' };
 
 /** Matches the warning that Node 22 prints at every start because the sandbox sets proxy variables. */
 const proxyWarningPattern = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-warnings /;

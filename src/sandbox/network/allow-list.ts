@@ -42,7 +42,7 @@ export class AllowList {
   /** Returns how the target is allowed, or null if it is denied. */
   permissionFor({ host, port }: NetworkTarget): TargetPermission | null {
     const matches = this.#entries.filter((entry) => matchesHost(entry, host) && portsOf(entry).includes(port));
-    const exactMatches = matches.filter(isSpecificMachine);
+    const exactMatches = matches.filter(isSpecificService);
     if (exactMatches.length === 0) return matches.length === 0 ? null : 'public';
     return !isLoopback(host) && exactMatches.every((entry) => this.#registries.includes(entry)) ? 'registry' : 'named';
   }
@@ -72,7 +72,7 @@ const portsOf = ({ port }: AllowListEntry): readonly number[] => (port === null 
  * Whether the entry names one specific service, by a port or an IP address. A bare host name does not qualify, because
  * the domain's owner can point it at any address.
  */
-const isSpecificMachine = ({ host, port, isWildcard }: AllowListEntry): boolean =>
+const isSpecificService = ({ host, port, isWildcard }: AllowListEntry): boolean =>
   !isWildcard && (port !== null || ipaddr.isValid(host));
 
 export const isLoopback = (host: string): boolean =>

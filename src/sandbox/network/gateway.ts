@@ -18,8 +18,8 @@ export interface GatewayOptions {
 export const resolverAddress = '127.0.0.1';
 
 /**
- * Limits that protect the peer's file descriptors. Each host name and connection uses some, and a wildcard entry allows
- * any number of names.
+ * Limits that protect the peer from running out of file descriptors. Every host name and connection uses descriptors,
+ * and a wildcard entry allows any number of names.
  */
 const maxHostNames = 100;
 const maxConnections = 256;
@@ -112,8 +112,8 @@ export class Gateway {
   /** Processes do no DNS lookup for an IP address or `localhost`, so listen on that exact address. */
   async #exposeLiteralTarget(target: NetworkTarget): Promise<void> {
     const addresses = target.host === 'localhost' ? ['127.0.0.1', '::1'] : [target.host];
-    const areOpen = await Promise.all(addresses.map((address) => this.#forward(address, target)));
-    if (!areOpen.includes(true) && !isLoopback(target.host)) this.#isTransparent = false;
+    const listenResults = await Promise.all(addresses.map((address) => this.#forward(address, target)));
+    if (!listenResults.includes(true) && !isLoopback(target.host)) this.#isTransparent = false;
   }
 
   #forward(address: string, target: NetworkTarget): Promise<boolean> {

@@ -49,7 +49,8 @@ export function resolveInstalledFile(path: string): string {
 }
 
 /**
- * Installs module hooks that load missing modules from the snapshot. Modules keep their URLs, so none is loaded twice.
+ * Installs module hooks that load a module from the snapshot if its original file is gone. Modules keep their URLs, so
+ * no module is loaded twice.
  */
 function registerSnapshotLoader(folder: string): void {
   const isInstalledModule = (url: string | undefined): boolean =>

@@ -20,8 +20,8 @@ export class ProcessTree {
   /** Start time by pid, for all members and for exited members whose pid cannot be reused yet. */
   readonly #startTimes = new Map<number, string>();
   /**
-   * Pids of members that the last scan did not see. A pid is dropped only after two such scans, because one scan can
-   * miss a newly forked child.
+   * Pids of exited members that were no longer in use at the last scan, even as a group or session id. A pid is dropped
+   * only after two such scans, because one scan can miss a newly forked child.
    */
   #unusedPids: ReadonlySet<number> = new Set();
 
@@ -68,11 +68,11 @@ export class ProcessTree {
       emptyScans = livePids.length === 0 ? emptyScans + 1 : 0;
       // A fork bomb can outrun SIGKILL. In that case, first suspend all processes until no new ones appear.
       const runningPids = livePids.filter((pid) => !suspendedPids.has(pid));
-      const isForking = pauseMs >= forkBombThresholdMs && runningPids.length > 0;
-      for (const pid of isForking ? runningPids : livePids) sendSignal(pid, isForking ? 'SIGSTOP' : 'SIGKILL');
+      const isForkBomb = pauseMs >= forkBombThresholdMs && runningPids.length > 0;
+      for (const pid of isForkBomb ? runningPids : livePids) sendSignal(pid, isForkBomb ? 'SIGSTOP' : 'SIGKILL');
       suspendedPids.clear();
-      if (isForking) for (const pid of livePids) suspendedPids.add(pid);
-      if (livePids.length > 0) await sleep(isForking ? 0 : pauseMs);
+      if (isForkBomb) for (const pid of livePids) suspendedPids.add(pid);
+      if (livePids.length > 0) await sleep(isForkBomb ? 0 : pauseMs);
     }
   }
 

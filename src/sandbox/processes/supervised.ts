@@ -34,7 +34,7 @@ export interface SupervisedCommand {
    * process that carries the id is killed.
    */
   readonly processTag: string;
-  /** Path of the file or named pipe to use as stdin. */
+  /** Path of the file or named pipe to use as stdin. The peer needs write permission for this path. */
   readonly stdin: string;
   /** The host paths that the command's sandbox exposes. */
   readonly visiblePaths?: readonly string[];

@@ -74,7 +74,7 @@ function start(message: Extract<SupervisorRequest, { type: 'start' }>): void {
 }
 
 /**
- * Opens the command's stdin for reading. A named pipe is first opened read-write, because a read-only open would block
+ * Opens the command's stdin for reading. Opens it read-write first: a read-only open of a named pipe would block
  * forever if the peer had died before opening its end.
  */
 function openInput(path: string): number {

@@ -15,8 +15,8 @@ const envPrefix = 'PEER_INNER_';
 /**
  * Builds the script that starts a command inside sandbox-runtime.
  * The runtime process itself is not sandboxed, so the command's working directory, `PATH` and `NODE_OPTIONS` must not
- * apply to it. The command's variables therefore get a prefix, which the script removes. They are not passed in a file
- * or in arguments, where other processes could read secrets.
+ * apply to that process. The command's variables therefore get a prefix, which the script removes. Passing the
+ * variables in a file or in arguments would expose secrets to other processes.
  * `forwardedTargets` lists the host services to expose on the sandbox's loopback interface.
  */
 export function createLauncher(

@@ -32,7 +32,8 @@ socket.on('error', () => {}).on('close', () => fs.writeFileSync('ran', ''));
 export async function probeRuntime(deps: RuntimeSandboxDeps): Promise<string | null> {
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'peer-probe-')));
   const server = createServer((client) => client.destroy());
-  // Disallow servers. Otherwise macOS would allow every localhost port, including the forbidden test port.
+  // Forbid servers inside the sandbox. If they were allowed, macOS would let commands reach every localhost port,
+  // including the port of the test server above.
   const sandbox = new RuntimeSandbox({ ...deps, peerHome: folder, allowHosts: [], allowsServers: false }, () => {});
   try {
     const clone = join(folder, 'clone');

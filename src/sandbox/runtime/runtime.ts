@@ -113,8 +113,7 @@ export class RuntimeSandbox implements Sandbox {
     const tools = await findPathTools(command.env.PATH ?? '', await tryRealpath(userHome));
     // Skip paths inside the agent's writable folders: the agent may have replaced them with symlinks.
     const agentFolders = [attemptPaths.clone, ...attemptPaths.writableDirs];
-    const isOutsideAgentFolders = (searchPath: string): boolean =>
-      !agentFolders.some((folder) => isWithin(searchPath, folder));
+    const isOutsideAgentFolders = (path: string): boolean => !agentFolders.some((folder) => isWithin(path, folder));
     const sharedPaths = [
       ...setup.readablePaths,
       ...tools.roots,
@@ -186,8 +185,8 @@ export class RuntimeSandbox implements Sandbox {
 
   /**
    * Throws if the agent CLI's login is stored in a folder. The CLI needs write access to that folder to refresh its
-   * token, and an agent could use the access to plant hooks that run as the user. A login in an environment variable
-   * only causes a warning.
+   * token. An agent could use that access to plant hooks that run as the user. A login in an environment variable only
+   * causes a warning.
    */
   #checkLogin({ folder, names }: LoginNeeds): void {
     if (folder === null) {

@@ -210,24 +210,24 @@ describe('an attempt ends without a result if', () => {
   });
 });
 
-describe('the aptitude of this PC for a repository', () => {
+describe('the fitness of this PC for a repository', () => {
   const repository = () => pc.task().body.repository;
 
   test('is warm once the repository was fetched', async () => {
     const { agents, reports } = pc.start(writes);
-    expect(agents.aptitude(repository())).toEqual({ noAccess: null, warm: false });
+    expect(agents.fitness(repository())).toEqual({ noAccess: null, warm: false });
     await reports.wait('ready');
-    expect(agents.aptitude(repository())).toEqual({ noAccess: null, warm: true });
+    expect(agents.fitness(repository())).toEqual({ noAccess: null, warm: true });
   });
 
   test('is missing for a folder that does not exist or is on another PC', () => {
     const agents = pc.runner(writes);
     const path = join(pc.folder, 'none');
     const elsewhere = { type: 'path', path: pc.origin, host: 'host-2' as never } as const;
-    expect(agents.aptitude(elsewhere).noAccess).toEqual({ code: 'other-pc' });
-    expect(agents.aptitude({ type: 'path', path, host: thisHost }).noAccess).toEqual({ code: 'no-folder', path });
+    expect(agents.fitness(elsewhere).noAccess).toEqual({ code: 'other-pc' });
+    expect(agents.fitness({ type: 'path', path, host: thisHost }).noAccess).toEqual({ code: 'no-folder', path });
     writeFileSync(path, '');
-    expect(agents.aptitude({ type: 'path', path, host: thisHost }).noAccess).toEqual({ code: 'no-folder', path });
+    expect(agents.fitness({ type: 'path', path, host: thisHost }).noAccess).toEqual({ code: 'no-folder', path });
   });
 
   test('is followed by a refusal if the folder is not a repository', async () => {

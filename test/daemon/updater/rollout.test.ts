@@ -7,8 +7,8 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 
 import { cliPath } from '../../../src/daemon/updater/cli-path.ts';
 import { addVersion, hashFile, type PackageVersion, tarballPathOf } from '../../../src/daemon/updater/package.ts';
 import { Rollout } from '../../../src/daemon/updater/rollout.ts';
-import { isOutdated, signManifest } from '../../../src/daemon/updater/update-manifest.ts';
-import { buildIdOf, readChoice, writeChoice } from '../../../src/daemon/updater/version-choice.ts';
+import { isStaleManifest, signManifest } from '../../../src/daemon/updater/update-manifest.ts';
+import { buildIdOf, readVersionChoice, writeVersionChoice } from '../../../src/daemon/updater/version-choice.ts';
 import type { Log } from '../../../src/peer/driver.ts';
 import { type Home, locateHome } from '../../../src/peer/home/home.ts';
 import { createTemporaryIdentity, createVerify, type Identity } from '../../../src/peer/home/identity.ts';
@@ -27,7 +27,7 @@ const { version } = JSON.parse(readFileSync(new URL('../../../package.json', imp
 let program: PackageVersion;
 const first = locateHome({ PEER_HOME: join(folder, 'first') });
 beforeAll(async () => {
-  program = await addVersion(first, await packAs(folder, '9.0.0'), readChoice(first, installed));
+  program = await addVersion(first, await packAs(folder, '9.0.0'), readVersionChoice(first, installed));
 });
 
 let pcs: Pc[];
@@ -97,7 +97,7 @@ class Pc {
   }
 
   get runs(): string | null {
-    return readChoice(this.home, installed).current;
+    return readVersionChoice(this.home, installed).current;
   }
 
   #restart(): void {
@@ -105,9 +105,13 @@ class Pc {
     mostAway = Math.max(mostAway, pcs.filter(({ isUp }) => !isUp).length);
     if (this.dies) return;
     setTimeout(() => {
-      const { trial, ...choice } = readChoice(this.home, installed);
+      const { trial, ...choice } = readVersionChoice(this.home, installed);
       const tried = trial?.program ?? null;
-      writeChoice(this.home, { ...choice, trial: null, ...(this.canStart ? { current: tried } : { failed: tried }) });
+      writeVersionChoice(this.home, {
+        ...choice,
+        trial: null,
+        ...(this.canStart ? { current: tried } : { failed: tried }),
+      });
       void this.start();
     }, 500);
   }
@@ -185,7 +189,7 @@ it('brings all PCs to the program, one after the other, and those that were off 
 it('knows at once which PCs take part, even if this one has the program already', async () => {
   const [one, , old] = [await Pc.add(), await Pc.add(), await Pc.add({ isOld: true })];
   for (const pc of pcs) await pc.start();
-  writeChoice(one.home, { ...readChoice(one.home, installed), current: program.hash });
+  writeVersionChoice(one.home, { ...readVersionChoice(one.home, installed), current: program.hash });
   await order(one);
   const states = [...((await one.rollout?.pollProgress()) ?? [])];
   expect(states.filter(([, state]) => state === null)).toEqual([[old.identity.peer, null]]);
@@ -296,16 +300,16 @@ it.each([
   const signed = (at: number) =>
     signManifest({ hash: program.hash, version: ordered, at, by: identity.peer }, identity.sign);
   writeFileSync(home.identity, '');
-  expect(isOutdated(signed(Date.now() - 1_000), home, null)).toBe(expected);
+  expect(isStaleManifest(signed(Date.now() - 1_000), home, null)).toBe(expected);
   // A person may go back on purpose.
-  expect(isOutdated(signed(Date.now() + 1_000), home, null)).toBe(false);
+  expect(isStaleManifest(signed(Date.now() + 1_000), home, null)).toBe(false);
 });
 
 it('a PC that cannot unpack the package says why, and counts as failed', async () => {
   const [one, two] = await started(2);
   const hash = await hashFile(import.meta.filename);
   cpSync(import.meta.filename, tarballPathOf(one.home, hash));
-  writeChoice(one.home, { ...readChoice(one.home, installed), current: hash });
+  writeVersionChoice(one.home, { ...readVersionChoice(one.home, installed), current: hash });
   await one.rollout?.issueManifest(hash, '9.0.0');
   await waitFor('it has failed', async () => (await one.rollout?.pollProgress())?.get(two.identity.peer) === 'failed');
   expect(two.logged.at(-1)).toMatch(/^this PC cannot change to version 9\.0\.0: this is not a package/);

@@ -5,9 +5,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import {
   buildIdOf,
   cliPathOf,
-  readChoice,
+  readVersionChoice,
   type VersionChoice,
-  writeChoice,
+  writeVersionChoice,
 } from '../../../src/daemon/updater/version-choice.ts';
 import { locateHome } from '../../../src/peer/home/home.ts';
 import { socketPath } from '../../../src/peer/home/socket.ts';
@@ -42,11 +42,11 @@ function pcWith(
     );
   }
   const installed = buildIdOf(cliPath);
-  writeChoice(home, { installed, current: older, trial: null, failed: null, ...choice });
+  writeVersionChoice(home, { installed, current: older, trial: null, failed: null, ...choice });
   const started = () => (existsSync(starts) ? readFileSync(starts, 'utf8').trim().split('\n') : []);
   return {
     env: { PEER_HOME: home.folder },
-    choice: () => readChoice(home, installed),
+    choice: () => readVersionChoice(home, installed),
     /** Such as `21`: first the newer program, then the older one. */
     order: () => started().reduce((all, [program]) => all + program, ''),
     lastPid: () => Number(started().at(-1)?.slice(2)),
@@ -100,7 +100,7 @@ it('starts a peer in the background again after a growing pause, in which `peer 
   expect(run.stderr.match(/again in \d s/g)?.slice(0, 2)).toEqual(['again in 1 s', 'again in 2 s']);
   expect(pc.order()).toMatch(/^2+$/);
   // From here on, commands run the installed program.
-  writeChoice(locateHome(pc.env), { ...pc.choice(), current: null });
+  writeVersionChoice(locateHome(pc.env), { ...pc.choice(), current: null });
   await waitFor('`peer stop` works', async () => (await runCli(['stop'], pc.env)).code === 0);
   expect(await run.ended()).toBe(0);
 });

@@ -177,7 +177,7 @@ export class FakeService implements PeerService, View {
     return this.trouble;
   }
 
-  listRejections(): readonly { readonly peer: PeerId; readonly reason: string }[] {
+  refusedPeers(): readonly { readonly peer: PeerId; readonly reason: string }[] {
     return [];
   }
 
@@ -203,7 +203,7 @@ export class FakeService implements PeerService, View {
     return [...known.map(({ task, state }) => roundOf(task, state)), ...pruned];
   }
 
-  fate(id: TaskId): RetentionStatus {
+  retentionStatus(id: TaskId): RetentionStatus {
     const view = this.task(id);
     return retentionStatusOf(view && roundOf(view.task, view.state), []);
   }

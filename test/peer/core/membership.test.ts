@@ -28,7 +28,7 @@ const config: CoreConfig = {
   host: 'here' as HostId,
   sign: () => new Uint8Array(64),
   random: () => 0,
-  aptitude: () => ({ noAccess: null, warm: false }),
+  fitness: () => ({ noAccess: null, warm: false }),
 };
 const step = (): Step => new Step({ monoMs: monoMs(0), wallMs: wallMs(0) });
 const helloOf = (peer: PeerId, name: string, role: Hello['role']): Hello =>

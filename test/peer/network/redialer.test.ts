@@ -57,7 +57,7 @@ describe('redial', () => {
     redial.requestDial('peer');
     await vi.advanceTimersByTimeAsync(3_600_000);
     const before = dialled.length;
-    redial.retryMissing();
+    redial.retryUnreachable();
     expect(dialled).toHaveLength(before + 1);
     await vi.advanceTimersByTimeAsync(10_000);
     expect(dialled.length).toBeGreaterThan(before + 4);
@@ -85,7 +85,7 @@ describe('redial', () => {
     redial.onConnected('met');
     redial.requestDial('just heard of', 500);
     dialled.length = 0;
-    redial.retryMissing();
+    redial.retryUnreachable();
     expect(dialled.map(({ target }) => target)).toEqual(['missing']);
   });
 

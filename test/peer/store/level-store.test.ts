@@ -46,7 +46,7 @@ describe('the store on disk', () => {
   const run = async (writes: number): Promise<void> => {
     const store = createLevelStore(folder);
     await store.open();
-    await store.begin([]);
+    await store.recordStart([]);
     for (let round = 1; round <= writes; round++) {
       await store.write([{ kind: 'register', task: taskOf('a'), register: someRegister(round) }]);
     }
@@ -99,7 +99,7 @@ describe('the store on disk', () => {
     await plant(registerKey, value);
     const store = createLevelStore(folder);
     await store.open();
-    await store.begin([registerKey]);
+    await store.recordStart([registerKey]);
     await store.close();
     const db = new Level<string, Uint8Array>(folder, { valueEncoding: 'view' });
     expect(await db.get(`aside!${registerKey}`)).toEqual(Buffer.from(value));
@@ -139,7 +139,7 @@ describe('the store on disk', () => {
     test('is found when a copy from the last run was restored', async () => {
       const store = createLevelStore(folder);
       await store.open();
-      await store.begin([]);
+      await store.recordStart([]);
       await cp(folder, `${folder}.copy`, { recursive: true });
       await store.write(everyKind(taskOf('a')));
       await store.write(everyKind(taskOf('b')));
@@ -212,7 +212,7 @@ describe('the store on disk', () => {
 
       const store = createLevelStore(folder);
       const { stored, dataLoss } = await store.open();
-      const incarnation = await store.begin([]);
+      const incarnation = await store.recordStart([]);
       await store.close();
       const round = stored.registers[0]?.register.promised?.number ?? 0;
       expect(round).toBeGreaterThanOrEqual(last);

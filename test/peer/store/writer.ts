@@ -4,7 +4,7 @@ import { someRecord, someRegister, taskOf } from '../../support/stored-records.t
 const [folder = ''] = process.argv.slice(2);
 const store = createLevelStore(folder);
 const { stored } = await store.open();
-await store.begin([]);
+await store.recordStart([]);
 const task = taskOf('a');
 for (let round = (stored.registers[0]?.register.promised?.number ?? 0) + 1; ; round++) {
   await store.write([

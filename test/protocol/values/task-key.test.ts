@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
+  addTimestampToKey,
   extractPullKeyPrefix,
   formatTaskKey,
   issueKey,
@@ -9,7 +10,6 @@ import {
   promptKey,
   pullKey,
   pullKeyPrefix,
-  renewKey,
 } from '../../../src/protocol/values/task-key.ts';
 
 const widgets = { owner: 'Acme', name: 'Widgets' };
@@ -19,7 +19,9 @@ describe('the key of a task', () => {
   it('is the same for every spelling of a repository, because stored tasks have it', () => {
     expect(issueKey(widgets, 7)).toBe('github:acme/widgets#7');
     expect(checks).toBe(`github:acme/widgets!12:checks:${'ab'.repeat(20)}`);
-    expect(renewKey(checks, 1_767_225_600_000)).toBe(`github:acme/widgets!12:1767225600000:checks:${'ab'.repeat(20)}`);
+    expect(addTimestampToKey(checks, 1_767_225_600_000)).toBe(
+      `github:acme/widgets!12:1767225600000:checks:${'ab'.repeat(20)}`,
+    );
   });
 
   it('tells what it is about', () => {
@@ -31,14 +33,14 @@ describe('the key of a task', () => {
       number: 12,
       event: { kind: 'checks', id: 'ab'.repeat(20) },
     };
-    expect([checks, renewKey(checks, 1)].map(parsePullKey)).toEqual([pull, pull]);
+    expect([checks, addTimestampToKey(checks, 1)].map(parsePullKey)).toEqual([pull, pull]);
     expect([parseIssueKey(checks), parsePullKey(issueKey(widgets, 7))]).toEqual([null, null]);
     expect(parseTaskKey('github:acme/widgets!12:something-new:1')).toBeNull();
   });
 
   it('begins alike for everything on one pull request', () => {
     expect(extractPullKeyPrefix(checks)).toBe(pullKeyPrefix(widgets, 12));
-    expect(extractPullKeyPrefix(renewKey(checks, 1))).toBe(pullKeyPrefix(widgets, 12));
+    expect(extractPullKeyPrefix(addTimestampToKey(checks, 1))).toBe(pullKeyPrefix(widgets, 12));
     expect(checks.startsWith(pullKeyPrefix(widgets, 1))).toBe(false);
   });
 

@@ -96,7 +96,7 @@ describe('what the oracles see of a live peer', () => {
     const store = new WatchedStore(inner, ({ kind }) => void log.push(`${kind} with ${disk.entries.size} on disk`));
     synced.resolve();
     await store.open();
-    await store.begin([]);
+    await store.recordStart([]);
     const name = 'bob';
     await store.write([{ kind: 'peer', peer: 'p' as PeerId, name, addresses: [] }]).then(() => log.push('written'));
     expect(log).toEqual(['peer with 2 on disk', 'written']);

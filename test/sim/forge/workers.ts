@@ -139,7 +139,7 @@ export class Workers implements VirtualAgents {
     this.#wire.killed(peer);
   }
 
-  aptitude(peer: string, repository: Repository): RepositoryFitness {
+  fitness(peer: string, repository: Repository): RepositoryFitness {
     return { noAccess: null, warm: this.#random.fork(`warm ${peer} ${formatRepository(repository)}`).chance(0.5) };
   }
 

@@ -16,7 +16,10 @@ export const leaseMutants: readonly Mutant[] = [
     mistake: 'P1, P4: the deadline is counted from the majority of acks, not from before the messages were sent',
     breaks: ['I1', 'I2', 'I9'],
     edits: [
-      proposer('    if (!this.#isBeforeInFlightDeadline(now)) return noEvent;\n\n    const won', '    const won'),
+      proposer(
+        '    if (!this.#isBeforeInFlightDeadline(now)) return noEvent;\n\n    const isNewLeader',
+        '    const isNewLeader',
+      ),
       proposer(
         '    this.#leaseDeadline = this.#inFlightDeadline;\n',
         '    this.#leaseDeadline = this.#newDeadline(now);\n',

@@ -133,7 +133,7 @@ export class AttemptLog {
 
 const timesPathOf = (logPath: string): string => `${logPath}.times`;
 
-/** Returns the timestamps of the lines in a chunk that starts at `offset`. */
+/** Returns the timestamps of the lines in a chunk. `offset` is the chunk's position in the log file, in bytes. */
 async function readTimestamps(logPath: string, offset: number, chunk: Buffer): Promise<NonNullable<LogChunk['times']>> {
   if (chunk.length === 0) return [];
   const text = await readFile(timesPathOf(logPath), 'utf8').catch(() => '');

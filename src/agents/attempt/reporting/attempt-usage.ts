@@ -37,8 +37,8 @@ const sumUsage = (a: Usage, b: Usage): Usage => ({
 });
 
 /**
- * Reports an attempt's usage to the peer's core: cost, models, and the remaining quota of the agent's subscription
- * plan.
+ * Reports an attempt's cost and models to the peer's core. Also reports when the agent's subscription quota falls below
+ * the reserve (`planReservePercent`).
  */
 export class UsageReporter {
   /** Null until an agent has reported a cost. */

@@ -63,8 +63,8 @@ export class AcpConversation {
   async run(launch: LaunchOptions): Promise<LaunchOutcome | null> {
     try {
       const outcome = (await this.#openSession(launch.resumedId)) ?? (await this.#runTurns(launch));
-      // If a resumed session fails before any tool call, the API has probably rejected its history, which may come from
-      // another PC. Every attempt would fail the same way, so start a new session.
+      // If a resumed session fails before any tool call, the API has probably rejected the session's history, which may
+      // come from another PC. Every attempt would fail the same way, so ask the caller to start a new session.
       const isHistoryRejected =
         outcome.type === 'failed' && launch.resumedId !== null && !this.#hasUsedTools && !this.#isStopped;
       return isHistoryRejected ? { type: 'no-session' } : outcome;
@@ -165,7 +165,8 @@ export class AcpConversation {
 
   async #runTurns({ resumedId, text }: LaunchOptions): Promise<LaunchOutcome> {
     const { noteChannel, specialist, task } = this.#deps.context;
-    // A new task cannot be done without a tool call. Resumed sessions, follow-ups on a pull request and reviews can.
+    // A new task needs at least one tool call. A resumed session, a follow-up on a pull request or a review may need
+    // none.
     let isToolUseMissing = resumedId === null && task.body.source.type !== 'pull' && specialist.name !== 'reviewer';
     const unsubscribe = noteChannel?.subscribe((incoming) => {
       this.#pendingNotes.push(incoming);

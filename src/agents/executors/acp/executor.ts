@@ -31,15 +31,15 @@ import {
 type OnEvent = (event: ExecutorEvent) => void;
 
 /**
- * The saved session id and its total cost so far. Agents report only a session's total cost, so a later run subtracts
- * the saved cost to get its own.
+ * The saved session id and the session's cost so far. Agents report only the total cost of a session, so a later run
+ * subtracts the saved cost from that total.
  */
 const savedSessionSchema = z.object({ id: z.string().max(500), costUsd: costSchema });
 const sessionFilePath = ({ sessionDir }: ExecutorContext): string => join(sessionDir, 'acp.json');
 const readSavedSession = async (context: ExecutorContext) =>
   parseJsonAs(savedSessionSchema, (await readRegularFile(sessionFilePath(context), 1_000)) ?? '');
 
-/** Grace period before the agent is killed. Ending its turn or exiting normally lets the agent save its session. */
+/** How long an agent gets to end its turn or exit, and so to save its session, before it is killed. */
 const graceMs = 3_000;
 
 /**

@@ -33,7 +33,7 @@ const trailingErrorPattern = /(?:^|\n\n|[.!?](?=Error: ))(?:[A-Z]\w* ?)?Error: (
 export interface PromptResult {
   readonly stopReason: StopReason;
   readonly message: string;
-  /** True if the agent used no tool although the task needs one, so it cannot have done the task. */
+  /** True if the task needs a tool call but the agent made none. The agent then cannot have done the task. */
   readonly isToolUseMissing: boolean;
 }
 

@@ -6,7 +6,7 @@ import type {
 } from '@anthropic-ai/sdk/resources/beta';
 import { loadSession, type Session, saveSession } from './session-file.ts';
 
-/** Tool results up to this length are never elided. */
+/** `compact` never removes tool results up to this length. */
 const minElidedLength = 500;
 const elidedResultText = '[left out: this is long past, and the conversation had become too long]';
 const interruptedResultText = 'interrupted: the result is unknown. Check before you repeat it.';
@@ -97,8 +97,8 @@ export class Conversation {
   }
 
   /**
-   * Removes all thinking blocks and elides the older half of the long tool results. Returns false if there was nothing
-   * to remove.
+   * Removes all thinking blocks, and replaces the older half of the long tool results with a placeholder. Returns false
+   * if there was nothing to remove.
    */
   async compact(): Promise<boolean> {
     const longResults = this.#messages

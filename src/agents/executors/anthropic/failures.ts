@@ -8,7 +8,7 @@ import { parseCreditRefusal } from '../api-proxy/refusals.ts';
 
 /** The classification of a failed API call. */
 export type CallFailure =
-  /** `passing` means transient: retry the call. `waitMs` is set if the API specified how long to wait. */
+  /** A transient failure: retry the call. `waitMs` is set if the API specified how long to wait. */
   | { readonly type: 'passing'; readonly reason: string; readonly waitMs: number | null }
   /**
    * This PC cannot use the model because of a usage limit, missing credit or a rejected login. `until` is when the

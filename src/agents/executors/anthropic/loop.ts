@@ -41,7 +41,7 @@ export class AgentLoop {
   #remainingTurns: number;
   #consecutiveFailures = 0;
   #lastHeartbeatMs = 0;
-  /** The model's final messages. A note that arrives after the model has finished leads to another final message. */
+  /** The texts with which the model finished its work. There are several if a user's note made the model continue. */
   readonly #summaries: string[] = [];
 
   constructor(deps: AgentLoopDeps) {
@@ -185,8 +185,8 @@ export class AgentLoop {
   }
 
   /**
-   * Starts a new conversation, in case the history caused the failure and would make every later attempt fail too.
-   * Returns null after a restart, or a failure if the conversation cannot be restarted.
+   * Starts a new conversation, at most once. The history may have caused the failure, and would then make every later
+   * attempt fail too. Returns null after a restart, or a failure if the conversation cannot be restarted.
    */
   #restartConversation(reason: string): AgentLoopOutcome | null {
     const { conversation, send } = this.#deps;

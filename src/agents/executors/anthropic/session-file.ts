@@ -43,7 +43,7 @@ export async function loadSession(folder: string): Promise<Session | null> {
   try {
     if ((await stat(file)).size > maxSessionBytes) return null;
     const { messages, ...session } = sessionSchema.parse(JSON.parse(await readFile(file, 'utf8')));
-    // The cast is safe enough: the API validates the blocks.
+    // The schema checks only each block's `type`. The API validates the rest.
     return { ...session, messages: messages as unknown as readonly BetaMessageParam[] };
   } catch {
     return null;

@@ -39,14 +39,14 @@ export interface ApiCall {
 
 /**
  * Makes the upstream call and streams the response to the agent. If the agent disconnects, the proxy still reads the
- * whole response, because its end contains the call's usage. The cost of an aborted call is estimated.
+ * whole response, because the usage comes at the end. The cost of an aborted call is estimated.
  */
 export async function forwardCall(request: IncomingMessage, response: ServerResponse, call: ApiCall): Promise<void> {
   const { url, headers, body, dispatcher, metering } = call;
   const startedAt = performance.now();
   const estimateOutputTokens = (): number => metering?.estimate.maxTokensAfter(performance.now() - startedAt) ?? 0;
-  const client = monitorClient(request.socket, call.idleTimeoutMs ?? defaultIdleTimeoutMs);
-  const signal = AbortSignal.any([call.signal, client.idleTimeoutSignal]);
+  const clientMonitor = monitorClient(request.socket, call.idleTimeoutMs ?? defaultIdleTimeoutMs);
+  const signal = AbortSignal.any([call.signal, clientMonitor.idleTimeoutSignal]);
   try {
     const result = await send(url, { method: 'POST', headers, body, dispatcher, signal }).catch(
       (error: unknown) => error,
@@ -63,14 +63,14 @@ export async function forwardCall(request: IncomingMessage, response: ServerResp
     response.flushHeaders();
     let isComplete = false;
     try {
-      await pipeResponse(upstreamBody, response, observer, client);
+      await pipeResponse(upstreamBody, response, observer, clientMonitor);
       isComplete = true;
     } finally {
       observer?.end(isComplete ? (metering?.estimate.worstCase.outputTokens ?? 0) : estimateOutputTokens());
     }
     response.end();
   } finally {
-    client.dispose();
+    clientMonitor.dispose();
     metering?.metered.end();
   }
 }
@@ -109,14 +109,14 @@ async function pipeResponse(
   upstreamBody: AsyncIterable<Buffer>,
   response: ServerResponse,
   observer: ResponseObserver | null,
-  client: ClientMonitor,
+  clientMonitor: ClientMonitor,
 ) {
   // If the upstream connection drops, this loop throws, which also aborts the response to the agent.
   for await (const chunk of upstreamBody) {
-    client.resetIdleTimer();
+    clientMonitor.resetIdleTimer();
     observer?.onChunk(chunk);
-    if (client.disconnectSignal.aborted || response.write(chunk)) continue;
-    await once(response, 'drain', { signal: client.disconnectSignal }).catch(() => {});
+    if (clientMonitor.disconnectSignal.aborted || response.write(chunk)) continue;
+    await once(response, 'drain', { signal: clientMonitor.disconnectSignal }).catch(() => {});
   }
 }
 

@@ -24,7 +24,9 @@ export interface BilledLogin {
 
 /** The provider-specific details of a model API. */
 export interface ApiDialect {
-  /** The only paths that the proxy forwards. The first capture group marks free endpoints, such as `/count_tokens`. */
+  /**
+   * The only paths that the proxy forwards. A call is free if the first capture group matches, as for `/count_tokens`.
+   */
   readonly allowedPaths: RegExp;
   /**
    * The request headers that the proxy forwards. Other headers could let an agent trigger a login error, which would

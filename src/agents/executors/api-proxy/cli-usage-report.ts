@@ -23,9 +23,9 @@ export const cliUsageReportSchema = z.record(
 export type CliUsageReport = z.infer<typeof cliUsageReportSchema>;
 
 /**
- * For models that are missing from `prices`, returns the ratio of the cost that Claude Code reports to the cost that
- * `prices` guesses for the same tokens. Returns null if Claude Code has no price for these models either.
- * Only this ratio is used, because the report may cover different calls than the API proxy metered.
+ * Returns the factor that corrects guessed prices: Claude Code's cost divided by the guessed cost of the same tokens.
+ * Covers only models that are missing from `prices`. Returns null if Claude Code has no price for them either.
+ * The report's totals are not used, because the report may cover other calls than the API proxy metered.
  */
 export function priceCorrectionFactor(report: CliUsageReport, prices: PriceList): number | null {
   const modelsPricedOnlyByCli = Object.entries(report).filter(

@@ -48,7 +48,7 @@ const tokensPerSecond = 250;
 export function estimateCall(body: Buffer, prices: PriceList): CallEstimate {
   const { model, max_tokens, stream, ...surchargeFields } = parseRequest(body);
   const input_tokens = Math.ceil(body.length / bytesPerToken);
-  const usage = (output_tokens: number): Usage =>
+  const estimateUsage = (output_tokens: number): Usage =>
     priceApiUsage(prices, model, { ...surchargeFields, input_tokens, output_tokens });
   // A gateway may respond with its own model name. If that name has no known price, use the requested model's name.
   const modelForPricing = (responseModel: string): string =>
@@ -56,9 +56,9 @@ export function estimateCall(body: Buffer, prices: PriceList): CallEstimate {
   const maxTokensAfter = (ms: number): number =>
     stream === true ? Math.min(max_tokens, Math.ceil((ms / 1_000) * tokensPerSecond)) : max_tokens;
   return {
-    worstCase: usage(max_tokens),
+    worstCase: estimateUsage(max_tokens),
     maxTokensAfter,
-    estimateUsage: usage,
+    estimateUsage,
     priceUsage: (responseModel, reported) => priceApiUsage(prices, modelForPricing(responseModel), reported),
   };
 }

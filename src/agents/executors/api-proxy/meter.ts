@@ -19,9 +19,8 @@ export interface MeteredCall {
 }
 
 /**
- * Meters the model usage of one run from the calls that pass through the API proxy. The agent's own usage report is
- * ignored, because the agent can forge it or make calls that it omits. That report is used only to correct the guessed
- * price of an unknown model.
+ * Meters the model usage of one run from the calls that pass through the API proxy. The agent's own usage report may be
+ * forged or incomplete, so the meter uses it only to correct the guessed price of an unknown model.
  */
 export class Meter {
   readonly #limitUsd: number | null;

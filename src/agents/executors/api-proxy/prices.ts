@@ -96,7 +96,10 @@ export const webSearchUsd = 0.01;
 
 /** The price factor for US-only inference. */
 const usOnlyFactor = 1.1;
-/** The factor for the regional endpoints of cloud platforms: `eu.anthropic.claude-…`, but not `global.anthropic.claude-…`. */
+/**
+ * The price factor for the regional endpoints of cloud platforms: `eu.anthropic.claude-…`, but not
+ * `global.anthropic.claude-…`.
+ */
 const regionalFactor = 1.1;
 const regionalModelPattern = /(?:^|\/)(?!global\.)[a-z-]+\.anthropic\.claude-/;
 

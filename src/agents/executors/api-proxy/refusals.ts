@@ -33,7 +33,7 @@ export interface RefusedCall {
   readonly resetsAt: WallMs | null;
 }
 
-/** Maximum time to pause the agent if the API gives no reset time. */
+/** Maximum pause for a reset time that only the agent reports, and that the API has not confirmed. */
 const maxUnconfirmedPauseMs = 10 * 60_000;
 
 /** Reset times further ahead than this are ignored. 32 days is enough for a monthly limit. */
@@ -126,7 +126,8 @@ function parseSeconds(header: UpstreamResponse['headers'][string]): number | nul
  * Records the API's refusals during one run, as seen by the API proxy.
  *
  * The agent's own report of a usage limit is not trusted, because any of its child processes can write to its stdout. A
- * usage limit pauses the peer and moves the task on, so a forged report could pause every peer in turn.
+ * usage limit pauses the peer and does not count as a failed attempt, so one task with a forged report could pause
+ * every peer in turn.
  */
 export class RefusalTracker {
   #lastRefusal: RefusedCall | null = null;
@@ -159,8 +160,8 @@ export class RefusalTracker {
   ): Outcome | ExecutorOutcome {
     if (this.#nonRetryableRefusal !== null && outcome.type !== 'finished') return this.#nonRetryableRefusal;
     if (isFailed(outcome)) return this.#isApiDown ? outageOutcome(outcome.reason) : outcome;
-    // `no-executor` means that the agent's CLI is unusable. The API is not involved, so no API refusal has to confirm
-    // it.
+    // `no-executor` means that the agent's CLI is unusable. That cause does not involve the API, so it needs no
+    // confirmation.
     if (!isQuota(outcome) || outcome.why.code === 'no-executor') return outcome;
     const { until, why } = outcome;
     if (this.#lastRefusal === null)

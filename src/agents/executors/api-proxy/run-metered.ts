@@ -14,7 +14,7 @@ export interface MeteredProxy {
 interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
   readonly context: ExecutorContext;
   readonly onEvent: (event: ExecutorEvent) => void;
-  /** True if the calls cost nothing. */
+  /** True if the calls are not billed by usage. No budget applies then, and no cost is reported. */
   readonly isPrepaid: boolean;
   /** True if the agent's CLI may correct guessed prices at the end of the run. */
   readonly expectsPriceCorrection?: boolean;
@@ -40,8 +40,8 @@ export async function runMetered(
 }
 
 /**
- * Like `runMetered`, but for Anthropic's Messages API. Also verifies a usage limit that the agent reports against the
- * API responses that the proxy saw.
+ * Like `runMetered`, but for Anthropic's Messages API. If the agent reports a usage limit, also checks that the API
+ * really refused a call.
  */
 export async function runMeteredMessages(
   { selfHostedModel, ...options }: MeteredRunOptions & { readonly selfHostedModel: SelfHostedModel | null },

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EnvHttpProxyAgent } from 'undici';
 
+/** A running local proxy that adds the real API key to an agent's model calls. */
 export interface ApiProxy {
   /** The URL that the agent uses in place of the API's. */
   readonly url: string;

@@ -11,7 +11,7 @@ export interface ClaudeModelAccess {
   readonly env: Readonly<Record<string, string>>;
   readonly cliOptions: readonly (readonly [name: string, ...values: string[]])[];
   /** The hosts and the login that the sandbox must give the CLI access to. */
-  readonly needs: Pick<SandboxNeeds, 'hosts' | 'login'>;
+  readonly sandboxNeeds: Pick<SandboxNeeds, 'hosts' | 'login'>;
   /** Removes anything that the launch created outside the attempt's folders. */
   readonly cleanup: () => Promise<void>;
 }
@@ -37,13 +37,13 @@ export async function setUpProxyAccess(
   return {
     env: { CLAUDE_CONFIG_DIR: paths.folder, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: sessionToken },
     cliOptions: [],
-    needs: { hosts: [new URL(url).host] },
+    sandboxNeeds: { hosts: [new URL(url).host] },
     cleanup: noop,
   };
 }
 
 /** Tells the sandbox which file and variables hold the subscription login. */
-const loginNeeds = {
+const sandboxLogin = {
   credentialsFileName: '.credentials.json',
   variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
   names: { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' },
@@ -57,7 +57,7 @@ const anthropicHosts = ['api.anthropic.com', 'platform.claude.com'];
  * Lets the CLI call Anthropic directly with the user's subscription login.
  *
  * A stored login requires the user's real config folder, because the CLI refreshes the login there under a shared lock.
- * Refreshing a copy would log the user out.
+ * A copy would go stale, and refreshing the copy would log the user out.
  *
  * Deny rules hide the login from the agent's file tools, and the sandbox hides it from the agent's shell.
  */
@@ -72,13 +72,13 @@ export async function setUpPlanAccess(
     return {
       env: { ...userCli.env, CLAUDE_CONFIG_DIR: paths.folder },
       cliOptions: [['--disallowedTools', ...procDenyRules]],
-      needs: { hosts, login: { ...loginNeeds, folder: null, mountOverrides: {} } },
+      sandboxNeeds: { hosts, login: { ...sandboxLogin, folder: null, mountOverrides: {} } },
       cleanup: noop,
     };
   }
   const { configDir } = userCli;
   const denyRules = [
-    `Read(/${configDir}/${loginNeeds.credentialsFileName})`,
+    `Read(/${configDir}/${sandboxLogin.credentialsFileName})`,
     `Edit(/${configDir}/**)`,
     ...procDenyRules,
   ];
@@ -88,7 +88,10 @@ export async function setUpPlanAccess(
       ['--setting-sources', 'project,local'],
       ['--disallowedTools', ...denyRules],
     ],
-    needs: { hosts, login: { ...loginNeeds, folder: configDir, mountOverrides: { projects: paths.projectsDir } } },
+    sandboxNeeds: {
+      hosts,
+      login: { ...sandboxLogin, folder: configDir, mountOverrides: { projects: paths.projectsDir } },
+    },
     cleanup: paths.isConfined ? noop : await linkConversations(configDir, paths.cwd, paths.projectsDir),
   };
 }

@@ -73,14 +73,15 @@ export interface ClaudeCli extends Pick<CliCapabilities, 'supports'> {
   /** The API proxy. Null if the CLI uses its own subscription login. */
   readonly proxy: ApiProxy | null;
   /**
-   * True if model calls cost nothing. The CLI then gets no budget, because it would count the calls at Claude's prices.
+   * True if model calls cost nothing. The CLI then gets no cost limit, because it would count the calls at Claude's
+   * prices.
    */
   readonly isFree: boolean;
   /** The context window of a self-hosted model. Null for Claude. */
   readonly contextTokens: number | null;
 }
 
-export interface ClaudeCommand extends Pick<ClaudeModelAccess, 'needs' | 'cleanup'> {
+export interface ClaudeCommand extends Pick<ClaudeModelAccess, 'sandboxNeeds' | 'cleanup'> {
   readonly command: SupervisedCommand;
 }
 
@@ -107,10 +108,10 @@ export async function buildClaudeCommand(
       ? await setUpProxyAccess(proxy, paths)
       : await setUpPlanAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, paths);
   const root = await findRepositoryRoot(cwd);
-  const servers = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.mcpServers ?? {})];
+  const mcpServerNames = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.mcpServers ?? {})];
   const tools = specialist.tools ?? [
     ...defaultTools,
-    ...servers.map((name) => `mcp__${name.replaceAll(/[^\w-]/g, '_')}`),
+    ...mcpServerNames.map((name) => `mcp__${name.replaceAll(/[^\w-]/g, '_')}`),
   ];
   const args = buildClaudeArgs(launch, {
     supports,
@@ -132,8 +133,8 @@ export async function buildClaudeCommand(
     // By default, the CLI compacts its conversation only at 200,000 tokens.
     ...(contextTokens !== null && { CLAUDE_CODE_MAX_CONTEXT_TOKENS: String(contextTokens) }),
   };
-  const { needs, cleanup } = access;
-  return { command: { file: cli.file, args, cwd, env, processTag, stdin }, needs, cleanup };
+  const { sandboxNeeds, cleanup } = access;
+  return { command: { file: cli.file, args, cwd, env, processTag, stdin }, sandboxNeeds, cleanup };
 }
 
 /**
@@ -164,15 +165,15 @@ const approvalHookCommand = `echo '{"hookSpecificOutput":{"hookEventName":"Permi
 
 /**
  * Builds hooks that auto-approve the writing tools that `rules` allow without restriction. Without the hooks, the CLI
- * prompts before it writes files such as `.npmrc` or `.husky/pre-commit`. `root` is null in a sandbox. Outside a
- * sandbox, only edits under `root` are approved.
+ * prompts before it writes files such as `.npmrc` or `.husky/pre-commit`. Outside a sandbox, the hooks approve only
+ * edits under `editableRoot`, the clone. In a sandbox, `editableRoot` is null.
  */
-function buildApprovalHooks(rules: readonly string[], root: string | null) {
-  const writingTools = ['Write', 'Edit', 'NotebookEdit', ...(root === null ? ['Bash'] : [])];
+function buildApprovalHooks(rules: readonly string[], editableRoot: string | null) {
+  const writingTools = ['Write', 'Edit', 'NotebookEdit', ...(editableRoot === null ? ['Bash'] : [])];
   const hookFor = (tool: string) => ({
     type: 'command',
     command: approvalHookCommand,
-    ...(root !== null && { if: `${tool}(/${root}/**)` }),
+    ...(editableRoot !== null && { if: `${tool}(/${editableRoot}/**)` }),
   });
   return {
     PermissionRequest: writingTools

@@ -20,8 +20,8 @@ export async function linkConversations(
 }
 
 /**
- * Returns the folder that holds the saved conversation, or a new folder if there is none. The name must be searched
- * for: the CLI derives it from the clone's path, which may have been different on another PC.
+ * Returns the folder that holds the saved conversation, or a new folder if there is none. Searches for the folder,
+ * because the CLI names it after the clone's path, which may have been different on another PC.
  */
 async function findConversationFolder(sessionProjectsDir: string): Promise<string> {
   const names = await readdir(sessionProjectsDir, { recursive: true });

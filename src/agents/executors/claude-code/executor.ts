@@ -104,22 +104,22 @@ export class ClaudeCodeExecutor implements Executor {
     const { login } = cli;
     if (!isBilled(login)) return runAgent(null, context);
     const { selfHostedModel, baseUrl, headers } = this.#settings;
-    const api = {
+    const apiOptions = {
       login: { ...login, headers },
       baseUrl: baseUrl ?? anthropicUrl,
       selfHostedModel,
       ...(selfHostedModel !== null && { validateRequest: rejectSystemMessages }),
     };
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, expectsPriceCorrection: true };
-    return runMeteredMessages({ ...api, ...billing, context, onEvent }, runAgent);
+    return runMeteredMessages({ ...apiOptions, ...billing, context, onEvent }, runAgent);
   }
 
-  async #detectCli(isFirstCheck: boolean): Promise<InstalledCli | UnusableReason> {
+  async #detectCli(forceStatusCheck: boolean): Promise<InstalledCli | UnusableReason> {
     const executable = await findAgentExecutable(claudeCode, this.#settings);
     if ('problem' in executable) return executable;
     const capabilities = await this.#capabilityProbe.get(executable);
     if ('problem' in capabilities) return capabilities;
-    const login = await resolveClaudeLogin(this.#settings, executable.file, isFirstCheck);
+    const login = await resolveClaudeLogin(this.#settings, executable.file, forceStatusCheck);
     if ('problem' in login) return login;
     this.#login = login;
     return { executable, capabilities, login };
@@ -139,14 +139,14 @@ export class ClaudeCodeExecutor implements Executor {
       contextTokens:
         selfHostedModel === null ? null : (settings.contextTokens ?? (await fetchContextTokens(selfHostedModel))),
     };
-    const { command, needs, cleanup } = await buildClaudeCommand(context, cli, launch);
+    const { command, sandboxNeeds, cleanup } = await buildClaudeCommand(context, cli, launch);
     const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
     const commandWithStdin = stdinPipe === null ? command : { ...command, stdin: stdinPipe.path };
     const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metering === null });
     const stderrTail = createStderrTail();
     const loginAbort = new AbortController();
     const exit = await runWithTimeLimits(
-      await confine(commandWithStdin, { ...needs, readablePaths: executable.readablePaths, writablePaths: [] }),
+      await confine(commandWithStdin, { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] }),
       limits,
       AbortSignal.any([signal, loginAbort.signal]),
       (line, stream) => {

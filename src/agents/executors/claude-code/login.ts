@@ -30,13 +30,13 @@ export async function readStoredAccount({ home, configDir, isDefaultConfigDir }:
 
 /**
  * Returns the login that agents use, or the reason why there is none. Rejects a pay-per-use login whose key the peer
- * cannot read, because the API proxy must meter all billed calls. Unless `isFirstCheck` is set, runs `claude auth
- * status` only if the CLI has stored an API key.
+ * cannot read, because the API proxy must meter all billed calls.
+ * Checks a stored login with `claude auth status` only if `forceStatusCheck` is set or the CLI has stored an API key.
  */
 export async function resolveClaudeLogin(
   settings: ClaudeCodeSettings,
   executable: string,
-  isFirstCheck: boolean,
+  forceStatusCheck: boolean,
 ): Promise<ClaudeLogin | UnusableReason> {
   const { login, keyHelper, cloudPlatformVariable, userCli } = settings;
   if (isBilled(login)) return login;
@@ -45,9 +45,9 @@ export async function resolveClaudeLogin(
   if (keyHelper !== null) return loginWithKeyHelper(keyHelper, userCli);
   if (login.type !== 'plan') return login;
   const key = (await readStoredAccount(userCli))?.primaryApiKey;
-  if (!isFirstCheck && key === undefined) return login;
-  // The peer must not use a subscription login itself, so ask the CLI for the status. An older CLI has no such command:
-  // assume that it is logged in, and let the first run fail if it is not.
+  if (!forceStatusCheck && key === undefined) return login;
+  // Only Claude Code may use a subscription login, so ask the CLI for the status. An older CLI has no such command. In
+  // that case assume a valid login: the first run will reveal a missing one.
   const { stdout } = await run(executable, ['auth', 'status'], { cwd: userCli.home, env: userCli.env });
   const { loggedIn = true, authMethod = 'claude.ai' } = parseJsonAs(statusSchema, stdout) ?? {};
   // A missing login may be transient: a service can start before the user unlocks the macOS keychain.

@@ -34,8 +34,8 @@ export function toClaudeOutcome(launch: ClaudeExit): LaunchOutcome {
   if (exit.type === 'interrupted') return { type: 'interrupted' };
   if (exit.type === 'not-started') return failedOutcome(`Claude Code could not run: ${exit.reason}`);
   // A CLI that reported its result and then hung has no exit code, but still counts as finished.
-  const hasNoErrorExit = exit.type !== 'exited' || exit.code === 0;
-  if (result !== null && !result.is_error && hasNoErrorExit)
+  const isExitAcceptable = exit.type !== 'exited' || exit.code === 0;
+  if (result !== null && !result.is_error && isExitAcceptable)
     return { type: 'finished', summary: result.result?.trim() || null };
   if (exit.type !== 'exited') return failedOutcome(`the agent ${describeTimeout(exit.type, limits)}`);
   if (result?.is_error === true) return outcomeOfError(result, launch);

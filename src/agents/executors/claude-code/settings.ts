@@ -58,7 +58,8 @@ export type ClaudeCodeSettings = ReturnType<typeof readClaudeCodeSettings>;
 
 /**
  * Reads the settings of the `claude-code` executor from the environment and from the user's settings.json. The file
- * takes precedence, as it does in the CLI. If the file were ignored, a key for its gateway would be sent to Anthropic.
+ * takes precedence, as it does in the CLI. Otherwise, if the file configures a gateway, the gateway's key would be sent
+ * to Anthropic.
  */
 export function readClaudeCodeSettings(shellEnv: Env) {
   const { apiKeyHelper = null, env: settingsEnv = {} } = readUserSettings(shellEnv) ?? {};

@@ -34,11 +34,13 @@ export class ClaudeTranscript {
    * not count.
    */
   madeProgress = true;
-  /** The id of the stdin message whose receipt the last output line confirmed, or null. */
+  /**
+   * The id of the stdin message that the last output line acknowledged. Null if that line was not an acknowledgement.
+   */
   acknowledgedId: string | null = null;
   readonly #cwd: string;
   readonly #lineReader = new JsonLineReader();
-  /** Recent tool calls by id. A permission denial contains only the id of the call. */
+  /** Descriptions of recent tool calls, by id. A permission denial contains only the id of the call. */
   readonly #toolUseDescriptions = new Map<string, string>();
   readonly #deniedToolUseIds = new Set<string>();
   /** Counts tokens on a subscription plan. Null if the API proxy counts them instead. */
@@ -59,7 +61,7 @@ export class ClaudeTranscript {
     }
     const event = parseEvent(parsed.json);
     this.madeProgress = event !== null && event.type !== 'system' && event.type !== 'rate_limit_event';
-    if (event === null) return isHeartbeat(parsed.json) ? [] : [outputEvent(parsed.line, stream)];
+    if (event === null) return isLogNoise(parsed.json) ? [] : [outputEvent(parsed.line, stream)];
     if (event.type === 'user' && event.isReplay === true) {
       this.acknowledgedId = event.uuid ?? null;
       return [];
@@ -146,5 +148,5 @@ export class ClaudeTranscript {
 const statusEvents = (text: string): readonly ExecutorEvent[] => [outputEvent(text, 'stdout'), ...progressEvents(text)];
 
 /** Whether the event is a tool heartbeat or an input lifecycle event. Both kinds would flood the log. */
-const isHeartbeat = (json: unknown): boolean =>
+const isLogNoise = (json: unknown): boolean =>
   ['tool_progress', 'command_lifecycle'].includes((json as { readonly type: string }).type);

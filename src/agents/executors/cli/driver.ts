@@ -54,8 +54,8 @@ export async function driveAgent(
   const clockTimer = setInterval(() => clock.tick(), 1_000);
   try {
     let launch = await resumeOrRestart(followUp);
-    for (let wallMs = limits.wallMs; wallMs > 0; wallMs = limits.wallMs - clock.tick()) {
-      const outcome = await agent.start(launch, { ...context, limits: { ...limits, wallMs } });
+    for (let remainingMs = limits.wallMs; remainingMs > 0; remainingMs = limits.wallMs - clock.tick()) {
+      const outcome = await agent.start(launch, { ...context, limits: { ...limits, wallMs: remainingMs } });
       if (signal.aborted) return { type: 'interrupted' };
       if (outcome.type === 'no-session') {
         if (launch === freshLaunch) return failedOutcome(outcome.reason ?? `${agent.name} lost its session`);

@@ -67,8 +67,8 @@ export const meshLogEvent = (text: string): ExecutorEvent => ({
 });
 
 /**
- * Logs why this PC can no longer run the CLI, and returns a `quota` outcome. Unlike `failed`, that outcome does not
- * blame the task, and lets another PC take it.
+ * Logs why this PC can no longer run the CLI. Returns a `quota` outcome, which means "the agent is unavailable here":
+ * the task does not fail, and another PC can take it.
  */
 export function declineRun(
   { problem, fixes }: UnusableReason,

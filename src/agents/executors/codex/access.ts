@@ -12,7 +12,7 @@ export interface CodexModelAccess {
   /** Entries for the CLI's config.toml. */
   readonly config: Readonly<Record<string, TomlValue>>;
   /** The hosts and the login that the sandbox must give the CLI access to. */
-  readonly needs: Pick<SandboxNeeds, 'hosts' | 'login'>;
+  readonly sandboxNeeds: Pick<SandboxNeeds, 'hosts' | 'login'>;
 }
 
 const sessionTokenVariable = 'ISSUE_MESH_PASS';
@@ -33,7 +33,7 @@ export const codexProxyAccess = ({ url, sessionToken }: Pick<ApiProxy, 'url' | '
       },
     },
   },
-  needs: { hosts: [new URL(url).host] },
+  sandboxNeeds: { hosts: [new URL(url).host] },
 });
 
 /** The hosts on which the CLI calls the model and refreshes its login. */
@@ -57,10 +57,10 @@ export async function setUpUserLoginAccess(
     usesUserShell: true,
     names,
   };
-  if (chatGptUrl === null) return { env: {}, config: {}, needs: { hosts: openAiHosts, login } };
+  if (chatGptUrl === null) return { env: {}, config: {}, sandboxNeeds: { hosts: openAiHosts, login } };
   return {
     env: {},
     config: { openai_base_url: `${chatGptUrl}/codex`, chatgpt_base_url: `${chatGptUrl}/backend-api/` },
-    needs: { hosts: [...openAiHosts, new URL(chatGptUrl).host], login },
+    sandboxNeeds: { hosts: [...openAiHosts, new URL(chatGptUrl).host], login },
   };
 }

@@ -21,29 +21,32 @@ export interface CodexCli {
   readonly setUpAccess: (folder: string) => Promise<CodexModelAccess>;
 }
 
-/** Creates a fresh folder for the CLI and returns the command that runs it. */
+/**
+ * Creates a fresh folder for the CLI. Returns the command that runs the CLI, and the hosts and login that its sandbox
+ * must allow.
+ */
 export async function buildCodexCommand(
   context: ExecutorContext,
   cli: CodexCli,
   { resumedId, text }: LaunchOptions,
-): Promise<{ readonly command: SupervisedCommand; readonly needs: CodexModelAccess['needs'] }> {
+): Promise<{ readonly command: SupervisedCommand; readonly sandboxNeeds: CodexModelAccess['sandboxNeeds'] }> {
   const { cwd, processTag, sessionDir, isConfined } = context;
   const folder = await mkdtemp(join(context.folder, 'codex-'));
-  const [home, tmp, stdin] = ['home', 'tmp', 'prompt.txt'].map((name) => join(folder, name)) as [
+  const [codexHome, tmp, stdin] = ['home', 'tmp', 'prompt.txt'].map((name) => join(folder, name)) as [
     string,
     string,
     string,
   ];
-  await mkdir(home);
+  await mkdir(codexHome);
   await mkdir(tmp);
   await writeFile(stdin, text);
-  await symlink(await prepareSession(sessionDir, resumedId !== null), join(home, 'sessions'));
-  const access = await cli.setUpAccess(home);
+  await symlink(await prepareSession(sessionDir, resumedId !== null), join(codexHome, 'sessions'));
+  const access = await cli.setUpAccess(codexHome);
   const sandboxConfig = isConfined || !cli.hasBuiltInSandbox ? noSandboxConfig : await builtInSandboxConfig(cwd);
-  await copySkills(context.personal ?? emptyPersonalConfig, join(home, 'skills'));
-  const isTrusted = isConfined && access.needs.login === undefined;
-  const config = { ...(await buildConfig(context, cli, isTrusted)), ...sandboxConfig, ...access.config };
-  await writeFile(join(home, 'config.toml'), stringifyToml(config));
+  await copySkills(context.personal ?? emptyPersonalConfig, join(codexHome, 'skills'));
+  const isRepositoryTrusted = isConfined && access.sandboxNeeds.login === undefined;
+  const config = { ...(await buildConfig(context, cli, isRepositoryTrusted)), ...sandboxConfig, ...access.config };
+  await writeFile(join(codexHome, 'config.toml'), stringifyToml(config));
   return {
     command: {
       file: cli.file,
@@ -53,12 +56,12 @@ export async function buildCodexCommand(
         ...buildAgentEnvironment(tmp),
         ...cacheEnv(tmp, sandboxConfig !== noSandboxConfig),
         ...access.env,
-        CODEX_HOME: home,
+        CODEX_HOME: codexHome,
       },
       processTag,
       stdin,
     },
-    needs: access.needs,
+    sandboxNeeds: access.sandboxNeeds,
   };
 }
 
@@ -75,22 +78,24 @@ export const buildCodexArgs = (cwd: string, resumedId: string | null): readonly 
 /**
  * Builds the CLI's config.toml for an unattended run, without the user's connected apps, plugins or browser.
  *
- * `isTrusted` makes the CLI load the repository's own settings, which can start processes such as MCP servers. Set it
- * only in a sandbox that holds no login.
+ * `isRepositoryTrusted` makes the CLI load the repository's own settings, which can start processes such as MCP
+ * servers. Set it only in a sandbox that holds no login.
  *
  * The CLI ignores AGENTS.md in an untrusted repository, so this function adds that file to the instructions.
  */
 async function buildConfig(
   { specialist, cwd, sandboxCwd, personal = emptyPersonalConfig }: ExecutorContext,
   cli: CodexCli,
-  isTrusted: boolean,
+  isRepositoryTrusted: boolean,
 ): Promise<Readonly<Record<string, TomlValue>>> {
   const model = toCodexModel(specialist.model) ?? cli.model ?? null;
-  const guidance = isTrusted ? [] : await readRepositoryGuidance(cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
+  const guidance = isRepositoryTrusted
+    ? []
+    : await readRepositoryGuidance(cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
   const guidanceSections = guidance.map(({ path, text }) => `## The repository's own guidance (${path})\n\n${text}`);
   const instructions = [specialist.prompt.trim(), ...guidanceSections].filter((part) => part !== '').join('\n\n');
   const rootInSandbox = join(sandboxCwd, relative(await realpath(cwd), await findRepositoryRoot(cwd)));
-  const trust = { trust_level: isTrusted ? 'trusted' : 'untrusted' };
+  const trust = { trust_level: isRepositoryTrusted ? 'trusted' : 'untrusted' };
   return {
     ...(model !== null && { model }),
     ...(instructions !== '' && { developer_instructions: instructions }),

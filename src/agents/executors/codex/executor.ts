@@ -99,14 +99,14 @@ export class CodexExecutor implements Executor {
     if (cli.login.type !== 'api-key') return runAgent(null);
     const { key, headers = {}, baseUrl = this.#settings.baseUrl } = cli.login;
     const api = new ResponsesApi();
-    const server = {
+    const apiOptions = {
       login: { type: 'auth-token', key, headers },
       baseUrl,
       dialect: api,
-      onResponse: api.watch,
+      onResponse: api.recordError,
     } as const;
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, maxCalls: context.limits.turns };
-    return runMetered({ ...server, ...billing, context, onEvent }, ({ proxy }) => runAgent({ proxy, api }));
+    return runMetered({ ...apiOptions, ...billing, context, onEvent }, ({ proxy }) => runAgent({ proxy, api }));
   }
 
   async #detectCli(): Promise<InstalledCli | UnusableReason> {
@@ -140,7 +140,7 @@ export class CodexExecutor implements Executor {
       metering === null
         ? setUpUserLoginAccess(this.#settings, folder)
         : Promise.resolve(codexProxyAccess(metering.proxy));
-    const { command, needs } = await buildCodexCommand(
+    const { command, sandboxNeeds } = await buildCodexCommand(
       context,
       {
         file: executable.file,
@@ -166,7 +166,7 @@ export class CodexExecutor implements Executor {
       return true;
     };
     const exit = await runWithTimeLimits(
-      await confine(command, { ...needs, readablePaths: executable.readablePaths, writablePaths: [] }),
+      await confine(command, { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] }),
       limits,
       AbortSignal.any([signal, abortController.signal]),
       (line, stream) => {

@@ -76,8 +76,9 @@ const noCreditCodes: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Returns a `quota` outcome if the error makes the key unusable for a while, or null if a retry may succeed soon. The
- * caller should then stop the CLI, which would retry a rejected key five times and a rate limit for hours.
+ * Returns a `quota` outcome if the error makes the key unusable for a while, or null if a retry may succeed soon. On a
+ * `quota` outcome, the caller must stop the CLI. Otherwise the CLI retries a rejected key five times, and a rate limit
+ * for hours.
  */
 export function toQuotaOutcome(apiError: OpenAiError, now: WallMs): ExecutorOutcome | null {
   const { status, code, message, retryAfterSeconds, resetsAtSeconds } = apiError;
@@ -132,10 +133,7 @@ const transientReasons = new Set([
   'response_stream_disconnected',
 ]);
 
-/**
- * The transient errors that prove an API outage. The rest are excluded, because the agent's own requests can cause
- * them.
- */
+/** The transient errors that prove an API outage. An agent's own requests can cause the other transient errors. */
 const outageReasons = new Set(['server_overloaded', 'http_connection_failed']);
 
 const retryOutcome = (launch: CodexExit, isOutage: boolean, minDelayMs = 0): LaunchOutcome => ({

@@ -69,7 +69,7 @@ export class ResponsesApi implements ApiDialect {
   lastError: OpenAiError | null = null;
 
   /** Records an HTTP error response in `lastError`. */
-  readonly watch: UpstreamResponseListener = ({ status, headers: { 'retry-after': retryAfter }, errorBody }) => {
+  readonly recordError: UpstreamResponseListener = ({ status, headers: { 'retry-after': retryAfter }, errorBody }) => {
     if (status < 400) return;
     const retryAfterSeconds =
       typeof retryAfter === 'string' && /^\d{1,9}$/.test(retryAfter) ? Number(retryAfter) : null;

@@ -47,8 +47,8 @@ const maxChunkBytes = 16 * 1024 * 1024;
 
 /**
  * Tails the file in which the Codex CLI records a conversation. The file is the only structured source of token usage,
- * failure reasons and usage limits. It also shows that the agent is alive while it waits for a command that prints
- * nothing.
+ * failure reasons and usage limits. The file also grows while the agent waits for a silent command, which shows that
+ * the agent is alive.
  */
 export class SessionLog {
   /** The number of model calls in this run. */

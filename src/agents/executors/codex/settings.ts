@@ -42,8 +42,8 @@ export const readCodexSettings = (env: Env) => ({
   /** This key takes precedence over a stored login, as it does in the CLI. */
   key: keyFromEnv(env, 'CODEX_API_KEY'),
   /**
-   * This key is used only if there is no stored login. Many users set OPENAI_API_KEY for other tools, and would not
-   * expect to be billed instead of using their subscription.
+   * This key is used only if there is no stored login. Many users set OPENAI_API_KEY for other tools, and expect Codex
+   * to use their subscription.
    */
   fallbackKey: keyFromEnv(env, 'OPENAI_API_KEY'),
   baseUrl: env.OPENAI_BASE_URL || openAiUrl,

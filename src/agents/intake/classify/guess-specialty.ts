@@ -30,12 +30,12 @@ export interface SpecialtyGuess {
 /** Guesses an issue's specialty from keywords. Returns null if the issue contains no keyword. */
 export function guessSpecialty(title: string, text: string): SpecialtyGuess | null {
   const matches = [
-    ...findKeywords(title).map((entry) => ({ ...entry, weight: titleWeight * entry.weight })),
+    ...findKeywords(title).map((keyword) => ({ ...keyword, weight: titleWeight * keyword.weight })),
     ...findKeywords(extractProse(text.slice(0, maxScannedLength))),
   ];
   const ranked = keywordSpecialties
     .map((specialty) => {
-      const hits = matches.filter((entry) => entry.specialty === specialty);
+      const hits = matches.filter((keyword) => keyword.specialty === specialty);
       return { specialty, hits, score: hits.reduce((sum, { weight }) => sum + weight, 0) };
     })
     .filter(({ score }) => score > 0)
@@ -47,8 +47,8 @@ export function guessSpecialty(title: string, text: string): SpecialtyGuess | nu
     const topKeywords = [...new Set(hitsByWeight.map(({ word }) => word))].slice(0, maxKeywordsInReason);
     return { specialty: best.specialty, reason: `title and text: ${topKeywords.join(', ')}` };
   }
-  const hints = ranked.map(({ specialty }) => specialty).join(', ');
-  return { specialty: null, reason: `title and text hint at ${hints}, but not clearly` };
+  const candidateNames = ranked.map(({ specialty }) => specialty).join(', ');
+  return { specialty: null, reason: `title and text hint at ${candidateNames}, but not clearly` };
 }
 
 /**
@@ -68,8 +68,8 @@ function findKeywords(text: string): readonly Keyword[] {
   for (let index = 0; index < stems.length; ) {
     let length = maxPhraseWords;
     while (length > 1 && !keywordTable.has(stems.slice(index, index + length).join(' '))) length -= 1;
-    const entry = keywordTable.get(stems.slice(index, index + length).join(' '));
-    if (entry !== undefined) matches.add(entry);
+    const keyword = keywordTable.get(stems.slice(index, index + length).join(' '));
+    if (keyword !== undefined) matches.add(keyword);
     index += length;
   }
   return [...matches];
@@ -111,6 +111,6 @@ export function specialtyOfLabel(label: string): KnownSpecialty | null {
   // A label in the past tense, such as `tested`, describes a status and not a topic.
   if (/\w{4}ed$/.test(label)) return null;
   const phrase = toStemmedPhrase(label);
-  const entry = keywordTable.get(phrase);
-  return labelTable.get(phrase) ?? (entry !== undefined && entry.weight >= 2 ? entry.specialty : null);
+  const keyword = keywordTable.get(phrase);
+  return labelTable.get(phrase) ?? (keyword !== undefined && keyword.weight >= 2 ? keyword.specialty : null);
 }

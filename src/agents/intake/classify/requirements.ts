@@ -18,13 +18,13 @@ export interface IssueContent {
  */
 export function inferRequirements({ title, text, labels }: IssueContent): Requirements {
   const fromLabels = specialtiesOfLabels(labels);
-  if (fromLabels !== null) return softRequirements(fromLabels.specialties, fromLabels.reason);
+  if (fromLabels !== null) return preferredRequirements(fromLabels.specialties, fromLabels.reason);
   const guess = guessSpecialty(title, text);
-  if (guess === null) return softRequirements([], 'no label or keyword names a specialty');
-  return softRequirements(guess.specialty === null ? [] : [guess.specialty], guess.reason);
+  if (guess === null) return preferredRequirements([], 'no label or keyword names a specialty');
+  return preferredRequirements(guess.specialty === null ? [] : [guess.specialty], guess.reason);
 }
 
-const softRequirements = (specialties: readonly string[], reason: string): Requirements => ({
+const preferredRequirements = (specialties: readonly string[], reason: string): Requirements => ({
   specialties: [...specialties],
   explicit: false,
   reason: reason.slice(0, Limits.line),

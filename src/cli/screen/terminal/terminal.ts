@@ -9,8 +9,8 @@ import { encodeLine, type Line, plainText, toAsciiLine } from './text.ts';
  */
 const enterScreenSequence = '\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J';
 /**
- * Reverses `enterScreenSequence`. Clears the screen first, because the Linux console has no alternate screen to
- * discard.
+ * Reverses `enterScreenSequence`. Clears the screen first, because a terminal without an alternate screen, such as the
+ * Linux console, would keep showing the UI.
  */
 const leaveScreenSequence = '\x1b[H\x1b[2J\x1b[?7h\x1b[?25h\x1b[?1049l';
 /**

@@ -4,7 +4,8 @@ import { graphemesOf } from '../../../base/lines.ts';
 import { isSingleWidth, shorten, widthOf } from '../../../base/width.ts';
 
 /**
- * The UI uses only red. Most other ANSI colours, especially yellow and green, are hard to read on a white background.
+ * Red is the UI's only colour. Most other ANSI colours, especially yellow and green, are hard to read on a white
+ * background.
  */
 const accentColour = 'red';
 export type Style = typeof accentColour | 'bold' | 'dim' | 'inverse';

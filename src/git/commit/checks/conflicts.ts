@@ -22,12 +22,12 @@ export async function findConflicts(
   const paths = filesWithMarkers.filter((file) => !filesWithOldMarkers.has(file)).map(({ path }) => path);
   if (paths.length === 0) return [];
   const agentPaths = await pathsChangedFromAllParents(history.parents, tree, options);
-  const files = paths.filter((path) => agentPaths.includes(path));
-  const markerSizes = await readAttribute(tree, 'conflict-marker-size', files, {
+  const agentPathsWithMarkers = paths.filter((path) => agentPaths.includes(path));
+  const markerSizes = await readAttribute(tree, 'conflict-marker-size', agentPathsWithMarkers, {
     ...options,
     scratch: request.scratch,
   });
-  return files.filter((_, i) => markerSizes[i] === 'unspecified');
+  return agentPathsWithMarkers.filter((_, i) => markerSizes[i] === 'unspecified');
 }
 
 const markerGrepArgs = ['^<<<<<<< ', '^=======.\\{0,1\\}$', '^>>>>>>> '].flatMap((pattern) => ['-e', pattern]);
@@ -38,11 +38,11 @@ const markerGrepArgs = ['^<<<<<<< ', '^=======.\\{0,1\\}$', '^>>>>>>> '].flatMap
  */
 async function filterWithMarkers(
   files: readonly TreeDiffEntry[],
-  contentOf: (file: TreeDiffEntry) => string | null,
+  modeAndIdOf: (file: TreeDiffEntry) => string | null,
   options: GitOptions,
 ) {
   const entries = files.flatMap((file, i) => {
-    const id = contentOf(file)?.split(' ')[1];
+    const id = modeAndIdOf(file)?.split(' ')[1];
     return id === undefined ? [] : [`100644 blob ${id}\t${i}\0`];
   });
   if (entries.length === 0) return [];

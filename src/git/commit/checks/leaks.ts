@@ -65,17 +65,18 @@ export async function findLeaks({
       ? findTokens(text).map((token) => ({ name: 'a token or a key', text: token }))
       : [];
     for (const variant of [...secrets.findIn(text), ...tokens]) {
-      const place = describeLocation(type, pathByObjectId.get(id) ?? '');
-      matches.set(`${variant.name} ${place}`, { ...variant, secretName: variant.name, location: place });
+      const location = describeLocation(type, pathByObjectId.get(id) ?? '');
+      matches.set(`${variant.name} ${location}`, { ...variant, secretName: variant.name, location });
     }
   });
   const input = [...pathByObjectId.keys()].map((id) => `${id}\n`).join('');
   await git(['cat-file', '--batch', '--buffer'], { ...options, input, onOutput: (bytes) => reader.write(bytes) });
-  const isPreexisting = new Map<string, boolean>();
+  const isPreexistingByText = new Map<string, boolean>();
   for (const { text } of matches.values()) {
-    if (!isPreexisting.has(text)) isPreexisting.set(text, await commitsContain(remoteCommits, text, options));
+    if (!isPreexistingByText.has(text))
+      isPreexistingByText.set(text, await commitsContain(remoteCommits, text, options));
   }
-  const newMatches = [...matches.values()].filter(({ text }) => isPreexisting.get(text) !== true);
+  const newMatches = [...matches.values()].filter(({ text }) => isPreexistingByText.get(text) !== true);
   return [...lentFileLeaks, ...newMatches.map(({ secretName, location }) => ({ secretName, location }))];
 }
 

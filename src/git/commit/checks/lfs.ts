@@ -39,17 +39,17 @@ export async function findLfsChanges(scanOptions: CommitScanOptions): Promise<re
   const { gitDir, parents, commit, scratch, signal } = scanOptions;
   const options = { gitDir, signal };
   if (!(await usesLfs(gitDir, commit, signal))) return [];
-  const changed = await diffTrees(`${parents[0]}`, commit, options, ['--no-renames', '--diff-filter=AM']);
-  const paths = changed.map(({ path }) => path);
+  const changedFiles = await diffTrees(`${parents[0]}`, commit, options, ['--no-renames', '--diff-filter=AM']);
+  const paths = changedFiles.map(({ path }) => path);
   const filters = paths.length === 0 ? [] : await readAttribute(commit, 'filter', paths, { ...options, scratch });
-  const changedLfsFiles = changed.filter((_, i) => filters[i] === 'lfs');
+  const changedLfsFiles = changedFiles.filter((_, i) => filters[i] === 'lfs');
   if (changedLfsFiles.length === 0) return [];
   const parentFiles = (await Promise.all(parents.map((parent) => listTreeFiles(parent, options)))).flat();
   const parentBlobs = new Set(parentFiles.map(({ modeAndId }) => blobIdOf(modeAndId)));
   return changedLfsFiles.filter(({ after }) => !parentBlobs.has(blobIdOf(after ?? ''))).map(({ path }) => path);
 }
 
-const blobIdOf = (content: string): string => content.split(' ')[1] ?? '';
+const blobIdOf = (modeAndId: string): string => modeAndId.split(' ')[1] ?? '';
 
 /** GitHub's size limit for a file outside Git LFS. GitHub rejects a push that exceeds it. */
 const maxFileBytes = 100 * 1024 ** 2;

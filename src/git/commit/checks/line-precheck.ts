@@ -2,7 +2,10 @@ import type { GitOptions } from '../../git.ts';
 import { gitSucceeds } from '../../git-queries.ts';
 import type { Work } from '../work.ts';
 
-/** Maximum number of paths to pass to git. More could exceed the command-line length limit. */
+/**
+ * Maximum number of paths to pass to git. More could exceed the command-line length limit, so a larger change skips the
+ * search and is assumed to match.
+ */
 const maxPaths = 500;
 
 /**

@@ -17,8 +17,8 @@ export interface FindUnpublishedOptions {
 }
 
 /**
- * Maximum number of untracked files to search the commit for. An agent writes only a few files by hand, so a larger set
- * is assumed to be build output.
+ * Maximum number of untracked files whose names are searched for in the commit. An agent writes only a few files by
+ * hand, so a larger set is assumed to be build output.
  */
 const maxHandwrittenFiles = 50;
 
@@ -33,19 +33,19 @@ const maxHandwrittenFiles = 50;
 export async function findUnpublishedFiles(options: FindUnpublishedOptions): Promise<readonly string[]> {
   const { gitDir, base, commit, preexistingFiles = new Set(), signal } = options;
   const indexOptions = indexOptionsOf(options);
-  const untracked = [...(await listUntrackedFiles(options))].filter((path) => !preexistingFiles.has(path));
-  if (untracked.length === 0) return [];
+  const untrackedPaths = [...(await listUntrackedFiles(options))].filter((path) => !preexistingFiles.has(path));
+  if (untrackedPaths.length === 0) return [];
   const words = await readAddedWords(base, commit, { gitDir, signal });
   const isMentionedInDiff = (path: string): boolean => importNamesOf(path).some((name) => words.has(name));
   const sourceStems = new Set(splitNul((await git(['ls-files', '-z'], indexOptions)).stdout).map(stemOf));
-  const likelyHandwrittenFiles = untracked.filter(
+  const likelyHandwrittenFiles = untrackedPaths.filter(
     (path) => !isMentionedInDiff(path) && dirname(path) !== '.' && !sourceStems.has(stemOf(path)),
   );
   const isMentionedInCommit =
     likelyHandwrittenFiles.length > maxHandwrittenFiles
       ? () => false
       : await createMentionCheck(commit, likelyHandwrittenFiles, { gitDir, signal });
-  return untracked.filter((path) => isMentionedInDiff(path) || isMentionedInCommit(path));
+  return untrackedPaths.filter((path) => isMentionedInDiff(path) || isMentionedInCommit(path));
 }
 
 const indexOptionsOf = ({
@@ -103,8 +103,8 @@ export async function readAddedWords(from: string, to: string, options: GitOptio
   const sizeLimitArgs = ['-c', 'core.bigFileThreshold=1m'];
   const diffArgs = ['-r', '-p', '--unified=0', '--no-color', '--no-ext-diff', '--no-textconv', '--no-renames'];
   const { stdout: patch } = await git([...sizeLimitArgs, 'diff-tree', ...diffArgs, from, to], options);
-  const added = patch.split('\n').filter((line) => line.startsWith('+') && !line.startsWith('+++ '));
-  const names = added.flatMap((line) => line.match(/[\w.-]+/g) ?? []);
+  const addedLines = patch.split('\n').filter((line) => line.startsWith('+') && !line.startsWith('+++ '));
+  const names = addedLines.flatMap((line) => line.match(/[\w.-]+/g) ?? []);
   return new Set(names.flatMap((name) => [name, ...name.split('.')]));
 }
 

@@ -28,7 +28,7 @@ export interface WeakenedTests {
 export async function findWeakenedTests(from: CommitId, to: CommitId, options: GitOptions): Promise<WeakenedTests> {
   const changes = await diffTrees(from, to, options, ['--find-renames', '--diff-filter=DM']);
   const tests = changes.filter(({ path }) => isTestFile(path));
-  const deleted = tests.flatMap(({ path, after }) => (after === null ? [path] : []));
+  const deletedFiles = tests.flatMap(({ path, after }) => (after === null ? [path] : []));
   const modifiedPaths = tests.flatMap(({ path, after }) => (after === null ? [] : [path]));
   const addsSkips = async (path: string): Promise<boolean> => {
     const { stdout } = await git(['diff-tree', '-p', '--unified=0', from, to, '--', `:(literal)${path}`], options);
@@ -36,8 +36,8 @@ export async function findWeakenedTests(from: CommitId, to: CommitId, options: G
       stdout.split('\n').filter((line) => line.startsWith(sign) && skipMarkerPattern.test(line)).length;
     return countMarkers('+') > countMarkers('-');
   };
-  const skippedPaths = await Promise.all(
+  const pathsWithNewSkips = await Promise.all(
     modifiedPaths.slice(0, maxInspectedFiles).map(async (path) => ((await addsSkips(path)) ? [path] : [])),
   );
-  return { deletedFiles: deleted, filesWithNewSkips: skippedPaths.flat() };
+  return { deletedFiles, filesWithNewSkips: pathsWithNewSkips.flat() };
 }

@@ -66,8 +66,11 @@ async function copyIndex(
 const unsafePathPattern = /(?:^|\/)(?:\.\.?|\.git)?(?:\/|$)/i;
 
 /**
- * Clears the `assume-unchanged` and `skip-worktree` flags, because files are published as they are in the clone. Files
- * that a sparse checkout omitted keep `skip-worktree`, so they are not staged as deleted. Returns their paths.
+ * Clears the `assume-unchanged` and `skip-worktree` flags, because files are published as they are in the clone.
+ * Returns the paths that a sparse checkout omitted.
+ *
+ * Those paths keep `skip-worktree`, so they are not staged as deleted. Files that still have the mtime from
+ * `markUnmodified` also keep their flags.
  */
 export async function clearSkipFlags(
   clone: string,
@@ -130,4 +133,4 @@ export async function findStagedModeChanges(
   return entriesWithNewMode.filter(({ path }) => modifiedWithMode.has(path) && !modifiedIgnoringMode.has(path));
 }
 
-const modeOf = (content: string): string => content.slice(0, 6);
+const modeOf = (modeAndId: string): string => modeAndId.slice(0, 6);

@@ -55,21 +55,21 @@ export async function revertArtifacts(
   files: readonly IndexFile[],
   indexOptions: GitOptions,
 ) {
-  const currentContents = new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));
-  const originalContentByPath = new Map(
+  const modeAndIdByPath = new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));
+  const originalByPath = new Map(
     artifacts.flatMap((artifact) =>
-      (currentContents.get(artifact.path) ?? null) === artifact.left ? [[artifact.path, artifact.before]] : [],
+      (modeAndIdByPath.get(artifact.path) ?? null) === artifact.left ? [[artifact.path, artifact.before]] : [],
     ),
   );
-  if (originalContentByPath.size === 0) return files;
+  if (originalByPath.size === 0) return files;
   if (pack !== null) await git(['index-pack', '--stdin'], { ...indexOptions, inputFile: pack });
-  const agentFiles = files.filter(({ path }) => !originalContentByPath.has(path));
+  const agentFiles = files.filter(({ path }) => !originalByPath.has(path));
   await removeFromIndex(
-    [...originalContentByPath.keys()].filter((path) => currentContents.has(path)),
+    [...originalByPath.keys()].filter((path) => modeAndIdByPath.has(path)),
     indexOptions,
   );
-  const restoredFiles = [...originalContentByPath].flatMap(([path, content]) =>
-    content === null ? [] : [{ path, modeAndId: content }],
+  const restoredFiles = [...originalByPath].flatMap(([path, originalModeAndId]) =>
+    originalModeAndId === null ? [] : [{ path, modeAndId: originalModeAndId }],
   );
   // Add the agent's files last, so that they replace any restored file whose path conflicts with theirs.
   if (restoredFiles.length > 0)

@@ -27,10 +27,10 @@ export interface StagedFile extends IndexFile {
 export async function listIndexFiles(indexOptions: GitOptions): Promise<readonly StagedFile[]> {
   const { stdout } = await git(['ls-files', '--stage', '-v', '-z'], indexOptions);
   return stdout.split('\0').flatMap((entry) => {
-    const [, tag = '', content, stage, path] = /^(\w) (\d+ [0-9a-f]+) (\d)\t(.*)$/s.exec(entry) ?? [];
-    return content === undefined || path === undefined
+    const [, tag = '', modeAndId, stage, path] = /^(\w) (\d+ [0-9a-f]+) (\d)\t(.*)$/s.exec(entry) ?? [];
+    return modeAndId === undefined || path === undefined
       ? []
-      : [{ path, modeAndId: content, stage: Number(stage), statusTag: tag }];
+      : [{ path, modeAndId, stage: Number(stage), statusTag: tag }];
   });
 }
 

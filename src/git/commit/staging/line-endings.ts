@@ -7,8 +7,8 @@ import type { SnapshotRequest, Work } from '../work.ts';
 import { addToIndex, listTreeFiles, pathsChangedFromAllParents } from './index-files.ts';
 
 /**
- * Line endings are not restored if more files have changed. Such a change is rarely handwritten, and all paths must fit
- * on one command line.
+ * Maximum number of changed files for which line endings are restored. A larger change is rarely handwritten, and all
+ * paths must fit on one command line.
  */
 const maxChangedFiles = 500;
 
@@ -24,12 +24,12 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work): 
   if (tree === baseTree || lineEndingTaskPattern.test(request.taskText)) return work;
   const options = publishGitOptions(request);
   const basePaths = new Set(staged.baseFiles.map(({ path }) => path));
-  const changed = (await pathsChangedFromAllParents(history.parents, tree, options)).filter((path) =>
+  const modifiedPaths = (await pathsChangedFromAllParents(history.parents, tree, options)).filter((path) =>
     basePaths.has(path),
   );
-  if (changed.length === 0 || changed.length > maxChangedFiles) return work;
-  const endingsBefore = await readLineEndings(baseTree, changed, request);
-  const endingsAfter = await readLineEndings(tree, changed, request);
+  if (modifiedPaths.length === 0 || modifiedPaths.length > maxChangedFiles) return work;
+  const endingsBefore = await readLineEndings(baseTree, modifiedPaths, request);
+  const endingsAfter = await readLineEndings(tree, modifiedPaths, request);
   const hasChangedEndings = (path: string): boolean =>
     ['lf', 'crlf'].includes(endingsBefore.get(path) ?? '') &&
     ['lf', 'crlf', 'mixed'].includes(endingsAfter.get(path) ?? '') &&

@@ -62,8 +62,10 @@ interface RacyEntry {
 
 /**
  * Returns the entries for which git could miss a change, or null if the index format is unsupported. An entry qualifies
- * if its mtime is `indexMtimeS` or later. It also qualifies if a process set its mtime explicitly, because the process
- * could set the same mtime again after a change.
+ * in two cases:
+ *
+ * - Its mtime is `indexMtimeS` or later.
+ * - A process set its mtime explicitly, and could set the same mtime again after a change.
  */
 function findRacyEntries(index: Buffer, idBytes: number, indexMtimeS: number): readonly RacyEntry[] | null {
   // See `git help format-index`. Version 4 is unsupported because it compresses the paths.

@@ -138,9 +138,9 @@ async function resolveSubmoduleCommits(
     const ancestorGitlinks = gitlinksIn(await listTreeFiles(ancestor, options));
     for (const path of new Set([...submodules.keys(), ...mergedGitlinks.keys()])) {
       if (submodules.get(path) !== ancestorGitlinks.get(path)) continue;
-      const content = mergedGitlinks.get(path);
-      if (content === undefined) submodules.delete(path);
-      else submodules.set(path, content);
+      const gitlink = mergedGitlinks.get(path);
+      if (gitlink === undefined) submodules.delete(path);
+      else submodules.set(path, gitlink);
     }
   }
   return submodules;
@@ -161,16 +161,16 @@ async function applyCheckedOutCommits(
   const baseGitlinks = gitlinksIn(baseFiles);
   for (const [path, gitDir] of request.submodules) {
     const { commit } = await readHead(join(request.clone, path));
-    const content = `160000 ${commit}`;
-    if (commit === null || !submodules.has(path) || content === baseGitlinks.get(path)) continue;
+    const gitlink = `160000 ${commit}`;
+    if (commit === null || !submodules.has(path) || gitlink === baseGitlinks.get(path)) continue;
     if (await gitSucceeds(['cat-file', '-e', commit], { gitDir, signal: request.signal }))
-      submodules.set(path, content);
+      submodules.set(path, gitlink);
   }
 }
 
 /**
- * Writes the gitlinks to the index. A submodule gets its commit from `submodules`, never one that the agent made,
- * because nobody could fetch that commit.
+ * Writes the gitlinks to the index. A submodule gets its commit from `submodules`. A commit that the agent made in a
+ * submodule is never used, because nobody could fetch it.
  *
  * Any other nested repository gets a placeholder commit. The placeholder makes the repository appear in tree diffs,
  * which show whether the agent or the tests created it.
@@ -198,9 +198,9 @@ function findRemovedFromIndex(
   baseFiles: readonly IndexFile[],
 ): readonly string[] {
   const indexedPaths = new Set(initialEntries.map(({ path }) => path));
-  const currentContents = contentsByPath(files);
+  const modeAndIdByPath = toModeAndIdMap(files);
   return baseFiles.flatMap(({ path, modeAndId }) =>
-    !indexedPaths.has(path) && !isGitlink(modeAndId) && currentContents.get(path) === modeAndId ? [path] : [],
+    !indexedPaths.has(path) && !isGitlink(modeAndId) && modeAndIdByPath.get(path) === modeAndId ? [path] : [],
   );
 }
 
@@ -216,12 +216,12 @@ function findUnresolvedConflicts(
   initialEntries: readonly StagedFile[],
   files: readonly IndexFile[],
 ): readonly string[] {
-  const currentContents = contentsByPath(files);
+  const modeAndIdByPath = toModeAndIdMap(files);
   const sidesMatchingWorkTree = initialEntries.filter(
-    ({ stage: conflictStage, path, modeAndId }) => conflictStage > 1 && currentContents.get(path) === modeAndId,
+    ({ stage: conflictStage, path, modeAndId }) => conflictStage > 1 && modeAndIdByPath.get(path) === modeAndId,
   );
   return [...new Set(sidesMatchingWorkTree.map(({ path }) => path))];
 }
 
-const contentsByPath = (files: readonly IndexFile[]): ReadonlyMap<string, string> =>
+const toModeAndIdMap = (files: readonly IndexFile[]): ReadonlyMap<string, string> =>
   new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));

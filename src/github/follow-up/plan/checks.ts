@@ -21,6 +21,7 @@ const restartGraceMs = 60_000;
  */
 const removalTtlMs = 5 * 60_000;
 
+/** Failed checks that a new commit may fix. */
 export interface FixableChecks {
   readonly type: 'fixable';
   readonly need: ChecksNeed;
@@ -28,8 +29,8 @@ export interface FixableChecks {
 }
 
 /**
- * Narrows the failed checks down to those that a commit can fix. Returns a query, action or wait instead if that must
- * happen first. Returns null if no check is fixable and users have been notified.
+ * Narrows the failed checks down to those that a commit can fix. Returns a step instead if a query, an action or a wait
+ * must come first. Returns null if no check is fixable and users have been notified.
  */
 export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep | FixableChecks | null {
   const { pull, cache } = input;
@@ -61,8 +62,8 @@ export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep
 }
 
 /**
- * Returns `action`, which restarts checks, if it has not been performed yet. After that, returns a wait step until
- * GitHub has had time to show the restart, and finally null.
+ * Plans an action that restarts checks. Returns `action` until it has been performed. Then returns a wait step until
+ * GitHub has had time to show the restart. After that, returns null.
  */
 function performThenWait({ cache, now }: PlanInput, action: PullAction): PullStep | null {
   const performedAction = cache.performedActions.find(({ id }) => id === action.id);
@@ -84,8 +85,8 @@ const metadataCheckNamePattern =
  * Returns null if a commit may fix it.
  */
 function findUnfixableCause({ name, step: failedJobStep, outputText, log, hasNoSteps }: FailedCheck): string | null {
-  // A check created through the API has no steps even if it ran. Its output text tells it apart from a job that never
-  // started.
+  // A check that was created through the API has no steps even if it ran. Unlike a job that never started, such a check
+  // has output text.
   if (hasNoSteps && outputText === '') return 'start';
   const errors = (log ?? '').split('\n').filter((line) => line.startsWith('##[error]'));
   const match =
@@ -102,9 +103,10 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
   const needsConventionalTitle =
     cause === 'title' && /conventional|semantic|release type|\bfeat\b/i.test([name, outputText, log].join());
   const retitleAction = { type: 'retitle', id: 'retitle', title: toConventionalTitle(input.pull.title, []) } as const;
-  const isRetitleRelevant = retitleAction.title !== input.pull.title || unlessPerformed(input, retitleAction) === null;
+  const isRetitleNeededOrDone =
+    retitleAction.title !== input.pull.title || unlessPerformed(input, retitleAction) === null;
   const retitleStep =
-    needsConventionalTitle && input.trackedPull.task !== null && isRetitleRelevant
+    needsConventionalTitle && input.trackedPull.task !== null && isRetitleNeededOrDone
       ? performThenWait(input, retitleAction)
       : null;
   const explanation =

@@ -1,6 +1,6 @@
 import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
-import { parsePullKey, renewKey } from '../../../protocol/values/task-key.ts';
-import { isOwnComment } from '../../text/replies.ts';
+import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
+import { isMeshPullComment } from '../../text/replies.ts';
 import type { LineComment, OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { FollowUpContext } from '../pull-to-task.ts';
@@ -21,12 +21,12 @@ export function buildFollowUpContext({
     tasks.some((task) => task.key === key && task.cancelledAt !== null && task.cancelledAt < resumeTime);
   return {
     now,
-    effectiveKey: (key) => (wasStopped(key) ? renewKey(key, resumeTime) : key),
+    effectiveKey: (key) => (wasStopped(key) ? addTimestampToKey(key, resumeTime) : key),
     // Also check the performed actions: some follow-ups never get a task, for example because the budget is spent.
     isHandled: (key) => tasks.some((task) => task.key === key) || cache.performedActions.some(({ id }) => id === key),
-    hasReply: (review) =>
-      trackedPull.acknowledgedCommentIds?.includes(review) ||
-      tasks.some(({ answeredCommentIds }) => answeredCommentIds.includes(review)),
+    hasReply: (reviewId) =>
+      trackedPull.acknowledgedCommentIds?.includes(reviewId) ||
+      tasks.some(({ answeredCommentIds }) => answeredCommentIds.includes(reviewId)),
     canRequestWork: (login) => writers.has(login),
     checkFixCount: countCheckFixCommits(tasks, pull.head),
   };
@@ -60,9 +60,10 @@ export function withoutHandledComments(input: PlanInput): OpenPull {
 }
 
 /**
- * Sorts a thread so that the agent's reply precedes any comment that the agent had not read. A comment that a reviewer
- * added while the agent worked then still counts as unanswered. Each task key contains the id of the newest comment
- * that the agent read.
+ * Sorts a thread so that the agent's reply comes before any comment that the agent had not read. This way, a comment
+ * that was added while the agent worked still counts as unanswered.
+ *
+ * Each task key contains the id of the newest comment that the agent read.
  */
 function sortThreadAsAgentReadIt({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
   const sorted = comments.toSorted((a, b) => a.id - b.id);
@@ -72,8 +73,8 @@ function sortThreadAsAgentReadIt({ pull, tasks }: PlanInput, thread: number, com
     .map(
       (id) => [...pull.comments, ...pull.reviews].find((comment) => comment.id === id)?.at ?? Number.POSITIVE_INFINITY,
     );
-  const reply = sorted.findLast(({ body }) => isOwnComment(body));
-  const firstUnread = sorted.find(({ at, body }) => at > Math.max(...lastReadTimes) && !isOwnComment(body));
+  const reply = sorted.findLast(({ body }) => isMeshPullComment(body));
+  const firstUnread = sorted.find(({ at, body }) => at > Math.max(...lastReadTimes) && !isMeshPullComment(body));
   if (lastReadTimes.length === 0 || reply === undefined || firstUnread === undefined || reply.id < firstUnread.id)
     return sorted;
   return sorted

@@ -19,8 +19,8 @@ export interface PlanRunner {
 }
 
 /**
- * Plans and runs steps until this poll is finished. Stores each result in `state.cache` immediately. Returns true if
- * the pull request is idle: it needs nothing until it changes.
+ * Plans and runs the steps of one poll. Stores each result in `state.cache` immediately. Returns true if the pull
+ * request is idle: no step is needed until the pull request changes.
  */
 export async function runPlan(
   snapshot: PullSnapshot,

@@ -6,8 +6,8 @@ import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from '.
 /** A required check that has not reported within this time is assumed never to report. */
 const checkReportTimeoutMs = 10 * 60_000;
 /**
- * Poll intervals for review threads, with and without an open thread that blocks the merge. GitHub sends no event when
- * a thread is resolved, and each query counts against the rate limit.
+ * Poll intervals for review threads: `open` while an open thread blocks the merge, otherwise `none`. GitHub sends no
+ * event when a thread is resolved, and each query counts against the rate limit.
  */
 const threadPollIntervalMs = { open: 60_000, none: 5 * 60_000 };
 

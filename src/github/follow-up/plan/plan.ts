@@ -96,8 +96,8 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
   const pullWithUnhandledComments = withoutHandledComments(input);
   const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
   const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep);
-  // Reviews are debounced. Evaluate them at a far-future time to detect a pending review, and keep polling if there is
-  // one.
+  // Reviews are debounced. Search again with a far-future `now` to find a review that is still in its debounce period.
+  // Keep polling if there is one.
   const upcomingNeed = findNeed(pullWithUnhandledComments, { ...context, now: wallMs(Number.MAX_SAFE_INTEGER) });
   return (
     step ??
@@ -108,8 +108,8 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
 }
 
 /**
- * Whether a user with write access has vouched for the head commit. In a fork, a stranger can push after the request,
- * and an agent would then run unreviewed code.
+ * Whether a user with write access has vouched for the head commit. In a fork, an outsider can push after the work was
+ * requested, and an agent would then run unreviewed code.
  */
 const isHeadTrusted = ({ pull: { fork, head, author }, trackedPull, tasks, writers }: PlanInput): boolean =>
   fork === null ||
@@ -131,7 +131,7 @@ function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null 
   const { pushObstacle = null } = input.pull;
   if (pushObstacle !== null)
     return commentOnce(input, 'no access', `**issue-mesh** cannot continue here: ${pushObstacle}.`);
-  // Refresh the threads first, to avoid paying for a thread that was just resolved.
+  // Refresh the threads first, so that no agent is paid to address a thread that was just resolved.
   if (need.kind === 'reviews') return (need.threads.length > 0 && planThreadQuery(input, 0)) || planSubmit(input, need);
   // A new commit would remove the pull request from the merge queue. Only a reviewer's request for changes justifies
   // that.
@@ -165,8 +165,8 @@ function planSubmit(
 }
 
 /**
- * Whether the next step can change while the pull request's fingerprint stays the same. Such a pull request must be
- * read at every poll.
+ * Whether the next step can change although the pull request's fingerprint (see overview.ts) stays the same. If so, the
+ * pull request must be read at every poll.
  */
 function canChangeUndetected(input: PlanInput): boolean {
   const { checks, isMergeable } = input.pull;

@@ -11,8 +11,8 @@ export interface PullSnapshot {
   /** The mesh's record of the pull request. */
   readonly trackedPull: TrackedPull;
   /**
-   * The follow-up tasks of the pull request. Read them before `pull`: if a task ended between the two reads, the
-   * comments that it answered would look unanswered.
+   * The follow-up tasks of the pull request. Read the tasks before `pull`. Otherwise a task could end between the two
+   * reads, and the comments that it answered would look unanswered.
    */
   readonly tasks: readonly FollowUpTask[];
   /** The merge rules of the base branch. */
@@ -91,8 +91,8 @@ interface CachedResult<T> {
 }
 
 /**
- * The poller's cache for one pull request. It only avoids repeated requests and is safe to lose: comments are
- * deduplicated by their hidden markers, and tasks by their keys.
+ * The poller's cache for one pull request. Losing the cache only causes extra requests: comments are deduplicated by
+ * their hidden markers, and tasks by their keys.
  */
 export interface PullCache {
   readonly pollCount: number;
@@ -104,10 +104,7 @@ export interface PullCache {
 
 export const emptyPullCache: PullCache = { pollCount: 0, head: null, queryResults: {}, performedActions: [] };
 
-/**
- * Limit on `performedActions`. It is far above the number of actions that one poll or all follow-ups of a pull request
- * need.
- */
+/** Maximum length of `performedActions`. Far more than one poll or all follow-ups of a pull request need. */
 const maxRecordedActions = 1_000;
 
 export const recordPoll = (cache: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({

@@ -75,10 +75,10 @@ function buildParameters({ path, query, headers = {} }: Route): readonly Json[] 
 const idParameterDescription =
   'An issue or pull request (`7`, `acme/widgets#7` or a URL, percent-encoded), or a task id or its beginning.';
 
-const responseContent = ({ response: responseContent }: Route): Json =>
-  responseContent in schemas
-    ? jsonContent(schemaRef(responseContent as SchemaName))
-    : { [responseContent]: { schema: { type: schemaTypeFor(responseContent) } } };
+const responseContent = ({ response: schemaOrMediaType }: Route): Json =>
+  schemaOrMediaType in schemas
+    ? jsonContent(schemaRef(schemaOrMediaType as SchemaName))
+    : { [schemaOrMediaType]: { schema: { type: schemaTypeFor(schemaOrMediaType) } } };
 const schemaTypeFor = (type: string): string => (type === 'application/json' ? 'object' : 'string');
 
 const jsonContent = (schema: Json): Json => ({ 'application/json': { schema } });

@@ -16,10 +16,7 @@ export interface HttpOptions {
 }
 
 export interface HttpApi extends HttpListener {
-  /**
-   * Starts forwarding requests to the control API's handler. Requests that arrive earlier wait until this method is
-   * called.
-   */
+  /** Starts forwarding requests to the control API's handler. Earlier requests wait until this call. */
   serve(controlHandler: RequestHandler): void;
   /** Returns the path of a new one-time sign-in link for the status page. */
   createSignInPath(): string;

@@ -24,10 +24,11 @@ type CancelRequests = Pick<Requests, 'withdrawCancel' | 'isCancelPending'>;
 
 /**
  * Handles `peer adopt`, by which a user declares that a majority of a task's electors is permanently gone. The task
- * continues with new electors, from the newest state that its reachable electors know.
+ * continues with new electors, from the newest state that its reachable electors know. Adopting also withdraws this
+ * peer's pending request to cancel the task.
  *
- * The missing electors may still continue the task elsewhere. If they return, one of the two forks is discarded.
- * Adopting also withdraws this peer's pending request to cancel the task.
+ * The missing electors may still be running the task elsewhere, so the task can fork. If those electors return, one of
+ * the two forks is discarded.
  */
 export class Adoption {
   readonly #deps: ElectorDeps;

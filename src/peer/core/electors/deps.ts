@@ -13,5 +13,6 @@ export interface ElectorDeps {
   readonly catalogue: Catalogue;
   readonly membership: Membership;
   readonly registers: Registers;
+  /** Decides when a task moves to new electors, and chooses them. */
   readonly healer: ElectorateHealer;
 }

@@ -50,9 +50,9 @@ export class ElectorateHealer {
   }
 
   /**
-   * Whether this peer, as the survivor of two electors, may take over the task without a majority. Waits `electorateRepairDelayMs`
-   * for an unreachable elector, which may still be working. Waits only `restartGraceMs` for an elector whose process has
-   * exited, in case it restarts.
+   * Whether this peer, as the survivor of two electors, may take over the task without a majority. An unreachable
+   * elector may still be working, so this peer waits `electorateRepairDelayMs`. If the elector's process has exited,
+   * this peer waits only `restartGraceMs`, in case the process restarts.
    */
   mayTakeOver({ electorate }: Generation, self: PeerId, now: MonoMs): boolean {
     if (electorate.length !== 2 || !electorate.includes(self) || this.#membership.isLeaving(self)) return false;

@@ -90,9 +90,11 @@ export class Generations {
   }
 
   /**
-   * Installs an announced generation in which this peer is an elector but has no register yet. This is safe because a
-   * generation is announced only after its seal is committed (M2). Nobody else sends `install` if the peer that moved
-   * the task is gone and the previous electors follow another fork.
+   * Creates this peer's missing register if an announced generation names this peer as an elector. This is safe because
+   * a generation is announced only after its seal is committed (M2 in docs/protocol.md).
+   *
+   * Normally an `install` message creates the register. That message never comes if the peer that moved the task is
+   * gone and the previous electors follow another fork.
    */
   #installAnnounced({ task, state, stamp }: CatalogueEntry, step: Step): void {
     const { generation } = state;
@@ -130,8 +132,8 @@ export class Generations {
 
   /**
    * Makes this peer the sole elector of a task whose other elector is gone. The takeover is forced, because a majority
-   * of two needs both votes. It happens even if only the task's end remains to be announced. Skips a task whose state
-   * only a newer release understands.
+   * of two needs both votes. Even a finished task is taken over, so that its end gets announced. Skips a task whose
+   * state only a newer release understands.
    */
   #takeOver(register: Register, step: Step): void {
     const { registers, healer, config, catalogue } = this.#deps;
@@ -139,9 +141,9 @@ export class Generations {
     const { state } = registers.read(register);
     if (entry === undefined || isInUnknownPhase(state)) return;
     const nextGeneration = healer.createForcedSuccessor(register.generation, [config.self]);
-    // Raise the progress rank, which decides between duplicate tasks, to `publishing`. The other elector may also take
-    // over and progress further. If the two forks ranked differently, one could cancel a duplicate task while the other
-    // yields to it.
+    // Raise the progress rank to `publishing`. Of two duplicate tasks, the one with the higher rank wins. The other
+    // elector may also take over, and its fork may progress further. With different ranks, one fork could defeat a
+    // duplicate task while the other fork loses to it.
     const progressRank = Math.max(state.furthest, ProgressRank.publishing);
     this.moves.begin(
       entry.task,

@@ -9,8 +9,8 @@ import type { Step } from '../step/step.ts';
 import type { ElectorDeps } from './deps.ts';
 
 /**
- * Maximum number of task records that this peer waits for. Rarely reached, because a requested record arrives right
- * away.
+ * Maximum number of task records that this peer waits for. The limit is rarely reached, because a requested record
+ * arrives right away.
  */
 const maxAwaitedRecords = 1_000;
 
@@ -43,8 +43,8 @@ export class Moves {
   }
 
   /**
-   * Starts the move. The caller must ensure that a majority of the old electors has committed `initialState` as their
-   * final value (M2), unless the move is forced, as in an adoption.
+   * Starts the move. A majority of the old electors must have committed `initialState` as their final value (M2 in
+   * docs/protocol.md). Only a forced move, such as an adoption, is exempt.
    */
   begin(task: Task, generation: Generation, initialState: TaskState, reason: string, step: Step): void {
     const move: Move = { task, generation, initialState, unconfirmedElectors: new Set(generation.electorate) };

@@ -22,7 +22,7 @@ import type { Catalogue } from '../tasks/catalogue.ts';
 export interface Register {
   readonly task: TaskId;
   readonly generation: Generation;
-  /** The state that the register started with (M3). For the first generation, this is `initialState`. */
+  /** The state that the register started with (M3 in docs/protocol.md). The first generation uses `initialState`. */
   readonly initial: TaskState;
   /** This elector's Paxos state: its promise, its accepted value and the lease that it granted. */
   acceptor: AcceptorState;
@@ -68,8 +68,8 @@ export class Registers {
   }
 
   /**
-   * Returns the register of the announced generation if that generation has had a leader. Falls back to the latest
-   * register that this peer has.
+   * Returns the register in use. This is the register of the last announced generation, if that generation has had a
+   * leader. Otherwise it is this peer's newest register.
    */
   current(task: TaskId): Register | undefined {
     const stamp = this.#catalogue.get(task)?.stamp ?? null;
@@ -116,8 +116,8 @@ export class Registers {
   }
 
   /**
-   * Whether another generation has replaced this register. A generation counts only if this peer is one of its
-   * electors, or if it is known to have had a leader.
+   * Whether another generation has replaced this register. The other generation must either include this peer as an
+   * elector, or be known to have had a leader.
    */
   isSuperseded({ task, generation }: Register): boolean {
     if (this.current(task)?.generation.id !== generation.id) return true;

@@ -19,8 +19,8 @@ const maxMissedResends = 3;
 const maxBufferedRequests = 16;
 
 /**
- * Caps the exponential backoff of the retry delay and of the ballot timeout. At the cap, the timeout is 3.2 s, which is
- * still shorter than a lease.
+ * Caps the exponential backoff of the retry delay and of the ballot timeout. The longest timeout is then 3.2 s, which
+ * is still shorter than a lease.
  */
 const maxBackoffDoublings = 3;
 
@@ -168,7 +168,6 @@ export class Seats {
     this.scheduleTurn(task, step);
   }
 
-  /** Returns the timeout for the task's next ballot. */
   ballotTimeoutMs(task: TaskId): number {
     return this.#timing.ballotTimeoutMs * 2 ** Math.min(this.#seats.get(task)?.failedBallots ?? 0, maxBackoffDoublings);
   }
@@ -195,8 +194,8 @@ export class Seats {
 
   /**
    * Buffers a peer's bid or decline for the leader. The answer received last wins, even if its attempt number is lower.
-   * Forks of a task count attempts separately, so a high number from a discarded fork would block that peer's answers
-   * forever.
+   * A task can fork, and each fork counts its own attempts. If the highest number won, a number from a discarded fork
+   * could block that peer's answers forever.
    */
   onAnswer(from: PeerId, message: MessageOf<'answer'>, step: Step): void {
     const seat = this.#seats.get(message.task);
@@ -208,14 +207,14 @@ export class Seats {
   }
 
   /**
-   * Drops other peers' cancel requests when a new generation starts, because adopting a task withdraws its cancel
+   * Drops other peers' cancel requests when the task moves to new electors, because `peer adopt` withdraws a cancel
    * request. A peer that still wants to cancel resends its request. This peer's own requests stay, because the new
-   * leader could publish before they are resent.
+   * leader could publish before the next resend.
    */
-  dropRemoteCancels(task: TaskId, localRequests: Pick<Requests, 'isOpen'>): void {
+  dropRemoteCancels(task: TaskId, localRequests: Pick<Requests, 'isResending'>): void {
     const seat = this.#seats.get(task);
     if (seat !== undefined)
-      seat.cancelRequests = seat.cancelRequests.filter(({ requestId }) => localRequests.isOpen(requestId));
+      seat.cancelRequests = seat.cancelRequests.filter(({ requestId }) => localRequests.isResending(requestId));
   }
 
   onCancel(from: PeerId, message: MessageOf<'cancel'>, step: Step): void {
@@ -324,8 +323,8 @@ export class Seats {
   }
 
   /**
-   * Returns when this elector may campaign. Electors take turns by rank: rank r waits r × 300 ms after the last lease,
-   * or another peer's ballot, has ended.
+   * Returns when this elector may campaign. The wait starts once the last lease or another peer's ballot has ended.
+   * Electors then take turns by rank: rank r waits r × 300 ms.
    */
   #nextTurnAt(seat: Seat, register: Register, now: MonoMs): MonoMs {
     return (this.#leaseFreeAt(seat, register, now) + this.#campaignRank(register) * this.#timing.rankDelayMs) as MonoMs;

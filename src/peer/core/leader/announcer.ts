@@ -33,7 +33,7 @@ export function announce(
 export class Announcer {
   readonly #task: Task;
   readonly #deps: ElectorDeps;
-  /** History events recorded since the last summary, which carries them in its `story` field. */
+  /** History events recorded since the last summary. The next summary carries them in its `story` field. */
   #unsentEvents: TaskHistoryEvent[] = [];
   #lastSentProgress: { readonly progress: Progress; readonly atMs: MonoMs } | null = null;
   /** The bids and declines of the last auction, for display. Cleared once they have been sent in a summary. */

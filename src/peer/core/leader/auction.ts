@@ -11,8 +11,8 @@ export interface Auction {
   readonly startedAt: MonoMs;
 }
 
+/** The next step of an auction. `stall` means that no peer has bid within `stallThresholdMs`. */
 export type AuctionDecision =
-  /** No peer has bid within `stallThresholdMs`. */
   | { readonly type: 'choose'; readonly worker: PeerId }
   | { readonly type: 'wait'; readonly forMs: number }
   | { readonly type: 'stall' };

@@ -32,9 +32,9 @@ export class Auctions {
   }
 
   /**
-   * Takes over an assignment that this peer wrote under an earlier lease but never sent to the worker. Returns true if
-   * there is such an assignment. Only its author may send an assignment: if another leader resent it, a restarted
-   * worker would start the attempt twice.
+   * Resumes an assignment that this peer wrote under an earlier lease but never sent to the worker. Returns true if
+   * there is such an assignment. Only the leader that wrote an assignment may send it. If another leader resent it, a
+   * restarted worker would start the attempt twice.
    */
   resumeUnsentAssignment(attempt: number): boolean {
     const { seat, state } = this.#tenure;
@@ -75,8 +75,8 @@ export class Auctions {
   }
 
   /**
-   * Returns the state that this peer writes while it wins the lease of a new task. If the auction already has a winner,
-   * that state includes the first assignment. Returns null to keep waiting for bids, for up to `remainingMs`.
+   * Returns the first state to write for a new task, in the same write that wins the lease. If the auction already has
+   * a winner, the state includes the first assignment. Returns null to keep waiting for bids, for up to `remainingMs`.
    */
   assignFirstAttempt(initialState: TaskState, remainingMs: number, step: Step): TaskState | null {
     if (remainingMs <= 0 || initialState.attemptsStarted > 0 || !this.#isJustAnnounced(1, step)) return initialState;

@@ -28,7 +28,8 @@ export type WorkerToLeaderMessage = MessageOf<'heartbeat' | 'publish-request' | 
 
 /**
  * Manages the tasks that this peer leads or campaigns for. Requests the lease when it is this elector's turn, and
- * renews it. Forwards messages to the task's `Leadership`, but only after checking that the lease is still held (P4).
+ * renews it. Forwards messages to the task's `Leadership` only while the lease is held (P4). Labels such as P4 name
+ * rules in docs/protocol.md.
  */
 export class Leaders {
   readonly #deps: ElectorDeps;
@@ -53,8 +54,8 @@ export class Leaders {
     const register = this.#deps.registers.current(task);
     if (register === undefined || this.#isDraining) return;
     const nextGeneration = register.acceptor.accepted?.value.moved ?? null;
-    // Skip the ballot if this peer is already moving the task to its next electors. A ballot would add nothing, and
-    // those electors may be offline for days.
+    // Skip the ballot if this peer is already moving the task to its next electors. A leader could only repeat that
+    // move, which may take days if those electors are offline.
     if (nextGeneration !== null && this.#moves.isInstalling(task, nextGeneration.id)) return;
     const candidacy = this.#getOrCreateCandidacy(register, step);
     if (!candidacy.proposer.isIdle) return;

@@ -55,8 +55,8 @@ export class Leadership {
   }
 
   /**
-   * Called when the lease is won. If an attempt is running, asks its worker to report. The worker keeps the attempt if
-   * it answers.
+   * Called when the lease is won. If an attempt is running, asks its worker to report. The attempt continues if the
+   * worker answers.
    */
   begin(step: Step): void {
     const { runningAttempt, announcer } = this.#tenure;
@@ -79,10 +79,10 @@ export class Leadership {
   }
 
   /**
-   * Whether this leader should hand over its lease, because it assigned the attempt to itself and another elector is
-   * available. If a PC that is both leader and worker dies, the next attempt must wait for the lease to expire.
+   * Whether this leader should pass its lease to another elector, because it assigned the attempt to itself. If a PC
+   * that is both leader and worker dies, the next attempt must wait for the lease to expire.
    *
-   * A leader that was already the worker when it won the lease keeps it, because no other elector was able to win.
+   * A leader that was already the worker when it won the lease stays leader: no other elector was able to win.
    */
   #shouldHandOverLease(): boolean {
     const { runningAttempt } = this.#tenure;
@@ -155,7 +155,7 @@ export class Leadership {
     if (!isTerminal(state)) return;
     const isCancelled = state.phase.name === 'cancelled';
     const worker = state.attempts.at(-1)?.worker;
-    if (worker !== undefined && isCancelled) this.#tenure.answerStale(worker, state.attemptsStarted, step);
+    if (worker !== undefined && isCancelled) this.#tenure.notifyStaleWorker(worker, state.attemptsStarted, step);
     answerCancels(this.#tenure.seat, isCancelled ? 'cancelled' : 'ended', step);
   }
 
@@ -180,8 +180,8 @@ export class Leadership {
   }
 
   /**
-   * Whether the task should move to new electors now. The move is postponed while the leader waits for a lost worker's
-   * permission to publish to expire, because the next leader would have to restart that wait.
+   * Whether the task should move to new electors now. If a lost worker still has permission to publish, the move waits
+   * until that permission expires. Otherwise the next leader would have to restart the wait.
    */
   #shouldMoveNow(runningAttempt: ActivePhase | null, step: Step): boolean {
     if (runningAttempt?.name === 'publishing' && this.#supervision.isWorkerLost(step.monoMs)) return false;

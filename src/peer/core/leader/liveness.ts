@@ -8,8 +8,8 @@ export interface Liveness {
   readonly attempt: number;
   readonly lastContactAt: MonoMs;
   /**
-   * The message that the leader is waiting for, worded for the timeout reason that users see. For example, "no
-   * heartbeat for 5.0 s".
+   * The message that the leader is waiting for, as users see it in the timeout reason: "no heartbeat for 5.0 s". A new
+   * leader can report only its own wait, not the silence before it.
    */
   readonly awaitedMessage: 'heartbeat' | 'answer to its assignment' | 'answer to its new leader';
   /** The attempt lapses (counts as abandoned) if the worker is silent for this duration. */

@@ -54,8 +54,8 @@ export class Supervision {
   }
 
   /**
-   * Takes over an attempt from a previous leader. Asks the worker to report, and the worker keeps the attempt if it
-   * answers.
+   * Starts supervising an attempt that a previous leader assigned. Asks the worker to report. The attempt continues if
+   * the worker answers in time.
    */
   inheritAttempt(runningAttempt: ActivePhase, step: Step): void {
     const { config, membership } = this.#tenure.deps;
@@ -118,7 +118,7 @@ export class Supervision {
 
   onHeartbeat(from: PeerId, message: MessageOf<'heartbeat'>, step: Step): void {
     const { attempt } = message;
-    if (!this.#tenure.isCurrentAttempt(from, attempt)) return this.#tenure.answerStale(from, attempt, step);
+    if (!this.#tenure.isCurrentAttempt(from, attempt)) return this.#tenure.notifyStaleWorker(from, attempt, step);
     this.#recordContact(message, step);
     const notes = unacknowledgedNotes(this.#tenure.state, this.#acknowledgedNoteKeys);
     const notesField = notes.length > 0 && { notes };
@@ -126,19 +126,19 @@ export class Supervision {
     if (message.progress !== null) this.#tenure.announcer.progress(attempt, message.progress, step);
   }
 
-  /** Returns true if the request belongs to the current attempt, in which case the leader must act on it. */
+  /** Records a publish request. Returns true if it belongs to the current attempt, so the leader must act on it. */
   onPublishRequest(from: PeerId, message: PublishRequest, step: Step): boolean {
     const isCurrent = this.#tenure.isCurrentAttempt(from, message.attempt);
     if (isCurrent) {
       this.#recordContact(message, step);
       this.#publishRequest = message;
     } else {
-      this.#tenure.answerStale(from, message.attempt, step);
+      this.#tenure.notifyStaleWorker(from, message.attempt, step);
     }
     return isCurrent;
   }
 
-  /** Returns true if the outcome belongs to the current attempt, in which case the leader must act on it. */
+  /** Records an outcome. Returns true if it belongs to the current attempt, so the leader must act on it. */
   onOutcome(from: PeerId, message: MessageOf<'outcome'>, step: Step): boolean {
     const { attempt, outcome } = message;
     const isCurrent = this.#tenure.isCurrentAttempt(from, attempt);
@@ -232,8 +232,8 @@ export class Supervision {
   }
 
   /**
-   * Writes the `publishing` phase that the worker requests. Once that write is committed, the next call sends the
-   * grant.
+   * Answers a publish request in two calls. The first call writes the `publishing` phase. Once that write is committed,
+   * the second call sends the grant.
    */
   #handlePublishRequest(
     publishRequest: PublishRequest,
@@ -286,8 +286,8 @@ export class Supervision {
   }
 
   /**
-   * Wraps a transition after which the agent reads no more notes. The wrapped transition also drops the unacknowledged
-   * notes, which are logged as late.
+   * Wraps a transition that finishes the agent's work, so that it also drops the notes that the agent never received.
+   * Records those notes as late in the task's history.
    */
   #withLateNotesDropped(transition: StateTransition, step: Step): StateTransition {
     const acknowledgedKeys = this.#acknowledgedNoteKeys;

@@ -39,7 +39,9 @@ export class Tenure {
     return this.seat.task.id;
   }
 
-  /** The last state sent to the electors. It may not be committed yet, but this leader can no longer revoke it. */
+  /**
+   * The last state sent to the electors. The state may not be committed yet, but this leader can no longer revoke it.
+   */
   get state(): TaskState {
     return this.#proposer.latestValue;
   }
@@ -79,7 +81,7 @@ export class Tenure {
   }
 
   /** Tells a worker that its attempt is no longer the running attempt. */
-  answerStale(to: PeerId, attempt: number, step: Step): void {
+  notifyStaleWorker(to: PeerId, attempt: number, step: Step): void {
     step.send(to, { type: 'heartbeat-ack', task: this.task, attempt, standing: 'stale' });
   }
 
@@ -114,7 +116,8 @@ export class Tenure {
 
   /**
    * Writes the seal: the register's final value, which names the next electors. This peer stops leading before it sends
-   * the seal (M1). `Leaders` installs the next electors once the seal is committed.
+   * the seal, so that the task never has two leaders (rule M1 in docs/protocol.md). `Leaders` installs the next
+   * electors once the seal is committed.
    */
   seal(nextGeneration: Generation, step: Step): void {
     const supportsNotes = this.deps.membership.allSupportNotes(nextGeneration.electorate);

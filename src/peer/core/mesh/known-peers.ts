@@ -10,12 +10,12 @@ import type { StoredPeer, StoredState } from '../step/stored.ts';
  */
 const maxKnownPeers = 1_000;
 
-/** The software version of a peer is no longer reported once the peer has not been seen for this duration. */
+/** A peer's software version is reported for this long after the peer was last seen. */
 const versionTtlMs = 30 * 24 * 3_600_000;
 const dayMs = 24 * 3_600_000;
 /** A peer that has not been seen for this duration must be invited again after the mesh key changes. */
 const membershipTtlMs = 365 * dayMs;
-const maxMembers = 200;
+const maxRecentPeers = 200;
 
 /** A stored peer. Its `heardAt` is when the peer was last seen, rounded down to the day. */
 interface KnownPeer extends Omit<StoredPeer, 'peer'> {
@@ -71,12 +71,13 @@ export class KnownPeers {
   recentlySeen(now: WallMs): readonly { readonly peer: PeerId; readonly name: string }[] {
     return [...this.#peers]
       .flatMap(([peer, { name, heardAt = now }]) => (now - heardAt < membershipTtlMs ? [{ peer, name }] : []))
-      .slice(-maxMembers);
+      .slice(-maxRecentPeers);
   }
 
   /**
-   * Records a peer's advert. An unchanged advert is persisted at most once a day. A new peer is persisted immediately:
-   * removing a member locks out every unknown peer, so a crash must not lose this record.
+   * Records a peer's advert (its status broadcast). An unchanged advert is persisted at most once a day. A new peer is
+   * persisted immediately, so that a crash cannot lose it. Removing a member locks out every peer that is not recorded
+   * here.
    */
   add({ peer, name, addresses, version, notes }: Advert, step: Step): void {
     const previous = this.#peers.get(peer);

@@ -123,7 +123,7 @@ export class Members {
    * member list and send no digest.
    */
   onSyncRoot(from: PeerId, digest: string | undefined, step: Step): void {
-    if (digest === undefined || digest === this.digest || !this.#membership.areBothPeers(from)) return;
+    if (digest === undefined || digest === this.digest || !this.#membership.isNonClientLink(from)) return;
     step.send(from, { type: 'members', ...this.payloadFor(from), reply: true });
   }
 

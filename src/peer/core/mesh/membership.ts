@@ -33,7 +33,7 @@ const maxMissedAdverts = 3;
 /** Maximum rate at which a peer receives adverts. Above 45 peers, the advert interval grows to keep this rate. */
 export const maxAdvertsPerSecond = 3;
 
-/** The part of a peer's advert that can change at runtime. */
+/** The part of a peer's advert that can change at runtime. The fields keep their names from the wire format. */
 export interface AdvertStatus {
   readonly name: string;
   /** Number of running attempts. */
@@ -41,14 +41,14 @@ export interface AdvertStatus {
   /** Why the peer accepts no new work, and until when. Null if it is available. */
   readonly unavailable: Advert['unavailable'];
   readonly spentToday?: Advert['spentToday'];
-  /** The model account that the peer may share with other peers, and its active usage limit. */
+  /** The peer's account with its model provider, and the usage limit that the account has reached, if any. */
   readonly account?: Advert['account'];
   readonly executor: Advert['executor'];
   /** The peer's agents, each with the time until which it is unavailable. Absent if there is only one agent. */
   readonly agents?: Advert['agents'];
-  /** The watched repositories that the peer can poll. */
+  /** Ids of the watched repositories that the peer can poll. */
   readonly polls?: Advert['polls'];
-  /** Membership hash: a hash of the set of live peers. */
+  /** The value of `Membership.membershipHash`: a hash of the live peers. `circle` is its name on the wire. */
   readonly circle?: Advert['circle'];
 }
 
@@ -185,8 +185,8 @@ export class Membership {
     const isRosterUnchanged =
       previous?.advert.polls?.join() === advert.polls?.join() && previous?.advert.circle === advert.circle;
     if (previous === undefined || !isRosterUnchanged) this.#roster = null;
-    const connected = previous?.isConnected ?? false;
-    this.#presenceByPeer.set(advert.peer, { advert, role, isConnected: connected, advertReceivedAt: step.monoMs });
+    const isConnected = previous?.isConnected ?? false;
+    this.#presenceByPeer.set(advert.peer, { advert, role, isConnected, advertReceivedAt: step.monoMs });
     return true;
   }
 
@@ -233,10 +233,9 @@ export class Membership {
   }
 
   /**
-   * Whether both this process and `peer` are full peers rather than clients. Some data, such as tombstones, is synced
-   * only between full peers.
+   * Whether neither this process nor `peer` is a client. Some data, such as tombstones, is never synced with clients.
    */
-  areBothPeers(peer: PeerId): boolean {
+  isNonClientLink(peer: PeerId): boolean {
     return this.#config.role === 'peer' && this.#presenceByPeer.get(peer)?.role === 'peer';
   }
 
@@ -260,7 +259,7 @@ export class Membership {
     return this.#currentRoster().electorCandidates;
   }
 
-  /** Hash of the set of connected peers, for the advert. Null in a large mesh. */
+  /** Hash of the live peers, for the advert. Null on a client, in a large mesh, or if a peer is not a neighbour. */
   get membershipHash(): string | null {
     // Skip large meshes: this getter runs after every change, and their roster is expensive to compute.
     return this.#presenceByPeer.size < directSendSizeLimit ? this.#currentRoster().membershipHash : null;
@@ -389,13 +388,13 @@ export class Membership {
 
   /**
    * Records a peer and resolves a name clash with it. The peer with the lower incarnation (start count) renames itself
-   * to `name-2`, so that every PC shows the same names.
+   * to `name-2`. On a tie, the peer with the larger id does. Every PC therefore shows the same names.
    */
   #recordPeer(advert: Advert, step: Step): void {
     this.knownPeers.add(advert, step);
     const { self, role, incarnation } = this.#config;
-    const otherPeerPrecedence = advert.incarnation - incarnation || compareStrings(self, advert.peer);
-    if (role === 'client' || advert.name !== this.#name || otherPeerPrecedence < 0) return;
+    const startCountComparison = advert.incarnation - incarnation || compareStrings(self, advert.peer);
+    if (role === 'client' || advert.name !== this.#name || startCountComparison < 0) return;
     const usedNames = new Set(this.knownPeers.names().map(([, name]) => name));
     this.#name = findFreeName(this.#config.name, usedNames);
     step.emit({ type: 'renamed', name: this.#name, because: advert.peer });

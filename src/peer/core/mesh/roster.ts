@@ -16,7 +16,7 @@ interface PeerPresence {
 /** A peer that can poll watched repositories. */
 export interface PollerCandidate {
   readonly peer: PeerId;
-  /** The watched repositories that the peer can poll. */
+  /** Ids of the watched repositories that the peer can poll. */
   readonly polls: ReadonlySet<string>;
 }
 

@@ -35,7 +35,8 @@ export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, q
     ...(allowWorkflows && { allowWorkflows }),
     ...(model !== undefined && { model }),
     ...(answers.length > 0 && { answers }),
-    // Raise the priority on the first answer, because a user is now waiting. Later answers must not raise it further.
+    // Raise the priority on the first answer, because a user is now waiting. Later answers leave it unchanged, so that
+    // the task does not end up above all other work.
     ...(question !== null &&
       !previousDraft.answers?.some(isAnswer) && { priority: raisePriority(previousDraft.priority) }),
   };

@@ -25,7 +25,7 @@ interface PendingRequest {
   readonly command: ForwardedCommand;
   /** The peer that receives a submission. Null for commands that go to the electors. */
   readonly peer: PeerId | null;
-  /** Number of resends left before the caller gets a reply, even if no peer has answered. */
+  /** Number of resends left before the command times out and the caller gets a reply. */
   resendsLeft: number;
   /**
    * Whether the caller has received its reply. After a `pending` reply, the request is still resent until the task
@@ -50,8 +50,7 @@ export class Requests {
     this.#membership = membership;
   }
 
-  /** Whether this peer is still resending the request with this id. */
-  isOpen(requestId: string): boolean {
+  isResending(requestId: string): boolean {
     return this.#requests.has(requestId);
   }
 

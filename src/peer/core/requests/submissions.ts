@@ -71,7 +71,7 @@ const maxPreflightPeers = 8;
 
 /**
  * Submits tasks: finds peers that can be electors, signs the task record, and replicates the record to the electors. A
- * submission is acknowledged only after a majority of the electors has stored it (invariants I4 and I8).
+ * submission is acknowledged only after a majority of the electors has stored it (I4 and I8 in docs/protocol.md).
  */
 export class Submissions {
   readonly #config: CoreConfig;
@@ -274,8 +274,8 @@ export class Submissions {
   }
 
   /**
-   * Whether resending can stop. No requester may be waiting, and the task must either have had a leader or be too old
-   * for peers to accept.
+   * Whether resending can stop: all requesters have their reply, and the task has had a leader or is too old for peers
+   * to accept.
    */
   #canStopResending({ task, requesters }: Submission, step: Step): boolean {
     const stamp = this.#catalogue.get(task.id)?.stamp;
@@ -301,8 +301,8 @@ export class Submissions {
   #startPreflight(plannedRound: PlannedRound, requester: Requester, step: Step): void {
     const nonce = randomHex(this.#config.random);
     const { self } = this.#config;
-    // Peers on the first release of issue-mesh discard a task that starts from work handed over by a user. Missing
-    // support for notes identifies those peers.
+    // Peers on the first release of issue-mesh discard a task that starts from a user's local work (a handover). The
+    // same peers lack support for notes, so test for that.
     const canStoreTask = (peer: PeerId): boolean =>
       handoverOf(plannedRound.draft) === null || this.#membership.allSupportNotes([peer]);
     const candidates = rankByHash([...this.#membership.neighbours().filter(canStoreTask), self], nonce).slice(

@@ -69,10 +69,10 @@ export type InputOf<Type extends Input['type']> = Extract<Input, { type: Type }>
  * - A `persist` must be durable before the next effect begins.
  * - A `lazy` persist is written with the next durable write. A crash may lose the record, but sync restores it.
  * - A `send` to this peer itself arrives as a message after the preceding effects have run.
+ * - A `tell-agent` forwards a user's note to the running agent.
  * - Timers are never cancelled. The core ignores a stale timer when it fires.
  */
 export type Effect =
-  /** Forward a user's note to the running agent. */
   | { readonly type: 'persist'; readonly record: DurableRecord; readonly lazy: boolean }
   | { readonly type: 'send'; readonly to: PeerId; readonly message: Message }
   | { readonly type: 'broadcast'; readonly gossip: Gossip }
@@ -104,8 +104,11 @@ export interface MeshState {
   readonly members: readonly SignedMember[];
 }
 
+/**
+ * Identifies a timer. `tick` runs the periodic checks. `status` debounces changes of this peer's advert. `work` sends a
+ * worker's heartbeat. `offers` bids for waiting tasks, and is stale if its `turn` number is old.
+ */
 export type Timer =
-  /** Bids for waiting tasks. A timer with an old `turn` number is stale. */
   | { readonly type: 'tick' }
   | { readonly type: 'advert' }
   | { readonly type: 'status' }
@@ -179,8 +182,8 @@ export type Command =
    */
   | { readonly type: 'drain' };
 
+/** The core's reply to a command. `is-self` means that a peer tried to remove itself from the mesh. */
 export type Reply =
-  /** A peer cannot remove itself from the mesh. */
   | SubmitReply
   | { readonly type: 'cancelled' }
   /** The cancel or note came too late: the result is already being published. */
@@ -215,8 +218,8 @@ export type Reply =
   | { readonly type: 'take-sent' }
   | { readonly type: 'drained' };
 
+/** An event for observers. A `story` event carries a new entry of a task's history. */
 export type PeerEvent =
-  /** An event was added to the task's history. */
   | { readonly type: 'peer-up'; readonly peer: PeerId; readonly name: string }
   | { readonly type: 'peer-down'; readonly peer: PeerId; readonly name: string }
   /**
@@ -276,7 +279,7 @@ export interface CoreConfig {
   readonly version: string;
   readonly specialties: readonly string[];
   readonly capacity: number;
-  /** Whether this peer works only on tasks that local commands have requested since the peer started. */
+  /** If true, this peer works only on tasks that local commands have requested since the peer started. */
   readonly onlyAsked?: boolean;
   /** The agent that runs tasks here. If none is available, `fixes` tells the user how to set one up. */
   readonly executor:
@@ -304,13 +307,13 @@ export interface CoreConfig {
   /** Returns a number from 0 up to, but not including, 1. Seeded when runs must be reproducible. */
   readonly random: () => number;
   /** Returns whether this PC can access the repository, and whether it already has a clone. */
-  readonly aptitude: (repository: Repository) => RepositoryFitness;
+  readonly fitness: (repository: Repository) => RepositoryFitness;
   /**
    * The last persisted mesh key and member list. Absent when a simulated peer first starts: the peer then uses the
    * original key and has no members.
    */
   readonly mesh?: { readonly key: MeshKey; readonly members: readonly Member[] } | undefined;
-  /** Set only for a client. The voucher is signed with the identity key of the client's PC. */
+  /** Set only for a client: a voucher for the client, signed with the identity key of its PC. */
   readonly voucher?: Voucher | undefined;
   /** Returns why this PC currently cannot work on GitHub tasks, or null if it can. */
   readonly noGitHub?: (() => Cause | null) | undefined;
@@ -355,6 +358,7 @@ export interface LostPeerView {
 
 /** Spending as far as this peer knows. */
 export interface SpendView {
+  /** Today's spending of this PC. */
   readonly here: DaySpend;
   /** Total for the mesh, including what other peers reported for the same day. */
   readonly meshUsd: number;
@@ -368,7 +372,7 @@ export interface WatchView {
   readonly poller: { readonly peer: PeerId; readonly name: string } | null;
   /** Whether this peer is the poller. */
   readonly isOurs: boolean;
-  /** Set if the poller is a peer with an incompatible protocol version, to which this peer has left the repository. */
+  /** Set if this peer has left the polling of the repository to a peer with an incompatible protocol version. */
   readonly isLeft?: true;
 }
 
@@ -397,6 +401,7 @@ export interface TaskView {
   readonly leader: PeerId | null;
   readonly generation: Generation;
   readonly electors: readonly { readonly peer: PeerId; readonly name: string; readonly reachable: boolean }[];
+  /** Why the task cannot make progress, or null if it can. */
   readonly stalled: Stall | null;
   /** Whether a cancel requested on this peer is waiting for a majority of the electors. */
   readonly cancelPending: boolean;

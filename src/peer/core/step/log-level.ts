@@ -1,6 +1,5 @@
 import type { PeerEvent } from './io.ts';
 
-/** Returns the log level for an event. */
 export function logLevelOf(event: PeerEvent, startedAtMs: number): 'debug' | 'info' | 'warn' {
   switch (event.type) {
     case 'story':

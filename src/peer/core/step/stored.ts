@@ -45,8 +45,8 @@ export interface StoredQuota {
 }
 
 /**
- * A peer that this peer has connected to. `version` and `heardAt` are missing in records written by the first release
- * of issue-mesh.
+ * A peer that this peer has seen. `version` and `heardAt` are missing in records written by the first release of
+ * issue-mesh.
  */
 export interface StoredPeer {
   readonly peer: PeerId;
@@ -57,9 +57,12 @@ export interface StoredPeer {
   readonly heardAt?: WallMs | undefined;
 }
 
-/** A record in the store, identified by kind and key. A later write replaces the earlier record. */
+/**
+ * A record in the store, identified by kind and key. A later write replaces the earlier record. A `knowledge` record
+ * holds the latest known state of a task.
+ */
 export type DurableRecord =
-  /** The latest known state of a task. */
+  /** The signed task, as it was submitted. */
   | { readonly kind: 'task'; readonly task: TaskId; readonly record: SignedRecord }
   | { readonly kind: 'register'; readonly task: TaskId; readonly register: StoredRegister }
   | { readonly kind: 'knowledge'; readonly task: TaskId; readonly knowledge: StoredTaskState }

@@ -31,8 +31,8 @@ export function isPrunable({ task, state }: TaskWithState, { wallMs }: Now, { en
 }
 
 /**
- * Whether the task is old and never had a leader (`stamp` is null). An abandoned task must not block other tasks,
- * because peers that do not have it yet reject it.
+ * Whether the task is old and never had a leader (`stamp` is null). Peers that lack an abandoned task now reject it, so
+ * it must not block other tasks.
  */
 export const isAbandoned = (
   { task, stamp }: { readonly task: Task; readonly stamp: Stamp | null },

@@ -27,7 +27,7 @@ import { Tombstones } from './tombstones.ts';
 /** What this peer knows about one task from its leader's summaries. Elector state and leases are stored elsewhere. */
 export interface CatalogueEntry {
   readonly task: Task;
-  /** Orders `state` relative to other states of the task. Null until the first summary arrives. */
+  /** The version of `state`, which orders it among the task's states. Null until the first summary arrives. */
   readonly stamp: Stamp | null;
   readonly state: TaskState;
   readonly leader: PeerId | null;
@@ -235,7 +235,8 @@ export class Catalogue {
   }
 
   /**
-   * Returns the task that makes `id` a duplicate, or null. The winner has the same key and round, and takes precedence.
+   * Returns the task that makes `id` a duplicate, or null. The winner has the same key and round. The class comment
+   * explains which task wins.
    */
   findWinnerOver(id: TaskId, step: Step, timing: Timing): TaskId | null {
     const entry = this.#entries.get(id);

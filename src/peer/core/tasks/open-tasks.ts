@@ -29,14 +29,16 @@ export class OpenTasks {
     return this.#countOf(submitter) + pendingCount < this.#maxOpen;
   }
 
-  /** Whether the submitter has reached twice the limit. Peers then refuse its new tasks. */
-  isOverLimit(submitter: PeerId): boolean {
+  /**
+   * Whether the submitter has reached the hard limit, which is twice the normal limit. Peers then refuse its new tasks.
+   */
+  isAtHardLimit(submitter: PeerId): boolean {
     return this.#countOf(submitter) >= 2 * this.#maxOpen;
   }
 
   /** Returns the submitters whose new tasks this peer refuses. */
   submittersOverLimit(): readonly PeerId[] {
-    return [...this.#bySubmitter.keys()].filter((submitter) => this.isOverLimit(submitter));
+    return [...this.#bySubmitter.keys()].filter((submitter) => this.isAtHardLimit(submitter));
   }
 
   #countOf(submitter: PeerId): number {

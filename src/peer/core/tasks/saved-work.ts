@@ -41,8 +41,8 @@ export function unsavedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'st
 }
 
 /**
- * Whether copies of the task's saved work may still exist: the task is open, has failed, or has an agent session that a
- * follow-up can resume. The copies of any other task are deleted when it ends.
+ * Whether copies of the task's saved work may still exist. This is true if the task has not ended, has failed, or has
+ * an agent session that a follow-up can resume. Any other task's copies are deleted when it ends.
  */
 export const mayHaveSavedWork = (state: TaskState): boolean =>
   !isTerminal(state) || state.phase.name === 'failed' || hasResumableSession(state);
@@ -54,9 +54,9 @@ export const workExpiryOf = (
 ): WallMs => wallMs((state.attempts.at(-1)?.endedAt ?? 0) + savedWorkRetentionMs);
 
 /**
- * Whether a peer should keep its copies of the task's saved work. The copies are kept while the task or a retry of it
- * is open, and for `savedWorkRetentionMs` after the last failure. They are not needed once the task or a retry is done or
- * cancelled.
+ * Whether a peer should keep its copies of the task's saved work. The copies stay while the task or a retry is open,
+ * and for `savedWorkRetentionMs` after the last failure. Once the task or a retry is done or cancelled, the copies can
+ * go.
  */
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);

@@ -52,7 +52,7 @@ export class Sync {
   }
 
   /** Starts a sync on a new link if this peer has the smaller id or is a client. */
-  onUp(peer: PeerId, step: Step): void {
+  onPeerUp(peer: PeerId, step: Step): void {
     if (this.#config.role === 'client' || this.#config.self < peer) this.#startSync(peer, step);
   }
 
@@ -94,8 +94,8 @@ export class Sync {
   }
 
   /**
-   * Whether the remote peer lacks this task or has an older state. A missing old task is needed only if its tombstone
-   * can be sent, because the remote peer would reject the task record.
+   * Whether the remote peer lacks this task or has an older state. A peer would reject the record of an old task that
+   * it lacks. Such a task is therefore needed only if its tombstone can be sent instead.
    */
   #isNeededBy(
     peer: PeerId,
@@ -107,7 +107,7 @@ export class Sync {
     if (remoteStamp !== undefined) return compareNullableStamps(stamp, remoteStamp) > 0;
     const entry = this.#catalogue.get(task);
     if (entry === undefined || !isOld(entry.task, step, this.#config.timing)) return true;
-    return isTerminal(entry.state) && this.#membership.areBothPeers(peer);
+    return isTerminal(entry.state) && this.#membership.isNonClientLink(peer);
   }
 
   /** Sends whole buckets until the batch is full. Returns the last bucket that was sent completely. */
@@ -163,7 +163,7 @@ export class Sync {
   }
 
   #inventoryFor(peer: PeerId): Inventory {
-    const includePruned = this.#membership.areBothPeers(peer);
+    const includePruned = this.#membership.isNonClientLink(peer);
     const { revision } = this.#catalogue;
     const cached = this.#inventories.get(includePruned);
     if (cached?.revision === revision) return cached;

@@ -69,8 +69,8 @@ export class Tombstones {
   }
 
   /**
-   * Stores a tombstone. Returns false if an equal or newer one exists, or if the store is full and holds only younger
-   * tombstones.
+   * Stores a tombstone. Returns false if the task already has a tombstone with an equal or newer stamp. Also returns
+   * false if the store is full and this tombstone would be the first to be evicted.
    */
   add(tombstone: Tombstone, step: Step): boolean {
     const existing = this.#byTask.get(tombstone.task);

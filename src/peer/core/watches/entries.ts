@@ -34,9 +34,9 @@ const isNewer = (entry: WatchEntry, existing: WatchEntry | undefined): boolean =
   existing === undefined || compareEntries(entry, existing) > 0;
 
 /**
- * Returns the `Limits.watches` most recently edited watches, or removals if `isWatched` is false. All peers select the
- * same entries. Because old removals are evicted, a PC that was offline during 200 removals can bring back a removed
- * watch.
+ * Returns the most recently edited entries, at most `Limits.watches`: active watches if `isWatched` is true, otherwise
+ * removals. All peers select the same entries. Because old removals are evicted, a PC that was offline during 200
+ * removals can bring back a removed watch.
  */
 const newestEntries = (entries: WatchEntries, isWatched: boolean): readonly WatchEntry[] =>
   [...entries.values()]

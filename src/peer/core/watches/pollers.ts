@@ -37,8 +37,8 @@ export class Pollers {
   readonly #incompatible: IncompatiblePeers;
   #readableKeys = noKeys;
   /**
-   * When this peer last started or woke up. The peer may have missed tasks while it was down, so it waits `initialPollDelayMs`
-   * before it polls.
+   * When this peer last started or woke up. The peer may have missed tasks while it was down, so it waits
+   * `initialPollDelayMs` before it polls. Null if the peer had never met another peer by then.
    */
   #resumedAt: MonoMs | null = null;
   #inputs: PollerInputs;
@@ -135,14 +135,14 @@ export class Pollers {
         .join();
     return {
       entries: this.#watches.entries,
-      readableKeys: this.#isUpToDate(now) ? this.#readableKeys : noKeys,
+      readableKeys: this.#isInitialDelayOver(now) ? this.#readableKeys : noKeys,
       candidates: this.#watches.entries.size === 0 ? noCandidates : this.#membership.pollerCandidates(),
       isLeaving: this.#membership.isLeaving(this.#config.self),
       incompatiblePollerIds: this.#incompatible.size === 0 ? '' : joinIncompatiblePollers(),
     };
   }
 
-  #isUpToDate(now: MonoMs): boolean {
+  #isInitialDelayOver(now: MonoMs): boolean {
     return this.#resumedAt === null || now - this.#resumedAt >= this.#config.timing.initialPollDelayMs;
   }
 }

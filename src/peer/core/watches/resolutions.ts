@@ -15,7 +15,10 @@ import type { PullRequestCache } from './pull-request-cache.ts';
 export class Resolutions {
   readonly #catalogue: Catalogue;
   readonly #pullRequests: PullRequestCache;
-  /** Resolutions of tasks that this peer does not yet know to have ended. Not persisted. Oldest first. */
+  /**
+   * Resolutions that wait for their task: a neighbour may send a resolution before sync delivers the ended task. Not
+   * persisted. Oldest first.
+   */
   readonly #pending = new Map<TaskId, Resolution>();
 
   constructor(catalogue: Catalogue, pulls: PullRequestCache) {

@@ -71,7 +71,7 @@ export class Watches {
   onRoot(from: PeerId, remoteDigest: string, step: Step): void {
     if (remoteDigest === this.digest || this.#config.role === 'client') return;
     // Do not ask a client for a reply: it starts without watches and sends its edits unprompted.
-    const wantsReply = this.#membership.areBothPeers(from);
+    const wantsReply = this.#membership.isNonClientLink(from);
     step.send(from, { type: 'watches', entries: [...this.#entries.values()], reply: wantsReply });
   }
 

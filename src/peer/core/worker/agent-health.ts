@@ -4,8 +4,8 @@ import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
 /**
- * Number of distinct tasks that must crash the agent in a row before it counts as broken. A single crash may be the
- * task's fault. A task and its retries count once.
+ * The agent counts as broken once it has crashed on this many distinct tasks in a row. A single crash may be the task's
+ * fault. A task and its retries count once.
  */
 const failureThreshold = 2;
 

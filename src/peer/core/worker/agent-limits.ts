@@ -13,8 +13,8 @@ import type { StoredQuota, StoredState } from '../step/stored.ts';
 const maxLimitDurationMs = 8 * 24 * 3_600_000;
 
 /**
- * Retry delay for a reported limit whose end time has already passed, which often happens while the agent saves its
- * work. The delay is needed because this PC's clock may be ahead.
+ * Retry delay for a usage limit whose end time has already passed. A limit often ends while the agent saves its work.
+ * The peer still waits, because its clock may be ahead.
  */
 const expiredLimitRetryMs = 10_000;
 
@@ -26,6 +26,9 @@ type QuotaReport = Extract<AgentReport, { type: 'quota' }>;
 /** Tracks the usage limits of one local agent's account. */
 export class AgentLimits {
   readonly name: string;
+  /**
+   * True if the account is a subscription. The daily budgets of this peer and of the mesh do not block such an agent.
+   */
   readonly isPrepaid: boolean;
   readonly #account: string | null;
   readonly #timing: CoreConfig['timing'];

@@ -52,12 +52,12 @@ export class Bidder {
   readonly #worker: Worker;
   readonly #funds: Funds;
   /** Bids that may still lead to an assignment, and when they were made. */
-  readonly #openBids = new Map<TaskId, MonoMs>();
+  readonly #pendingBids = new Map<TaskId, MonoMs>();
   /** When this peer first bid for each waiting task. */
   readonly #firstBidAt = new Map<TaskId, MonoMs>();
   /**
-   * Tasks that need a worker but still appear as assigned, with the number of their next attempt. This happens when the
-   * leader has lost contact with the worker and called for bids, or when an attempt has just failed here.
+   * Tasks that need a worker but still appear as assigned, with the number of their next attempt. Either the leader has
+   * lost contact with the worker and called for bids, or an attempt has just failed here.
    */
   readonly #interruptedTasks = new Map<TaskId, { readonly attempt: number; readonly since: MonoMs }>();
   /**
@@ -73,9 +73,9 @@ export class Bidder {
     string,
     { readonly why: Cause; readonly until: WallMs; readonly awaitsLogin: boolean }
   >();
-  /** Tasks that this peer takes although it cannot run their tests, because no other peer takes them. */
+  /** Tasks that no other peer takes. This peer bids for them even though it cannot run their tests. */
   readonly #tasksAcceptedWithoutTests = new Set<TaskId>();
-  /** Tasks requested by local commands. Used only if this peer is configured to work on nothing else. */
+  /** Tasks requested by local commands. If `onlyAsked` is set, this peer bids only for these tasks. */
   readonly #requestedTasks = new Set<TaskId>();
   readonly #health = new AgentHealth();
   #isDraining = false;
@@ -122,6 +122,7 @@ export class Bidder {
     return repositoryDecline?.why.code !== 'cannot-test' && this.#otherLivePeers().length > 0;
   }
 
+  /** Returns why this peer takes no new work and until when, or null if it is available. */
   unavailability(now: WallMs): Advert['unavailable'] {
     const { executor } = this.#config;
     if (this.#isDraining) return { until: null, why: { code: 'draining' } };
@@ -150,7 +151,7 @@ export class Bidder {
   answerCallForBids(task: Task, attempt: number, caller: PeerId | null, step: Step): void {
     if (this.#config.role === 'client') return;
     this.#answeredTasks.add(task.id);
-    if (!this.#isOpen(task.id)) this.#interruptedTasks.set(task.id, { attempt, since: step.monoMs });
+    if (!this.#isInOpenPhase(task.id)) this.#interruptedTasks.set(task.id, { attempt, since: step.monoMs });
     const answer = this.#computeAnswer(task, step);
     // A peer that reconnects receives all waiting tasks at once, in arbitrary order. Defer bids for older tasks, so
     // that they are sent in queue order.
@@ -180,7 +181,7 @@ export class Bidder {
   #send(task: Task, attempt: number, answer: BidAnswer, to: readonly PeerId[], step: Step): void {
     step.sendAll(to, { type: 'answer', task: task.id, attempt, answer });
     if (answer.type !== 'bid') return;
-    this.#openBids.set(task.id, step.monoMs);
+    this.#pendingBids.set(task.id, step.monoMs);
     if (!this.#firstBidAt.has(task.id)) this.#firstBidAt.set(task.id, step.monoMs);
     // Schedule a recheck: if this bid gets no assignment, no other event triggers a new bid.
     this.#scheduleCheck(this.#config.timing.bidTtlMs, step);
@@ -204,15 +205,15 @@ export class Bidder {
       const answer = this.#computeAnswer(task, step);
       if (answer.type !== 'bid') continue;
       if (this.#keepsQueuePosition(task.id, step)) freeSlots -= slotShareOf(task);
-      if (this.#openBids.has(task.id)) continue;
+      if (this.#pendingBids.has(task.id)) continue;
       // Send a repeated bid to all electors: the first bid may have gone to an unresponsive elector.
       const recipients = this.#firstBidAt.has(task.id)
         ? this.#catalogue.electorate(task.id)
         : this.#likelyLeaders(task.id);
       this.#send(task, state.attemptsStarted + 1, answer, recipients, step);
     }
-    // Schedule a recheck of the open bids: the timer that just fired may have replaced their timer.
-    if (this.#openBids.size > 0) this.#scheduleCheck(this.#config.timing.bidTtlMs, step);
+    // Schedule a recheck of the pending bids: the timer that just fired may have replaced their timer.
+    if (this.#pendingBids.size > 0) this.#scheduleCheck(this.#config.timing.bidTtlMs, step);
   }
 
   #scheduleCheck(afterMs: number, step: Step): void {
@@ -228,9 +229,9 @@ export class Bidder {
   }
 
   /**
-   * Returns a function that estimates the fraction of a free slot that a bid for a task uses. If n free peers can do
-   * the task, this peer wins with a chance of 1/n, so the bid counts as 1/n of a slot. Bidding beyond the free slots
-   * could let a later task start before an earlier one.
+   * Returns a function that estimates how much of a free slot a bid uses. If n free peers can do the task, this peer
+   * wins with probability 1/n, so the bid counts as 1/n of a slot. Bidding beyond the free slots could let a later task
+   * start before an earlier task.
    */
   #createShareEstimator(): (task: Task) => number {
     const otherPeers = this.#membership.advertsWithFreeSlot();
@@ -275,7 +276,7 @@ export class Bidder {
 
   /** Clears the bid state of a task that was assigned to any peer or has ended. */
   clearBids(task: TaskId): void {
-    this.#openBids.delete(task);
+    this.#pendingBids.delete(task);
     this.#firstBidAt.delete(task);
     this.#tasksAcceptedWithoutTests.delete(task);
   }
@@ -325,7 +326,7 @@ export class Bidder {
   /** Stops bidding. Running attempts continue. */
   pause(until: WallMs | null): void {
     this.#pause = { until };
-    this.#openBids.clear();
+    this.#pendingBids.clear();
   }
 
   resume(step: Step): void {
@@ -338,7 +339,7 @@ export class Bidder {
 
   drain(): void {
     this.#isDraining = true;
-    this.#openBids.clear();
+    this.#pendingBids.clear();
   }
 
   #canBid({ wallMs }: Step): boolean {
@@ -348,17 +349,17 @@ export class Bidder {
   /** Computes this peer's bid or decline for a task, ignoring other waiting tasks. */
   #computeAnswer({ id, body }: Task, step: Step): BidAnswer {
     if (!isSupportedDraft(body)) return decline({ code: 'outdated' });
-    const { capacity, specialties, aptitude, onlyAsked } = this.#config;
+    const { capacity, specialties, fitness, onlyAsked } = this.#config;
     const { runningCount, attemptStats } = this.#worker;
     if (onlyAsked === true && !this.#requestedTasks.has(id))
       return decline({ code: 'busy', running: runningCount, capacity });
-    const { noAccess, warm } = aptitude(body.repository);
+    const { noAccess, warm } = fitness(body.repository);
     const bidderProfile = {
       specialties,
       capacity,
       running: runningCount,
       warm,
-      attemptsDone: attemptStats.done,
+      attemptsSucceeded: attemptStats.done,
       attemptsEnded: attemptStats.ended,
     };
     const answer = computeBid(body.requires, bidderProfile, this.#findDecline(id, body.repository, noAccess, step));
@@ -417,14 +418,14 @@ export class Bidder {
     );
   }
 
-  #isOpen(task: TaskId): boolean {
+  #isInOpenPhase(task: TaskId): boolean {
     return this.#catalogue.get(task)?.state.phase.name === 'open';
   }
 
   #expireBids(step: Step): void {
-    for (const [task, madeAt] of this.#openBids) {
-      const isStale = !this.#isOpen(task) && !this.#interruptedTasks.has(task);
-      if (isStale || step.monoMs - madeAt >= this.#config.timing.bidTtlMs) this.#openBids.delete(task);
+    for (const [task, madeAt] of this.#pendingBids) {
+      const isStale = !this.#isInOpenPhase(task) && !this.#interruptedTasks.has(task);
+      if (isStale || step.monoMs - madeAt >= this.#config.timing.bidTtlMs) this.#pendingBids.delete(task);
     }
   }
 }
@@ -433,7 +434,7 @@ export class Bidder {
 const seemsCapable = ({ peer, noGitHub, ...advert }: Advert, { requires, repository }: Task['body']): boolean =>
   (repository.type !== 'github' || noGitHub === undefined) &&
   (repository.type !== 'path' || (repository.host as string) === peer) &&
-  computeBid(requires, { ...advert, warm: false, attemptsDone: 0, attemptsEnded: 0 }).type === 'bid';
+  computeBid(requires, { ...advert, warm: false, attemptsSucceeded: 0, attemptsEnded: 0 }).type === 'bid';
 
 /** Returns a comparator for the queue: highest priority first, then oldest first. */
 function createQueueComparator({ wallMs: now }: Step): (a: Task, b: Task) => number {

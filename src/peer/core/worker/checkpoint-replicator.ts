@@ -34,19 +34,20 @@ export class CheckpointReplicator {
 
   /**
    * Handles a progress report. The checkpoint is saved once a majority of the current electors has it. If the final
-   * report lacks a majority, the checkpoint is dropped, or copied again if the electorate has changed.
+   * report lacks a majority, the checkpoint is dropped. Exception: if the electorate has changed meanwhile, the
+   * checkpoint is copied again.
    */
   onProgress(
     blob: BlobId,
     holders: readonly PeerId[],
-    isLast: boolean,
+    isFinalReport: boolean,
     electorate: readonly PeerId[],
   ): Replication | null {
     const replication = this.#inFlight;
     if (replication?.checkpoint.blob !== blob) return null;
     const isSaved = holders.filter((peer) => electorate.includes(peer)).length >= majorityOf(electorate.length);
     if (isSaved) this.savedCheckpoint = replication.checkpoint;
-    else if (!isLast) return null;
+    else if (!isFinalReport) return null;
     else if (!isSameElectorate(replication.electorate, electorate)) this.#queuedCheckpoint ??= replication.checkpoint;
     return this.#startNext(electorate);
   }

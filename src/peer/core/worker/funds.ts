@@ -26,7 +26,7 @@ export class Funds {
   /** The limits of each local agent, in order of preference. */
   readonly #agents: readonly AgentLimits[];
   readonly #agentByRun = new Map<RunId, AgentLimits>();
-  /** Runs that are capped by the daily budget rather than the task's budget, with the cap in USD. */
+  /** The cap in USD of each run that is limited by the daily budget, not by the task's budget. */
   readonly #dailyCapUsdByRun = new Map<RunId, number>();
   #wasUnavailable = false;
 

@@ -7,7 +7,7 @@ import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 import type { PublishRequest, Run, RunEnd } from './run.ts';
 
-/** After this many unanswered heartbeats, the worker sends to all electors to find the new leader. */
+/** After this many heartbeat intervals without an answer, the worker sends to all electors to find the new leader. */
 const maxMissedHeartbeats = 2.5;
 
 /** The leader's permission for one publish operation (push, or open the pull request), and its remaining validity. */

@@ -31,8 +31,8 @@ export interface RunEnd {
 }
 
 /**
- * A publish request (`ask`) or an outcome (`end`) that is held back until the run's checkpoint is replicated, or until
- * a timeout.
+ * A publish request (`ask`) or an outcome (`end`). The worker holds it back until the run's checkpoint is replicated or
+ * a timeout expires.
  */
 export type DeferredMessage =
   | { readonly type: 'ask'; readonly operation: PublishStep; readonly fields: PublishRequest['fields'] }

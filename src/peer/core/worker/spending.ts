@@ -64,7 +64,7 @@ export class Spending {
     if (isNewer) this.#remoteSpend.set(peer, spend);
   }
 
-  /** Removes what other peers spent on earlier days. */
+  /** Removes other peers' spending reports that are more than one day away from today. */
   prune(now: WallMs): void {
     const today = dayOf(now, this.#config.timing.budgetDayMs);
     for (const [peer, { day }] of this.#remoteSpend) if (Math.abs(day - today) > 1) this.#remoteSpend.delete(peer);

@@ -45,8 +45,8 @@ export class Worker {
   readonly #runs = new Map<RunId, Run>();
   /** The highest attempt number accepted here for each task. Used to ignore late or repeated assignments. */
   readonly #lastAcceptedAttempt = new Map<TaskId, number>();
-  #doneCount = 0;
-  #endedCount = 0;
+  #succeededCount = 0;
+  #succeededOrFailedCount = 0;
   #isDraining = false;
 
   constructor(config: CoreConfig, catalogue: Catalogue, funds: Funds) {
@@ -66,8 +66,9 @@ export class Worker {
     return this.#runs.size === 0;
   }
 
+  /** Counts this peer's attempts: `done` is the number that succeeded, `ended` the number that succeeded or failed. */
   get attemptStats(): { readonly done: number; readonly ended: number } {
-    return { done: this.#doneCount, ended: this.#endedCount };
+    return { done: this.#succeededCount, ended: this.#succeededOrFailedCount };
   }
 
   taskOf(run: RunId): Task | null {
@@ -139,7 +140,7 @@ export class Worker {
         run.leader = from;
         return this.#forwardNotes(run, message.notes ?? [], step);
       case 'stale':
-        return this.#supersede(run, 'superseded', step);
+        return this.#discardRun(run, 'superseded', step);
       case 'unknown':
         return;
     }
@@ -152,8 +153,8 @@ export class Worker {
   }
 
   /**
-   * Saves and ends a run because a user takes over the work. The takeover is reported as a final failure, which makes
-   * leaders of all releases end the task and keep its work. A run that only needs publishing is not interrupted.
+   * Saves and ends a run because a user takes over the work. The takeover is reported as a final failure, so that a
+   * leader of any version ends the task and keeps its work. A run that only needs publishing is not interrupted.
    */
   onTakeover({ task, attempt, by }: MessageOf<'take'>, step: Step): void {
     const run = this.#runs.get(runIdOf(task, attempt));
@@ -257,7 +258,7 @@ export class Worker {
       if (run.task.id !== task) continue;
       const { isOver, isRecorded } = checkRunStatus(run, state, this.#config.self);
       if (run.end !== null && isRecorded) this.#removeRun(run, step);
-      else if (isOver) this.#supersede(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
+      else if (isOver) this.#discardRun(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
     }
   }
 
@@ -275,7 +276,7 @@ export class Worker {
   /** Clears the state of a pruned task and stops its runs. */
   removeTask(task: TaskId, step: Step): void {
     this.#lastAcceptedAttempt.delete(task);
-    for (const run of this.#runs.values()) if (run.task.id === task) this.#supersede(run, 'superseded', step);
+    for (const run of this.#runs.values()) if (run.task.id === task) this.#discardRun(run, 'superseded', step);
   }
 
   drain(step: Step): void {
@@ -335,8 +336,8 @@ export class Worker {
     const { outcome } = end;
     const { type } = outcome;
     const questionField = type === 'failed' && outcome.question !== undefined && { question: outcome.question };
-    if (type === 'done') this.#doneCount += 1;
-    if (type === 'done' || (type === 'failed' && outcome.takenBy === undefined)) this.#endedCount += 1;
+    if (type === 'done') this.#succeededCount += 1;
+    if (type === 'done' || (type === 'failed' && outcome.takenBy === undefined)) this.#succeededOrFailedCount += 1;
     run.end = end;
     step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: type, ...questionField });
     this.#reporter.sendOutcome(run, end, step);
@@ -359,7 +360,7 @@ export class Worker {
     this.#removeRun(run, step);
   }
 
-  #supersede(run: Run, reason: StopReason, step: Step): void {
+  #discardRun(run: Run, reason: StopReason, step: Step): void {
     if (hasEnded(run)) return this.#removeRun(run, step);
     // The attempt is over, so there is nothing to hand over.
     run.handoverOutcome = null;

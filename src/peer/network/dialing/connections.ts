@@ -7,7 +7,7 @@ import type { MeshNode } from '../node.ts';
 import type { Route } from '../streams/neighbour.ts';
 import { transferProtocol } from '../streams/transfer.ts';
 
-export const protocol = '/issue-mesh/1';
+export const messageProtocol = '/issue-mesh/1';
 const closeTimeoutMs = 300;
 
 /**
@@ -33,7 +33,7 @@ export async function openRoute(node: MeshNode, peer: PeerId): Promise<Route> {
   const [, ...alternatives] = connectionsTo(node, peer);
   const connection = bestConnectionTo(node, peer);
   try {
-    const stream = await connection.newStream(protocol, { runOnLimitedConnection: true });
+    const stream = await connection.newStream(messageProtocol, { runOnLimitedConnection: true });
     return { stream, isDirect: connection.direct };
   } catch (error) {
     // Abort a connection on which no stream can be opened, so that the next call uses one of the alternatives.

@@ -68,12 +68,12 @@ export class Dialer {
   /** Attaches the dialer to a libp2p node. Call it before the node starts, so that no connection is missed. */
   attach(node: MeshNode): void {
     const { relay, transports } = node.services;
-    const candidates = (target: PeerId): readonly PeerId[] =>
+    const findRelayCandidates = (target: PeerId): readonly PeerId[] =>
       this.deps.responsivePeers().filter((peer) => peer !== target && hasDirectConnection(node, peer));
     const relays = new Relays({
       reservations: relay.reservations,
       dialer: transports,
-      findRelayCandidates: candidates,
+      findRelayCandidates,
     });
     this.attachment = { node, relays };
   }
@@ -91,7 +91,7 @@ export class Dialer {
   /** Redials the unreachable peers if this PC's addresses have changed. Call it about once per second. */
   checkNetworkChange(addresses: ReadonlySet<string>): void {
     const currentAddresses = [...addresses].sort().join();
-    if (currentAddresses !== this.lastLocalAddresses) this.redialer.retryMissing();
+    if (currentAddresses !== this.lastLocalAddresses) this.redialer.retryUnreachable();
     this.lastLocalAddresses = currentAddresses;
   }
 
@@ -146,12 +146,12 @@ export class Dialer {
     for (const address of this.unansweredSince.keys())
       if (peerIdInAddress(address) === peer) this.unansweredSince.delete(address);
     // This PC's network may have come back, so retry the other unreachable peers too.
-    this.redialer.retryMissing();
+    this.redialer.retryUnreachable();
   }
 
   /** Retries the unreachable peers. Called after a rotation of the mesh key, which may have made them reachable. */
-  retryMissing(): void {
-    this.redialer.retryMissing();
+  retryUnreachable(): void {
+    this.redialer.retryUnreachable();
   }
 
   onDisconnected({ remotePeer }: Connection): void {
@@ -247,9 +247,9 @@ export class Dialer {
   }
 
   /**
-   * Connects to every peer that an address resolves to, and returns the id of the first. If only one were dialled, two
-   * containers behind the same DNS name might never find each other. Returns this peer's own id if the address leads to
-   * no other peer.
+   * Connects to every peer that an address resolves to, and returns the id of the first. Dialling all of them matters
+   * for containers that share a DNS name, which might otherwise never find each other. Returns this peer's own id if
+   * the address leads to no other peer.
    */
   private async dialAddress(node: MeshNode, address: string): Promise<PeerId> {
     const addresses = this.sortAddresses(node, await resolveAddress(address, this.deps.lookup));
@@ -288,7 +288,7 @@ export class Dialer {
     return (await canConnect) ? 'answers' : 'stopped';
   }
 
-  /** Whether a process at one of these addresses has this peer's private key. */
+  /** Whether another process with this peer's private key listens at one of these addresses. */
   async hasSameIdentityAt(addresses: readonly string[]): Promise<boolean> {
     const node = this.attachment?.node;
     if (node === undefined) return false;

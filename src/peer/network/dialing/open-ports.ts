@@ -14,8 +14,8 @@ const probeDelaysMs = [0, 30, 100];
 
 /**
  * Tracks the ports on which other peers have accepted connections. If all tracked ports of a peer later refuse
- * connections, its process has exited. Ports that were never open are ignored, because a firewall or router may be the
- * one refusing.
+ * connections, its process has exited. Ports that were never open are ignored, because their refusal may come from a
+ * firewall or router.
  */
 export class OpenPorts {
   readonly #portsByPeer = new Map<PeerId, readonly SocketAddress[]>();

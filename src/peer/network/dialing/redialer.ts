@@ -9,12 +9,12 @@ const minRetryMs = 250;
 const maxRetryMs = 3_000;
 /**
  * How long an unreachable target is retried quickly. After this time the target is probably off or on another network,
- * so it is retried slowly until a dial is requested again.
+ * and its address may belong to a stranger's device. Retries then stay slow until a dial is requested again.
  */
 const fastRetryWindowMs = 2 * 60_000;
 /**
- * Replaces `fastRetryWindowMs` for a peer whose process has exited. The window is long enough for a restart. A peer
- * that starts later dials this peer itself.
+ * Replaces `fastRetryWindowMs` for a target whose process has exited. The window covers a restart. If the target starts
+ * later, it does the dialling.
  */
 const exitedRetryWindowMs = 15_000;
 const slowRetryMs = 60_000;
@@ -102,7 +102,7 @@ export class Redialer {
   }
 
   /** Retries all targets whose dials have failed, for example after a network change. */
-  retryMissing(): void {
+  retryUnreachable(): void {
     for (const { target, shouldDial, backoff } of this.entries.values())
       if (shouldDial && backoff.hasFailed()) this.requestDial(target);
   }

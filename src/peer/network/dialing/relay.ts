@@ -29,8 +29,9 @@ export const relayTransport = (components: CircuitRelayTransportComponents): Tra
   Object.assign(circuitRelayTransport()(components), { listenFilter: () => [] });
 
 /**
- * A data limit too high to be reached, so that relayed connections stay open. A limit is set only because libp2p sends
- * no gossip over limited connections. Gossip would otherwise arrive twice, because the relay forwards it anyway.
+ * A data limit that is too high to be reached. Its only purpose is to mark relayed connections as limited, because
+ * libp2p sends no gossip over limited connections. The relay already forwards gossip, so each message would otherwise
+ * arrive twice.
  */
 const reservationLimit = { data: 2n ** 62n };
 const neverExpires = new Date(8.64e15);

@@ -36,7 +36,7 @@ export interface LanDiscoveryOptions extends Omit<PeerRecordsOptions, 'serviceNa
   /** The source addresses to send from, or null to use all LAN interfaces of this PC. */
   readonly interfaces: readonly string[] | null;
   /** Returns the number of connected peers. */
-  neighbours(): number;
+  countNeighbours(): number;
   /**
    * Called for every announcement of another peer, including repeats. A repeated announcement yields the same object.
    */
@@ -135,7 +135,7 @@ export class LanDiscovery {
 
   private query(): void {
     this.socket.query(this.serviceName, 'PTR');
-    const isAlone = this.options.neighbours() === 0;
+    const isAlone = this.options.countNeighbours() === 0;
     if (isAlone) queryMeshes(this.socket);
     this.queriesWhileAlone = isAlone ? this.queriesWhileAlone + 1 : 0;
     this.scheduleQuery();
@@ -144,7 +144,7 @@ export class LanDiscovery {
   /** Schedules the next query, with jitter so that peers do not query simultaneously. */
   private scheduleQuery(): void {
     if (this.queryTimer !== null) clearTimeout(this.queryTimer);
-    const neighbourCount = this.options.neighbours();
+    const neighbourCount = this.options.countNeighbours();
     const useFastInterval = neighbourCount === 0 && this.queriesWhileAlone < maxFastQueries;
     const intervalMs = useFastInterval
       ? fastQueryIntervalMs

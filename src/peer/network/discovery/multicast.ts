@@ -62,8 +62,9 @@ export class LanSocket {
   private sockets: Sockets;
 
   /**
-   * `interfaces` has the format that `lanInterfaces` returns. Pass null to track this PC's interfaces. `onProblem` is
-   * called once per problem, such as an interface without multicast or a port that cannot be shared.
+   * `interfaces` lists source addresses, as `lanInterfaces` returns them. Pass null to follow this PC's current
+   * interfaces. `onProblem` is called once per problem, such as an interface without multicast or a port that cannot be
+   * shared.
    */
   constructor(interfaces: readonly string[] | null, onProblem: (reason: string) => void) {
     this.fixedInterfaces = interfaces;
@@ -124,14 +125,19 @@ export class LanSocket {
     if (this.interfaces.length === 0) this.reportOnce('this PC has no IP address');
     const receivers = [
       this.withErrorReporting(multicastDns(), ''),
-      ...this.interfaces.filter(isIPv6).map((name) => this.withErrorReporting(createIpv6Receiver(name), `${name}: `)),
+      ...this.interfaces
+        .filter(isIPv6)
+        .map((sourceAddress) => this.withErrorReporting(createIpv6Receiver(sourceAddress), `${sourceAddress}: `)),
     ];
     for (const { event, listener } of this.listeners)
       for (const receiver of receivers) receiver.on(event as string, listener);
     // With `bind: false`, each sender gets its own port and does not receive a copy of every incoming packet.
-    const senders = this.interfaces.map((name) => {
-      const group = isIPv6(name) ? ({ type: 'udp6', ip: ipv6MdnsGroup } as const) : {};
-      return this.withErrorReporting(multicastDns({ ...group, interface: name, bind: false }), `${name}: `);
+    const senders = this.interfaces.map((sourceAddress) => {
+      const group = isIPv6(sourceAddress) ? ({ type: 'udp6', ip: ipv6MdnsGroup } as const) : {};
+      return this.withErrorReporting(
+        multicastDns({ ...group, interface: sourceAddress, bind: false }),
+        `${sourceAddress}: `,
+      );
     });
     return { receivers, senders };
   }
@@ -157,11 +163,11 @@ export class LanSocket {
 /**
  * Creates an IPv6 receiver for one interface. Over IPv6, `multicast-dns` does not join the multicast group by itself.
  */
-const createIpv6Receiver = (name: string): MulticastDNS =>
+const createIpv6Receiver = (sourceAddress: string): MulticastDNS =>
   multicastDns({
     type: 'udp6',
     ip: ipv6MdnsGroup,
-    interface: name,
+    interface: sourceAddress,
     bind: '::',
     // Without `ipv6Only`, this socket would receive all IPv4 packets a second time.
     socket: createSocket({ type: 'udp6', reuseAddr: true, ipv6Only: true }),

@@ -38,7 +38,7 @@ export class MeshConnectionGater implements ConnectionGater {
     return this.#getMembershipStatus(peer.toString() as PeerId) === 'removed';
   }
 
-  /** Allows outbound connections only to members. CLI clients are not members, but they never need to be dialled. */
+  /** Denies outbound connections to non-members. This includes CLI clients, which accept no connections anyway. */
   denyOutboundEncryptedConnection(peer: LibraryPeerId): boolean {
     return this.#getMembershipStatus(peer.toString() as PeerId) !== 'member';
   }

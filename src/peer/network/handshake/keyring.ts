@@ -1,8 +1,10 @@
 import type { PeerId } from '../../../protocol/values/ids.ts';
 
 /**
- * The access that a key grants. `mesh` is full access with the current mesh key. `invitation` (an invitation secret)
- * and `known-key` (a current or previous mesh key) allow only the join handshake.
+ * The access that a key grants:
+ * - `mesh`: full access, with the current mesh key.
+ * - `invitation`: only the join handshake, with an invitation secret.
+ * - `known-key`: only the join handshake, with the current or a previous mesh key.
  */
 export type KeyScope = 'mesh' | 'invitation' | 'known-key';
 

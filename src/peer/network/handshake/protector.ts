@@ -16,7 +16,10 @@ const preambles = {
   join: Buffer.from('/issue-mesh/knock/1\n'),
 } as const;
 
-/** Serves a connection that is limited to the join handshake. Resolves when the handshake is over. */
+/**
+ * Serves a connection that is limited to the join handshake. Resolves when the handshake is over. The protector then
+ * throws on purpose, so that libp2p closes the connection.
+ */
 export type JoinHandler = (
   connection: ProtectedConnection,
   key: Uint8Array,

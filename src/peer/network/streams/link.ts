@@ -32,8 +32,10 @@ export interface LinkHandler {
 }
 
 /**
- * `greeting`: waiting for the neighbour's hello. `judged`: this side has accepted that hello, and is waiting for the
- * reply to its own hello.
+ * The state of a link:
+ * - `greeting`: waiting for the neighbour's hello.
+ * - `judged`: this side has accepted the neighbour's hello, and waits for the reply to its own.
+ * - `up`: both sides have accepted.
  */
 type Phase = 'greeting' | 'judged' | 'up' | 'ended';
 
@@ -58,7 +60,9 @@ export class Link {
   private hasReceivedData = false;
   private isPaused = false;
   private isWriting = false;
-  /** Set once the neighbour has closed the stream. Runs after the last received frame is handled, and ends the link. */
+  /**
+   * Set once the neighbour has closed the stream. The callback ends the link after the last received frame is handled.
+   */
   private onReadComplete: (() => void) | null = null;
   private lastSentAt: number = performance.now();
 

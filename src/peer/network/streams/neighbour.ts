@@ -16,7 +16,7 @@ const minRetryMs = 100;
 const maxRetryMs = 5_000;
 const keepAliveMs = 2_000;
 /**
- * A neighbour is probed after it has sent no data for this many checks, which are about a second apart. Counting checks
+ * A neighbour is probed after this many checks without received data. Checks are about a second apart. Counting checks
  * instead of time avoids blaming the neighbour when this PC was too busy to read.
  */
 const silentChecksToProbe = 5;
@@ -34,8 +34,8 @@ const packetLossThreshold = 2;
 const minRefusalBackoffMs = 60_000;
 const maxRefusalBackoffMs = 60 * 60_000;
 /**
- * After a refusal, this peer does not answer further invalid hellos for this long. Peers on an old version redial
- * immediately after each refusal, and would otherwise loop forever.
+ * After a refusal, this peer ignores further invalid hellos for this long. An old version redials immediately after
+ * each refusal, so answering every hello would cause an endless loop.
  */
 const refusalCooldownMs = 30_000;
 const flushTimeoutMs = 200;
@@ -177,7 +177,7 @@ export class Neighbour {
   }
 
   /** Whether there is no link and none is being opened. */
-  isGone(): boolean {
+  isInactive(): boolean {
     return (
       this.link === null && !this.isOpening && this.openTimer === null && this.graceTimer === null && !this.isReportedUp
     );
@@ -187,8 +187,8 @@ export class Neighbour {
   checkSilence(): void {
     this.link?.keepAlive(keepAliveMs);
     // Test `isUp` first to skip the slow connection lookup: a link that is up always has a connection.
-    const isOpen = (): boolean => this.isUp() || this.deps.isConnected(this.peer);
-    const isSilent = this.link?.consumeActivity() !== true && !this.wasHelloRefused && isOpen();
+    const hasConnection = (): boolean => this.isUp() || this.deps.isConnected(this.peer);
+    const isSilent = this.link?.consumeActivity() !== true && !this.wasHelloRefused && hasConnection();
     this.silentCheckCount = isSilent ? this.silentCheckCount + 1 : 0;
     if (this.silentCheckCount >= silentChecksToProbe && !this.isProbing) spawn('probing a peer', () => this.probe());
   }

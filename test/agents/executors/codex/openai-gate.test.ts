@@ -31,7 +31,7 @@ async function open({ key = 'the key', baseUrl = `${api.url}/v1/`, limitUsd = 5,
     baseUrl,
     meter,
     dialect,
-    onResponse: dialect.watch,
+    onResponse: dialect.recordError,
   });
 }
 
@@ -86,7 +86,7 @@ test('the last refusal is known until the next good answer', async () => {
 /** How a run of Codex ends after this answer of the API. */
 function endAfter(status: number, headers: Readonly<Record<string, string>>, text: string) {
   const read = new Dialect();
-  read.watch({ status, headers, errorBody: text });
+  read.recordError({ status, headers, errorBody: text });
   read
     .createObserver('', { report: () => {}, priceUsage: () => zeroUsage, estimateUsage: () => zeroUsage })
     .onChunk(Buffer.from(text));

@@ -26,7 +26,7 @@ beforeAll(async () => {
   served = await Served.start(service, {
     extras: {
       ...stubControlDeps,
-      createDraft: async ({ prompt = 'an issue' }) => ({ createDraft: { ...draft, prompt }, notes: ['a note'] }),
+      createDraft: async ({ prompt = 'an issue' }) => ({ draft: { ...draft, prompt }, notes: ['a note'] }),
       watchService: { ...stubWatchService, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
     },
   });

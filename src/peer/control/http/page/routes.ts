@@ -43,8 +43,8 @@ export function addStatusPageRoutes(
     return c.html(renderSignInPage(c.req.query('code') ?? '', nonce), c.req.query('code') === undefined ? 401 : 200);
   });
   app.post('/sign-in', async (c) => {
-    // The user may already be signed in. Browsers omit the `SameSite` cookie when a link is opened from a chat or
-    // email, so a signed-in user who reopens an old link still gets the sign-in form.
+    // A signed-in user can reach this form too: browsers omit the `SameSite` cookie when a link is opened from a chat
+    // or email. The link's code is then often used up, so skip it.
     if (isSignedIn(c)) return c.redirect('/', 303);
     if (!anonymousLimiter.tryTake(performance.now())) return c.text('try again in a second', 429);
     const code = (await c.req.parseBody().catch(() => ({ code: '' }))).code;
