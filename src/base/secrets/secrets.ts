@@ -44,12 +44,12 @@ const identifierFields = new Set([
  * the name of its source, such as `GITHUB_TOKEN`.
  */
 export class Secrets {
-  readonly #variantsByName = new Map<string, readonly (readonly string[])[]>();
-  readonly #registeredSecrets = new Set<string>();
+  /** Each secret's source name and encoded variants, in the order of registration. */
+  readonly #entries = new Map<string, { readonly name: string; readonly variants: readonly string[] }>();
   #matcher: SecretMatcher | null = null;
 
   get isEmpty(): boolean {
-    return this.#registeredSecrets.size === 0;
+    return this.#entries.size === 0;
   }
 
   /** Registers the environment variables that count as secrets by the rule in docs/sandbox.md. */
@@ -67,12 +67,10 @@ export class Secrets {
   }
 
   #add(name: string, secret: string, getVariants: () => readonly string[]): void {
-    if (this.#registeredSecrets.has(secret)) return;
-    this.#registeredSecrets.add(secret);
-    this.#variantsByName.set(
-      name,
-      [...(this.#variantsByName.get(name) ?? []), getVariants()].slice(-maxSecretsPerName),
-    );
+    if (this.#entries.has(secret)) return;
+    this.#entries.set(secret, { name, variants: getVariants() });
+    const entriesOfName = [...this.#entries].filter(([, entry]) => entry.name === name);
+    for (const [oldSecret] of entriesOfName.slice(0, -maxSecretsPerName)) this.#entries.delete(oldSecret);
     this.#matcher = null;
   }
 
@@ -130,7 +128,7 @@ export class Secrets {
 
   #getMatcher(): SecretMatcher {
     this.#matcher ??= new SecretMatcher(
-      [...this.#variantsByName].flatMap(([name, variants]) => variants.flat().map((text) => ({ name, text }))),
+      [...this.#entries.values()].flatMap(({ name, variants }) => variants.map((text) => ({ name, text }))),
     );
     return this.#matcher;
   }

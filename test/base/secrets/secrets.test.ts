@@ -139,3 +139,11 @@ test('names stay as they are, even if a secret has the same text', () => {
   const names = { owner: 'acme', repo: key, head: `peer/${key}`, base: key };
   expect(knowing({ SOME_KEY: key }).redactDeep({ ...names, title: key })).toEqual({ ...names, title: '***' });
 });
+
+test('a secret that newer ones have displaced is redacted again once it is registered again', () => {
+  const secrets = new Secrets();
+  secrets.register('TOKEN', key);
+  for (let hour = 0; hour < 200; hour += 1) secrets.register('TOKEN', `rotating-token-${hour}`);
+  secrets.register('TOKEN', key);
+  expect(secrets.redactRegistered(key)).toBe('***');
+});
