@@ -15,7 +15,7 @@ import { checkToken } from '../github/api/access.ts';
 import { gitHubSettings } from '../github/api/settings.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';
-import { agentsText } from '../view/peer-text.ts';
+import { agentsText, unavailableText } from '../view/peer-text.ts';
 import type { Context } from './context.ts';
 import { fetchPeerLogin, type GitHubLoginView } from './github/peer-queries.ts';
 import { checkGitHubPermissions } from './github/permissions.ts';
@@ -210,7 +210,12 @@ function checkNetworkInterfaces(): Finding {
 async function checkPeer(client: ControlClient): Promise<Finding | readonly Finding[]> {
   if (!(await client.isPeerRunning())) return warningFinding('not running: start it with `peer start`');
   const { name, peers, refused, problems } = await client.peers();
+  const localPeer = peers.find(({ self }) => self);
+  const unavailableReason = localPeer?.unavailable ? unavailableText(localPeer, Date.now()) : null;
   const findings = [
+    ...(unavailableReason === null
+      ? []
+      : [warningFinding(sanitizeLine(`${name} takes no work: ${unavailableReason}`))]),
     ...refused.map(({ reason }) => badFinding(sanitizeLine(reason))),
     // Someone else's mesh on the same network is only a warning.
     ...problems.map(({ type, text }) => (type === 'other-mesh' ? warningFinding : badFinding)(sanitizeLine(text))),

@@ -22,6 +22,8 @@ export function formatUsageError({ code, message }: CommanderError, command: str
     default:
       if (command === 'watch' && value.includes('/'))
         return `name the repository with --repo: \`peer watch --repo ${clip(sanitizeLine(value), 60)}\``;
+      if (command === 'pause' && /^\d\w*$/.test(value))
+        return `give the duration with --for: \`peer pause --for ${clip(value, 60)}\``;
       return `too many arguments (${clip(sanitizeLine(value), 60)}), expected ${expected === '0' ? 'none' : expected}: ${help}`;
   }
 }

@@ -99,7 +99,10 @@ export async function explainHiddenHomeFile(
   visiblePaths: readonly string[],
 ): Promise<string | null> {
   const path = await findHiddenHomePath(output, visiblePaths);
-  return path && `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json`;
+  return (
+    path &&
+    `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json and run \`peer restart\``
+  );
 }
 
 /** Returns the first hidden file in the user's home that the output mentions, or null. */
@@ -137,7 +140,7 @@ export async function explainHiddenSiblings(
     const siblings = (await readdir(folder)).filter((name) => name !== basename(executable));
     const examples = siblings.slice(0, 3).join(', ');
     if (siblings.length === 0 || visiblePaths.some((candidate) => isWithin(folder, candidate))) continue;
-    return `the sandbox hides what lies beside ${executable} (${examples}): if the agent needs it, add "${folder}" to allowPaths in config.json`;
+    return `the sandbox hides what lies beside ${executable} (${examples}): if the agent needs it, add "${folder}" to allowPaths in config.json and run \`peer restart\``;
   }
   return null;
 }

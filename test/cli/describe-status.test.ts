@@ -66,7 +66,7 @@ describe('the status of a mesh', () => {
     const lost = [{ peer: beta, name: 'beta', lostAt: '1970-01-01T00:00:00.000Z' }];
     expect(describeStatus({ ...alone, lost }, 0)).not.toContain('peer invite');
     expect(describeStatus({ ...alone, names: { [beta]: 'beta' } }, 0)).toContain(
-      'no other PC of this mesh is connected: `peer start` starts the peer there',
+      'no other PC of this mesh is connected: `peer start` starts the peer there, and `peer invite` adds a new PC',
     );
     const isOff = 'the peer of this PC is not running: `peer start` starts it';
     expect(describeStatus({ ...rest, peers: others }, 0)).toContain(isOff);

@@ -186,6 +186,17 @@ describe('peer doctor', () => {
     ]);
   });
 
+  it('says why the running peer takes no work', async () => {
+    await using world = new World();
+    const service = new FakeService();
+    const unavailable = { until: null, why: { code: 'paused' } } as const;
+    const peers = service.peers().map((peer) => ({ ...peer, advert: { ...peer.advert, unavailable } }));
+    service.peers = () => peers;
+    await world.serve(service);
+    expect(await world.run(['doctor'])).toBe(0);
+    expect(world.stdout.join('\n')).toMatch(/^! +peer +alpha takes no work: it is paused .*`peer resume`/m);
+  });
+
   it('asks the running peer which agent it uses', async () => {
     await using world = new World();
     await world.serve(new FakeService(makeView('x')));

@@ -120,7 +120,7 @@ it('an issue needs a repository on the GitHub server in use, which the error nam
   const env = { GITHUB_SERVER_URL: 'https://git.company.test' };
   expect(await submit('7 --repo https://github.com/acme/widgets', env)).toBe(2);
   expect(world.stderr).toEqual([
-    'peer: issue 7 needs a repository on https://git.company.test, and https://github.com/acme/widgets is not there: give --repo OWNER/NAME',
+    'peer: issue 7 needs a repository on https://git.company.test, and https://github.com/acme/widgets is not there: give --repo OWNER/NAME, or --prompt instead of the issue',
   ]);
 });
 

@@ -125,6 +125,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     ['logs ab --attempt 99999999999999999999', /the number of an attempt/],
     ['join', /^peer: the join code is missing: run `peer invite` on a PC of the mesh, and copy what it prints$/],
     ['answer 7', /^peer: the answer is missing: see `peer answer --help`$/],
+    ['pause 2h', /^peer: give the duration with --for: `peer pause --for 2h`$/],
     ['watch acme/widgets', /^peer: name the repository with --repo: `peer watch --repo acme\/widgets`$/],
     ['join im1-abc', /mistyped or cut short/],
     ['join hello', /begins with im2-/],

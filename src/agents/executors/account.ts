@@ -43,10 +43,7 @@ async function findCodexAccount(env: Readonly<Record<string, string | undefined>
   if ('problem' in executable) return null;
   const login = await resolveCodexLogin(settings, executable.file);
   if ('problem' in login) return null;
-  // `placeholderKey` means that the model server needs no API key, so there is no account that other PCs could share.
-  return login.type === 'api-key'
-    ? login.key === placeholderKey
-      ? null
-      : login.key
-    : planAccountOfCodex(executable.file, settings.userCli);
+  // A model server that needs no API key has no account that other PCs could share.
+  if (login.type === 'api-key') return login.key === placeholderKey ? null : login.key;
+  return planAccountOfCodex(executable.file, settings.userCli);
 }

@@ -58,7 +58,7 @@ function problemLines({ problems, peer, peers, names, lost }: StatusJson): reado
   if (peers.length > 1 || lost.length > 0) return [];
   const hasKnownOtherPeers = Object.keys(names).some((peerId) => peerId !== peer);
   return hasKnownOtherPeers
-    ? ['no other PC of this mesh is connected: `peer start` starts the peer there']
+    ? ['no other PC of this mesh is connected: `peer start` starts the peer there, and `peer invite` adds a new PC']
     : ['no other peer found: `peer invite` prints the code that lets another PC join'];
 }
 

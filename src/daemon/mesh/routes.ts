@@ -98,7 +98,7 @@ export const memberRoutes =
         const allMembers = service.view().members();
         if (allMembers.some((member) => member.name === name))
           return errorResponse(c, 'not-found', `${name} was removed before`);
-        const hint = '`peer members` lists them, and `peer remove --codes` shuts out all others';
+        const hint = '`peer members` lists them, and `peer remove --codes` shuts out PCs that are not listed';
         return errorResponse(c, 'not-found', `no PC of the mesh is called ${name}: ${hint}`);
       }
       if (matches.length > 1) return errorResponse(c, 'ambiguous', formatAmbiguousName(name ?? '', matches, service));

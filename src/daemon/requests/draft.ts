@@ -114,7 +114,7 @@ export async function createIssueRequest(
     throw new RepositoryError(
       'not-an-issue',
       (formatOption) =>
-        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME`,
+        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue`,
     );
   if (issueRepository !== null && slugOf(issueRepository) !== slugOf(repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;
