@@ -55,10 +55,11 @@ export class Doors {
   }
 
   keepMesh(node: Node, mesh: MeshState): void {
+    const isSame = membersText(node.mesh) === membersText(mesh);
     node.mesh = mesh;
     node.keys.add(textOfKey(mesh));
-    // The real redialer never gives up. Here a node redials when a new key or member list can change the result.
-    this.#queue.after(doorMs, () => this.#driver.network.connect(node.id));
+    // A real peer retries a refused dial on a timer. Here it redials when a new key or member can change the result.
+    if (!isSame) this.#queue.after(doorMs, () => this.#driver.network.connect(node.id));
   }
 
   /** A removed PC is told so, and by whom. Nothing else is meant for it. */

@@ -8,11 +8,10 @@ import { costUsdSchema, taskJsonSchema, timestampSchema } from '../../view/task-
 import { ControlErrorCodes } from './errors.ts';
 import { watchesJsonSchema } from './watch-schemas.ts';
 
-/**
- * Schemas of the control API's requests and responses. The CLI prints the responses with `--json`, and scripts rely on
- * them: fields may be added but never renamed. Times are ISO 8601, durations are in milliseconds, money is in US
- * dollars.
- */
+// Schemas of the control API's requests and responses. The CLI prints the responses with `--json`, and scripts rely on
+// them: fields may be added but never renamed. Times are ISO 8601, durations are in milliseconds, money is in US
+// dollars.
+
 /** Spending on one UTC day. A budget is null if none is set. */
 export const spendJsonSchema = z.object({
   day: z.iso.date(),

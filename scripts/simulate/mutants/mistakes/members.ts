@@ -45,7 +45,13 @@ export const memberMutants: readonly Mutant[] = [
     mistake: 'R2: a peer accepts whom a removed or unknown PC has admitted',
     breaks: ['I21'],
     profile: 'members',
-    edits: [{ file: list, find: 'if (!isTrusted(entry.body.edit.by)) continue;', replace: '' }],
+    edits: [
+      {
+        file: list,
+        find: 'if (!isTrusted(entry.body.edit.by) && !exemptAdmissions.includes(entry)) continue;',
+        replace: '',
+      },
+    ],
   },
   {
     id: 'late-removal-voids',

@@ -64,13 +64,12 @@ export function mergeMemberLists(local: MemberList, remote: MemberList): MemberL
   const validLocal = dropVoidRemovals(local, voidEntries);
   const validRemote = dropVoidRemovals(remote, voidEntries);
   const entries = [
-    ...acceptedEntries(validLocal, validRemote, legacyInviters(validLocal, validRemote)),
+    ...acceptedEntries(validLocal, validRemote, orphanedAdmissions(validLocal, validRemote)),
     ...acceptedEntries(validRemote, validLocal, []),
   ];
   const mergedList = createMemberList(local.key, entries);
   const key = isBetterKey(remote.key, local.key, mergedList) ? remote.key : local.key;
-  const isUnchanged = key === local.key && mergedList.entries.map(hashOf).join() === local.entries.map(hashOf).join();
-  return isUnchanged ? local : { ...mergedList, key };
+  return key === local.key && hasSameEntries(mergedList, local) ? local : { ...mergedList, key };
 }
 
 /**
@@ -78,11 +77,17 @@ export function mergeMemberLists(local: MemberList, remote: MemberList): MemberL
  * author had seen, so all local admissions stay.
  */
 export function mergeRemovals(local: MemberList, removals: readonly Member[]): MemberList {
-  return mergeMemberLists(
-    local,
-    createMemberList({ ...local.key, change: null }, [...admissionsOf(local), ...removals]),
-  );
+  const voidEntries = findVoidEntries(local, createMemberList(local.key, removals));
+  const entries = [
+    ...dropVoidRemovals(local, voidEntries).entries,
+    ...removals.filter((entry) => !voidEntries.has(entry)),
+  ];
+  const mergedList = createMemberList(local.key, entries);
+  return hasSameEntries(mergedList, local) ? local : mergedList;
 }
+
+const hasSameEntries = (a: MemberList, b: MemberList): boolean =>
+  a.entries.map(hashOf).join() === b.entries.map(hashOf).join();
 
 /**
  * Returns the entries whose author had already been removed (R3). Finds them by replaying, in time order, the entries
@@ -117,13 +122,13 @@ function dropVoidRemovals(list: MemberList, voidEntries: ReadonlySet<Member>): M
   return createMemberList(hasVoidKey ? { ...list.key, change: null } : list.key, entries);
 }
 
-/** Returns the entries of `list` that `otherList` accepts (R2). `extraTrustedPeers` count as members of `otherList`. */
+/** Returns the entries of `list` that `otherList` accepts (R2). `exemptAdmissions` need no trusted author. */
 function acceptedEntries(
   list: MemberList,
   otherList: MemberList,
-  extraTrustedPeers: readonly PeerId[],
+  exemptAdmissions: readonly Member[],
 ): readonly Member[] {
-  const admittedPeers = new Set(extraTrustedPeers);
+  const admittedPeers = new Set<PeerId>();
   const isTrusted = (peer: PeerId): boolean =>
     admittedPeers.has(peer) || (otherList.entryByPeer.get(peer)?.body.isMember ?? otherList.key.change === null);
   const grantsAccess = (entry: Member): boolean => {
@@ -137,7 +142,7 @@ function acceptedEntries(
   for (let previousSize = -1; previousSize !== untrustedAdmissions.size; ) {
     previousSize = untrustedAdmissions.size;
     for (const entry of untrustedAdmissions) {
-      if (!isTrusted(entry.body.edit.by)) continue;
+      if (!isTrusted(entry.body.edit.by) && !exemptAdmissions.includes(entry)) continue;
       admittedPeers.add(entry.body.peer);
       untrustedAdmissions.delete(entry);
     }
@@ -146,16 +151,15 @@ function acceptedEntries(
 }
 
 /**
- * Returns the peers that admitted members and were then removed under an older release. Such a release keeps only the
- * last entry per peer, so the removal erased the inviter's own admission. Without that admission, R2 would exclude the
- * members that the inviter admitted.
+ * Returns the local admissions whose author was later removed under an older release. Such a release keeps only the
+ * last entry per peer, so the removal erased the author's own admission. R2 would then exclude the author's invitees.
  */
-function legacyInviters(local: MemberList, remote: MemberList): readonly PeerId[] {
+function orphanedAdmissions(local: MemberList, remote: MemberList): readonly Member[] {
   const admittedPeers = new Set([...admissionsOf(local), ...admissionsOf(remote)].map(({ body }) => body.peer));
-  return admissionsOf(local)
-    .filter(({ body }) => body.overrides === undefined)
-    .map(({ body }) => body.edit.by)
-    .filter((inviter) => local.entryByPeer.has(inviter) && !admittedPeers.has(inviter));
+  return admissionsOf(local).filter(
+    ({ body: { overrides, edit } }) =>
+      overrides === undefined && local.entryByPeer.has(edit.by) && !admittedPeers.has(edit.by),
+  );
 }
 
 const admissionsOf = ({ entries }: MemberList): readonly Member[] => entries.filter(({ body }) => body.isMember);

@@ -3,6 +3,7 @@ import {
   createMemberList,
   type MemberList,
   mergeMemberLists,
+  mergeRemovals,
   removalHashesOf,
 } from '../../../../src/peer/core/mesh/member-list.ts';
 import { type Member, signKey, signMember } from '../../../../src/protocol/mesh/member.ts';
@@ -79,6 +80,22 @@ it('a PC stays whose inviter an older version has removed, also once the other s
   const older = roll(ada, 3, ...known, byOlderVersion, entry(dan, false, ada, 3));
   const wasOff = mergeMemberLists(roll(ada, 1, ...known), older);
   expect(textOf(mergeMemberLists(older, wasOff))).toContain('+eva');
+});
+
+it('a removed founder that once invited with an older version brings no later invitee along', () => {
+  const byOlderVersion = signMember(
+    { peer: bea, name: bea, isMember: true, edit: { count: 1, by: dan }, at: wallMs(1) },
+    sign,
+  );
+  const removal = entry(dan, false, ada, 2);
+  const remover = roll(ada, 2, byOlderVersion, entry(ada, true, ada, 2), removal);
+  const misled = createMemberList(open.key, [byOlderVersion, entry(eva, true, dan, 3), removal]);
+  expect(bothWays(remover, misled)).toEqual(['+ada +bea -dan 2ada']);
+});
+
+it('a PC that hears of its own removal drops the removals by the PCs that it has invited since', () => {
+  const cutOff = roll(ada, 1, ...all, entry(eva, true, dan, 3), entry(cid, false, eva, 4));
+  expect(textOf(mergeRemovals(cutOff, [entry(dan, false, ada, 2)]))).toContain('+cid');
 });
 
 it('of two removals at the same time, both count, and one key remains', () => {
