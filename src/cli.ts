@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// This file has no static imports: an older Node would fail to parse them before the version check runs.
+// This file has no static imports: an older Node would fail to parse the imported modules before the version check
+// runs.
 const minNodeVersion = [22, 17] as const;
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 
@@ -18,8 +19,8 @@ if (process.platform === 'win32') {
 }
 
 async function run(args: readonly string[]): Promise<void> {
-  const { selectVersion, isPeerStartCommand } = await import('./daemon/updater/launch.ts');
-  if (isPeerStartCommand(args)) (await import('./daemon/updater/re-exec.ts')).reExecWithLowMemory();
+  const { selectVersion, isForegroundStart } = await import('./daemon/updater/launch.ts');
+  if (isForegroundStart(args)) (await import('./daemon/updater/re-exec.ts')).reExecWithLowMemory();
   const otherEntryPoint = await selectVersion(import.meta.url, args);
   if (otherEntryPoint !== null) return import(otherEntryPoint);
   const { main } = await import('./cli/main.ts');

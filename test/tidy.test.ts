@@ -137,7 +137,7 @@ const exportsByName: Rule = ({ code }) => [
 ];
 
 /**
- * A promise that nobody awaits ends the peer if it rejects: use `spawn` or `every` of `src/base/supervisor.ts`. Without
+ * A promise that nobody awaits ends the peer if it rejects: use `spawnJob` or `every` of `src/base/supervisor.ts`. Without
  * types, this finds `void` as a statement, before a chain of promises, and before an async function of the same file.
  */
 const supervised: Rule = ({ code }) =>

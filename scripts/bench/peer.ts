@@ -4,7 +4,7 @@
  */
 
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
-import { createTemporaryIdentity, createVerify } from '../../src/peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity } from '../../src/peer/home/identity.ts';
 import { createLibp2pNetwork } from '../../src/peer/network/libp2p.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import { startPeer } from '../../src/peer/start.ts';
@@ -51,7 +51,7 @@ const options = JSON.parse(process.argv[2] ?? '') as BenchPeerOptions;
 const nowNs = (): number => Number(process.hrtime.bigint());
 const tell = (message: FromBenchPeer): void => void process.send?.(message);
 
-const identity = { ...(await createTemporaryIdentity()), verify: createVerify() };
+const identity = { ...(await createTemporaryIdentity()), verify: createSignatureVerifier() };
 const store = createLevelStore(options.folder);
 const service = await startPeer({
   identity,

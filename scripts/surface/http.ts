@@ -8,7 +8,7 @@ import {
 } from '../../src/cli/github/peer-queries.ts';
 import {
   gitHubRoutes,
-  fetchIssueRequestSchema as issueQuestionSchema,
+  issueRequestSchema as issueQuestionSchema,
   repositoryNameSchema,
   targetRequestSchema,
 } from '../../src/daemon/requests/github.ts';
@@ -17,7 +17,7 @@ import { HttpStatusByCode } from '../../src/peer/control/app.ts';
 import { type Route, routes, schemas } from '../../src/peer/control/http/routes.ts';
 import { collectMetrics } from '../../src/peer/control/metrics.ts';
 import { watchJsonSchema } from '../../src/peer/control/watch-schemas.ts';
-import { knownCauseSchema } from '../../src/protocol/causes.ts';
+import { localApiCauseSchema } from '../../src/protocol/causes.ts';
 import { peerJsonSchema } from '../../src/view/peer-json.ts';
 import { FakeService } from '../../test/peer/control/fake-service.ts';
 import { accepted, answered, type Schema, toJsonSchema } from './json-schema.ts';
@@ -42,7 +42,7 @@ export function linesOfRoute(route: Route): readonly string[] {
 }
 
 /** Shapes that are part of several answers have lines of their own. */
-const sharedShapes = { Peer: peerJsonSchema, Watch: watchJsonSchema, Cause: knownCauseSchema };
+const sharedShapes = { Peer: peerJsonSchema, Watch: watchJsonSchema, Cause: localApiCauseSchema };
 
 function linesOfShapes(): readonly string[] {
   const registry = z.registry<{ id: string }>();
@@ -56,12 +56,12 @@ function linesOfShapes(): readonly string[] {
 
 const questions: Readonly<Record<string, z.ZodType>> = {
   [gitHubRoutePaths.issue]: issueQuestionSchema,
-  [gitHubRoutePaths.place]: targetRequestSchema,
+  [gitHubRoutePaths.checkLocation]: targetRequestSchema,
   [gitHubRoutePaths.rights]: repositoryNameSchema,
 };
 const answers: Readonly<Record<string, z.ZodType>> = {
   [gitHubRoutePaths.issue]: issueSchema,
-  [gitHubRoutePaths.place]: targetCheckSchema,
+  [gitHubRoutePaths.checkLocation]: targetCheckSchema,
   [gitHubRoutePaths.login]: loginSchema,
   [gitHubRoutePaths.rights]: permissionReportSchema,
 };

@@ -1,5 +1,5 @@
 import { buildTaskFile, questionExitCode, taskVariables } from '../../src/agents/executors/command.ts';
-import { fieldsSchema } from '../../src/agents/specialists/parse.ts';
+import { specialistFieldsSchema } from '../../src/agents/specialists/parse.ts';
 import { defaultSpecialist } from '../../src/agents/specialists/specialist.ts';
 import { createLog } from '../../src/daemon/log/log.ts';
 import { noticeVariables } from '../../src/daemon/notify/channels.ts';
@@ -84,7 +84,7 @@ export const linesOfAgents = (): readonly string[] => [
   ),
   ...fieldsOf('agent task file', buildTaskFile({ task: view.task, attempt: 1, specialist: defaultSpecialist })),
   `agent exit code ${questionExitCode}: question`,
-  ...accepted('specialist file', toJsonSchema(fieldsSchema)),
+  ...accepted('specialist file', toJsonSchema(specialistFieldsSchema)),
 ];
 
 /** Without a type for null, which stands for something that the example does not have. */

@@ -77,15 +77,15 @@ export function describeAttemptResult(result: AttemptResult): string {
  * Converts an error into the attempt's result. A `HostFaultError` always becomes a refusal, which does not count
  * against the task.
  *
- * Other PC-specific or transient errors become refusals only if `isRetryFree` is true. A retry is free if no agent has
- * started yet, or if the finished work is saved. Otherwise the error is a failure: the agent may have caused it, for
- * example by filling the disk, and would be rerun and billed on one peer after another.
+ * Other PC-specific or transient errors become refusals only if `canRetryAtNoCost` is true: no agent has started yet,
+ * or the finished work is saved. Otherwise the error is a failure, because the agent may have caused it, for example by
+ * filling the disk. A refusal would rerun and bill that agent on one peer after another.
  */
-export function errorToAttemptResult(error: unknown, costUsd: number | null, isRetryFree = true): AttemptResult {
+export function errorToAttemptResult(error: unknown, costUsd: number | null, canRetryAtNoCost = true): AttemptResult {
   const remedy = remedyFor(error);
   if (remedy !== null && remedy.by !== 'time')
     return failedResult(formatRefusal(error, remedy), costUsd, remedy.by !== 'agent');
-  const cause = error instanceof HostFaultError ? error.faultCause : isRetryFree ? refusalCauseOf(error) : null;
+  const cause = error instanceof HostFaultError ? error.faultCause : canRetryAtNoCost ? refusalCauseOf(error) : null;
   if (cause !== null) return refusedResult(cause);
   const message = messageOf(error);
   return failedResult(message, costUsd, isPermanentError(error));

@@ -16,9 +16,9 @@ export interface ProcessContext {
 }
 
 /**
- * Returns the watchdog (the parent process that restarts the peer), or null if there is none. Parses `PEER_WATCHDOG`,
- * which has the form `<pid>:<program>`. `program` is the hash of the update package to run, or null for the installed
- * version. The variable can also be `background` or `crashed`. These values ask for a watchdog to be started, so the
+ * Returns the watchdog (the parent process that restarts the peer), or null if there is none. The watchdog sets
+ * `PEER_WATCHDOG` to `<pid>:<program>`. In the result, `program` is the hash of the update package to run, or null for
+ * the installed version. The values `background` and `crashed` request a watchdog that is not running yet, so the
  * result is null.
  */
 export function watchdogOf(
@@ -32,4 +32,4 @@ export function watchdogOf(
  * Returns the pid of the watchdog, or of this process if there is none. The watchdog's pid stays the same when the peer
  * restarts.
  */
-export const peerPid = (): number => watchdogOf(process.env)?.pid ?? process.pid;
+export const watchdogOrOwnPid = (): number => watchdogOf(process.env)?.pid ?? process.pid;

@@ -27,10 +27,10 @@ const failures = new Map<string, Failure & { readonly atMs: number }>();
 const listeners = new Set<(failure: Failure) => void>();
 
 /**
- * Starts `job` in the background. With `retryUntil`, a failed job is retried with exponential backoff until it succeeds
- * or the signal aborts. Omit `retryUntil` if the job is not idempotent.
+ * Starts `job` in the background. If the `retryUntil` signal is given, a failed job is retried with exponential backoff
+ * until the job succeeds or the signal aborts. Omit `retryUntil` if the job is not idempotent.
  */
-export function spawn(
+export function spawnJob(
   name: string,
   job: BackgroundJob,
   { retryUntil }: { readonly retryUntil?: AbortSignal } = {},

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { mergeSpecialistFolders, readCatalogue, specialistWarningsOf } from '../agents/specialists/catalogue.ts';
+import { mergeSpecialistResults, readCatalogue, specialistWarningsOf } from '../agents/specialists/catalogue.ts';
 import { readRepositorySpecialists } from '../agents/specialists/read-specialists.ts';
 import { formatSpecialistProblem, noSpecialists, type SpecialistReadResult } from '../agents/specialists/specialist.ts';
 import { sanitizeLine } from '../base/console-text.ts';
@@ -17,7 +17,7 @@ export interface AgentsFlags {
 /** `peer agents`: lists the specialists (agent definitions) that are configured on this PC and in a repository. */
 export async function showAgents(context: Context, flags: AgentsFlags): Promise<void> {
   const catalogue = await readCatalogue(locateHome(context.env).folder);
-  const specialists = mergeSpecialistFolders(catalogue, await readCheckoutSpecialists(context, flags));
+  const specialists = mergeSpecialistResults(catalogue, await readCheckoutSpecialists(context, flags));
   context.out(
     flags.json === true ? JSON.stringify(toAgentsJson(specialists)) : describeAgents(specialists, context.columns),
   );

@@ -10,10 +10,10 @@ import { serveControl } from '../peer/control/server.ts';
 import { toMultiaddr } from '../peer/home/address.ts';
 import { loadConfig } from '../peer/home/config.ts';
 import { locateHome } from '../peer/home/home.ts';
-import { createTemporaryIdentity, createVerify, readIdentity } from '../peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity, readIdentity } from '../peer/home/identity.ts';
 import type { MeshCredentials } from '../peer/home/join-code.ts';
 import { allKeysOf, firstKeyOf } from '../peer/home/mesh.ts';
-import { defaultName, readSavedName } from '../peer/home/name.ts';
+import { defaultPeerName, readSavedName } from '../peer/home/name.ts';
 import { createLibp2pNetwork } from '../peer/network/libp2p.ts';
 import { type RestoredState, restoreState } from '../peer/restore.ts';
 import type { PeerService } from '../peer/service.ts';
@@ -82,7 +82,7 @@ export async function joinAsClient(
 }
 
 async function startClient(context: Context, mesh: MeshCredentials, folder: string): Promise<PeerService> {
-  const identity = { ...(await createTemporaryIdentity()), verify: createVerify() };
+  const identity = { ...(await createTemporaryIdentity()), verify: createSignatureVerifier() };
   const config = await loadConfig(locateHome(context.env));
   const store = createVolatileStore();
   const localIdentity = await readIdentity(locateHome(context.env));
@@ -123,13 +123,13 @@ async function startClient(context: Context, mesh: MeshCredentials, folder: stri
 }
 
 /**
- * Sets the restored peer list to this PC alone, so that the output can show its name even though no peer is running
- * here.
+ * Adds this PC's name to the client's empty peer list, so that the output can show the name even though no peer is
+ * running here.
  */
 async function withLocalPeerName(restored: RestoredState, { env }: Context): Promise<RestoredState> {
   const home = locateHome(env);
   const peer = (await readIdentity(home))?.peer;
-  const name = (await loadConfig(home)).name ?? (await readSavedName(home)) ?? defaultName();
+  const name = (await loadConfig(home)).name ?? (await readSavedName(home)) ?? defaultPeerName();
   const peers = peer === undefined ? [] : [{ peer, name, addresses: [] }];
   return { ...restored, stored: { ...restored.stored, peers } };
 }

@@ -8,7 +8,7 @@ import { badFinding, type Check, type Finding, goodFinding, warningFinding } fro
 import { checkStart } from '../daemon/checks/start-checks.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
 import { freeBytesOf, requireWritableDisk } from '../git/disk-space.ts';
-import { findForeignOwnedFolders } from '../git/folders.ts';
+import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained.ts';
 import { checkToken } from '../github/api/access.ts';
@@ -38,24 +38,24 @@ export async function runDoctorChecks(
   flags: StartFlags,
 ): Promise<readonly Check[]> {
   const home = locateHome(env);
-  const [homeCheck] = await runCheck('state folder', () => checkStateFolder(home));
-  const runHomeCheck = (name: string, checkFunction: CheckFunction<[Home]>): Promise<readonly Check[]> =>
+  const [stateFolderCheck] = await runCheck('state folder', () => checkStateFolder(home));
+  const runIfStateFolderUsable = (name: string, checkFunction: CheckFunction<[Home]>): Promise<readonly Check[]> =>
     runCheck(name, async () =>
-      homeCheck?.state === 'bad' ? warningFinding('see the state folder') : checkFunction(home),
+      stateFolderCheck?.state === 'bad' ? warningFinding('see the state folder') : checkFunction(home),
     );
   const startOptions = { context: { env, cwd }, home, flags, isAlone: false, log: () => {} };
   const checks = await Promise.all([
     runCheck('node', async () => goodFinding(process.versions.node)),
     runCheck('git', async () => goodFinding((await git(['--version'])).stdout.trim().replace(/^git version /, ''))),
-    homeCheck === undefined ? [] : [homeCheck],
-    homeCheck?.state === 'bad'
+    stateFolderCheck === undefined ? [] : [stateFolderCheck],
+    stateFolderCheck?.state === 'bad'
       ? []
       : runStartupChecks(startOptions, client).catch((error) => [{ name: 'start', ...badFinding(messageOf(error)) }]),
-    runHomeCheck('secrets', (checkedHome) => checkSecretPermissions(checkedHome, env)),
-    runHomeCheck('store', checkDamagedStores),
-    runHomeCheck('disk', checkDiskSpace),
-    runHomeCheck('kept work', checkUnsavedWork),
-    runHomeCheck('clones', checkUndeletableClones),
+    runIfStateFolderUsable('secrets', (checkedHome) => checkSecretPermissions(checkedHome, env)),
+    runIfStateFolderUsable('store', checkDamagedStores),
+    runIfStateFolderUsable('disk', checkDiskSpace),
+    runIfStateFolderUsable('kept work', checkUnsavedWork),
+    runIfStateFolderUsable('clones', checkUndeletableClones),
     runCheck('GitHub', () => checkGitHubLogin(env, client)),
     runCheck('GitHub rights', () => checkGitHubPermissions(cwd, env, client)),
     runCheck('network', async () =>
@@ -146,7 +146,7 @@ async function checkDiskSpace(home: Home): Promise<Finding> {
 
 /** Reports clones that the peer cannot delete, because they contain another user's files. */
 async function checkUndeletableClones({ workspaces }: Home): Promise<readonly Finding[]> {
-  const foreignOwnedFolders = await findForeignOwnedFolders(workspaces);
+  const foreignOwnedFolders = await findFoldersWithForeignFiles(workspaces);
   if (foreignOwnedFolders.length === 0) return [];
   const fix = `when no agent works, run \`sudo rm -r ${foreignOwnedFolders.map(shellQuote).join(' ')}\``;
   return [warningFinding(`clones contain files of another user, perhaps of a container, and stay on the disk: ${fix}`)];

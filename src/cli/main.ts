@@ -7,7 +7,7 @@ import { clip } from '../base/lines.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { normalizeEnv } from '../base/user-input/variables.ts';
 import { stderrWriter } from '../daemon/log/stderr-writer.ts';
-import { isPeerStartCommand } from '../daemon/updater/launch.ts';
+import { isForegroundStart } from '../daemon/updater/launch.ts';
 import { findClosestWord } from '../peer/home/closest-word.ts';
 import { normalizeHomeEnv } from '../peer/home/home.ts';
 import type { Context } from './context.ts';
@@ -21,10 +21,10 @@ export async function main(args: readonly string[]): Promise<void> {
   process.stdout.on('error', (error) => exitOnStdoutError(error));
   // A closed stderr must not stop the command.
   process.stderr.on('error', () => {});
-  const cwd = currentFolder();
+  const cwd = ensureWorkingDirectory();
   normalizeHomeEnv(process.env);
   // The current folder may be deleted while the peer runs, and spawning a process in it would then fail.
-  if (isPeerStartCommand(args)) process.chdir('/');
+  if (isForegroundStart(args)) process.chdir('/');
   // Short-lived commands disable zod's JIT compilation, which only pays off in a long-running process. Setting this
   // global instead of calling `z.config` avoids loading zod.
   else Object.assign(globalThis, { __zod_globalConfig: { jitless: true } });
@@ -50,7 +50,7 @@ export async function main(args: readonly string[]): Promise<void> {
  * Returns the working directory. If it was deleted, changes to `/` first: spawning a process needs a valid working
  * directory.
  */
-function currentFolder(): string {
+function ensureWorkingDirectory(): string {
   try {
     return process.cwd();
   } catch {
@@ -132,8 +132,8 @@ export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<Ex
 }
 
 /**
- * Aliases for command names that users know from other tools, such as `ls`. Ambiguous names belong in
- * `suggestedCommands`.
+ * Maps names that users know from other tools, such as `ls`, to commands. A name that could mean several commands
+ * belongs in `suggestedCommands` instead.
  */
 export const aliases: Readonly<Record<string, string>> = {
   ls: 'tasks',
@@ -283,7 +283,7 @@ export async function createProgram(firstArg: string, context: Context): Promise
     for (const name of commandNames.filter((commandName) => Object.hasOwn(loaders, commandName)))
       (await loaders[name]?.())?.(program, context);
   }
-  // The `help` command is listed in the last group.
+  // Add the `help` command after the loop, so that Commander lists it in the last group.
   return program.helpCommand(true);
 }
 

@@ -15,7 +15,7 @@ import type { TaskJson } from '../view/task-json.ts';
 import { isEnded } from '../view/task-text.ts';
 import { needsUserAction } from '../view/wait-reason.ts';
 import { type Context, clientOf } from './context.ts';
-import { untilInterrupted } from './follow/interrupt.ts';
+import { rejectOnInterrupt } from './follow/interrupt.ts';
 import { withProgress } from './output/progress.ts';
 import { submitRequests } from './submit.ts';
 import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
@@ -60,7 +60,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
   // peer.
   let preexistingIds: ReadonlySet<string> = new Set();
   const submittedTaskIds: string[] = [];
-  const fetchNewOpenTasks = async (): Promise<readonly TaskJson[]> =>
+  const fetchOpenTasksSinceStart = async (): Promise<readonly TaskJson[]> =>
     (await client.tasks()).filter((task) => !isEnded(task) && !preexistingIds.has(task.id));
   const isFromThisCommand = ({ id }: TaskJson): boolean => submittedTaskIds.includes(id);
   const recordExitCode = (exitCode: ExitCode): void => {
@@ -68,7 +68,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
     context.setExitCode(exitCode);
   };
   try {
-    await resumeIfRecoverable(client);
+    await clearStaleUnavailability(client);
     preexistingIds = new Set((await client.tasks()).map(({ id }) => id));
     const onTaskUpdate = (task: TaskJson): Promise<void> => {
       hasQuestion ||= task.question !== null;
@@ -83,17 +83,21 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
     );
   } catch (error) {
     if (!(error instanceof CliError) || error.exitCode === ExitCodes.noPeer) throw error;
-    const isCancelled = await cancelPromptTasks(client, (await fetchNewOpenTasks()).filter(isFromThisCommand));
+    const wasAnyCancelled = await cancelPromptTasks(
+      client,
+      (await fetchOpenTasksSinceStart()).filter(isFromThisCommand),
+    );
     if (error.exitCode !== ExitCodes.interrupted) throw error;
-    const hasOpenIssue = requests.some(({ type }) => type === 'issue') && (await client.tasks()).some(isOpenIssueTask);
-    const cancelText = isCancelled ? 'the task is cancelled' : 'it was too late to cancel the task';
+    const hasOpenIssueTask =
+      requests.some(({ type }) => type === 'issue') && (await client.tasks()).some(isOpenIssueTask);
+    const cancelText = wasAnyCancelled ? 'the task is cancelled' : 'it was too late to cancel the task';
     throw new CliError(
       ExitCodes.interrupted,
-      `interrupted: ${hasOpenIssue ? 'the same command continues the work' : cancelText}`,
+      `interrupted: ${hasOpenIssueTask ? 'the same command continues the work' : cancelText}`,
     );
   } finally {
     await waitForOtherCommands(context, async () =>
-      (await fetchNewOpenTasks()).some((task) => !isFromThisCommand(task)),
+      (await fetchOpenTasksSinceStart()).some((task) => !isFromThisCommand(task)),
     );
     await client.stop();
     await peerExit;
@@ -131,7 +135,7 @@ async function checkLogin({ env }: Context, requests: readonly SubmitRequest[]):
  * Makes this PC accept work again if an earlier run left it unavailable, for example after a rejected login or an API
  * outage. The problem may have been fixed since.
  */
-async function resumeIfRecoverable(client: ControlClient): Promise<void> {
+async function clearStaleUnavailability(client: ControlClient): Promise<void> {
   const cause = await fetchUnavailableCause(client);
   if (cause !== null && (needsUserAction(cause) || cause.code === 'api-down')) await client.pauseOrResume('resume');
 }
@@ -201,12 +205,12 @@ const isOpenIssueTask = (task: TaskJson): boolean => !isEnded(task) && !isPrompt
  * command to continue an old prompt. Tasks created from an issue stay open, so that rerunning the command resumes them.
  */
 async function cancelPromptTasks(client: ControlClient, submittedTasks: readonly TaskJson[]): Promise<boolean> {
-  let isCancelled = false;
+  let wasAnyCancelled = false;
   for (const { id } of submittedTasks.filter(isPromptTask)) {
     const { type } = await client.cancel(id);
-    isCancelled ||= type === 'cancelled' || type === 'cancel-pending';
+    wasAnyCancelled ||= type === 'cancelled' || type === 'cancel-pending';
   }
-  return isCancelled;
+  return wasAnyCancelled;
 }
 
 /**
@@ -219,5 +223,5 @@ async function waitForOtherCommands(context: Context, hasOtherTasks: () => Promi
   const wait = async (): Promise<void> => {
     while (await hasOtherTasks()) await delay(pollIntervalMs);
   };
-  await untilInterrupted(wait(), () => usageError('interrupted')).catch(() => {});
+  await rejectOnInterrupt(wait(), () => usageError('interrupted')).catch(() => {});
 }

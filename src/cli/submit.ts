@@ -1,11 +1,11 @@
 import { CliError, type ExitCode, ExitCodes } from '../base/exit.ts';
 import { asFlag } from '../base/option-text.ts';
-import { buildCheckedDraft, type RequestOrigin, type SubmitRequest } from '../daemon/requests/draft.ts';
+import { buildCheckedDraft, type SubmissionContext, type SubmitRequest } from '../daemon/requests/draft.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/record.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
-import { type AbortCheck, follow } from './follow/follow.ts';
+import { type FollowGuard, follow } from './follow/follow.ts';
 import { createSubmissionLookups } from './github/peer-queries.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
@@ -21,13 +21,13 @@ export async function submit(context: Context, flags: SubmitFlags): Promise<void
 
 /**
  * Submits a task for each request. With `--follow`, also follows the tasks, appends their ids to `followedIds`, and
- * calls `abortCheck` whenever a task changes.
+ * calls `throwIfShouldStop` whenever a task changes.
  */
 export async function submitRequests(
   context: Context,
   flags: SubmitFlags,
   requests: readonly SubmitRequest[],
-  abortCheck?: AbortCheck,
+  guard?: FollowGuard,
   followedIds: string[] = [],
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: false });
@@ -60,7 +60,7 @@ export async function submitRequests(
   }
   for (const id of followedIds) {
     if (followedIds.length > 1 && flags.json !== true) context.out(`\n── ${taskNamesById.get(id)}`);
-    await follow(taskContext, client, id, flags.json === true, abortCheck);
+    await follow(taskContext, client, id, flags.json === true, guard);
   }
   context.setExitCode(exitCodes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
 }
@@ -77,7 +77,7 @@ async function buildDrafts(
 ): Promise<readonly Draft[]> {
   const lookups = createSubmissionLookups(client, context.env);
   const drafts = new Map<string, Draft>();
-  const origin: RequestOrigin = { ...context, warn: (text) => context.err(`note: ${text(asFlag)}`) };
+  const origin: SubmissionContext = { ...context, warn: (text) => context.err(`note: ${text(asFlag)}`) };
   for (const request of requests) {
     const draft = await buildCheckedDraft(origin, flags, request, lookups);
     drafts.set(draft.key, draft);

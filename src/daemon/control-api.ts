@@ -14,14 +14,14 @@ import type { RunningWatcher } from './watching/start-watching.ts';
 interface ControlApiOptions {
   readonly httpApi: HttpApi | null;
   readonly watcher: RunningWatcher | null;
-  readonly costs: ControlAppDeps['readCosts'];
+  readonly readCosts: ControlAppDeps['readCosts'];
   readonly stop: (restart?: boolean) => void;
 }
 
 /** Serves the control API on the peer's Unix socket, and over TCP if `--http` is set. */
 export async function serveControlApi(
   peer: RunningPeer,
-  { httpApi, watcher, costs, stop }: ControlApiOptions,
+  { httpApi, watcher, readCosts, stop }: ControlApiOptions,
 ): Promise<void> {
   const { context, home, service, meshFile, rollout, isAlone, log, resources } = peer;
   const addExtraRoutes: ControlAppDeps['addExtraRoutes'] = (app) => {
@@ -33,7 +33,7 @@ export async function serveControlApi(
   const control = await serveControl(service, socketPath(home), stop, {
     ...stubControlDeps,
     log,
-    readCosts: costs,
+    readCosts: readCosts,
     addExtraRoutes,
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: watcher, persistPause: createPauseSaver(home, log) }),

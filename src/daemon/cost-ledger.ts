@@ -14,7 +14,7 @@ import {
   costRowSchema,
   dayText,
   endedAttemptCosts,
-  mergeByMaximum,
+  mergeByMaxRunCount,
   runningAttemptCosts,
   sumRows,
 } from '../view/costs.ts';
@@ -24,7 +24,7 @@ const retentionMs = 366 * dayMs;
 const saveIntervalMs = 3_600_000;
 
 const ledgerSchema = z.object({
-  /** When the ledger was last updated from the task list, in epoch ms. */
+  /** When the ledger was last updated (last "saw" the task list), in epoch ms. */
   seenAt: z.number(),
   /**
    * The [from, to] intervals that the ledger has no data for: this PC was off, and the tasks of that time expired
@@ -56,14 +56,14 @@ export async function openCostLedger(
 ): Promise<CostLedger> {
   let savedText = (await tryReadFile(path)) ?? '';
   let ledger = parseLedger(savedText);
-  const updateAndGetRunningCosts = (): readonly CostRow[] => {
+  const updateLedgerAndGetRunningCosts = (): readonly CostRow[] => {
     const tasks = tasksJson(service.view());
     const nowMs = now();
     ledger = updateLedger(ledger, endedAttemptCosts(tasks), nowMs);
     return runningAttemptCosts(tasks, nowMs);
   };
   const save = async (): Promise<void> => {
-    updateAndGetRunningCosts();
+    updateLedgerAndGetRunningCosts();
     const text = serializeLedger(ledger);
     if (text === savedText) return;
     await writeAtomically(path, text);
@@ -74,7 +74,7 @@ export async function openCostLedger(
   await trySave();
   return {
     rows: () => {
-      const runningRows = updateAndGetRunningCosts();
+      const runningRows = updateLedgerAndGetRunningCosts();
       return sumRows([
         ...ledger.rows,
         ...recoverMissedCosts(ledger, service.view().tombstones(), now()),
@@ -95,7 +95,7 @@ function updateLedger({ seenAt, gaps, rows }: Ledger, endedRows: readonly CostRo
     // Never move backwards: with a dead hardware clock, the time may be months in the past.
     seenAt: Math.max(seenAt, nowMs),
     gaps: seenAt < tasksRetainedFrom ? [...gaps, [seenAt, tasksRetainedFrom]] : gaps,
-    rows: mergeByMaximum(rows, endedRows).filter(({ day }) => day >= firstDay),
+    rows: mergeByMaxRunCount(rows, endedRows).filter(({ day }) => day >= firstDay),
   };
 }
 

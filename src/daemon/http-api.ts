@@ -8,11 +8,11 @@ import type { HttpApi } from '../peer/control/http/server.ts';
 import type { Log } from '../peer/driver.ts';
 import { isLoopback } from '../peer/home/address.ts';
 import type { Home } from '../peer/home/home.ts';
-import { lanInterfaces, type NetworkInterfaces } from '../peer/network/discovery/multicast.ts';
+import { lanSourceAddresses, type NetworkInterfaces } from '../peer/network/discovery/multicast.ts';
 import type { StartOptions } from './startup/start-options.ts';
 
-/** Starts the HTTP API if it is enabled. Imports the server lazily, so peers without it never load the code. */
-export async function openHttp(
+/** Imports the server lazily, so a peer without the HTTP API never loads that code. */
+export async function startHttpApiIfEnabled(
   { http: address }: Pick<StartOptions, 'http'>,
   home: Home,
   env: ProcessContext['env'],
@@ -45,7 +45,7 @@ export const pageLinkRoutes =
 function toReachableUrl(url: string): URL {
   const parsedUrl = new URL(url);
   const isWildcard = parsedUrl.hostname === '0.0.0.0' || parsedUrl.hostname === '[::]';
-  if (isWildcard) parsedUrl.hostname = lanInterfaces(externalInterfaces()).find(isIPv4) ?? '127.0.0.1';
+  if (isWildcard) parsedUrl.hostname = lanSourceAddresses(externalInterfaces()).find(isIPv4) ?? '127.0.0.1';
   return parsedUrl;
 }
 
@@ -65,8 +65,8 @@ export const tokenLocation = ({ apiToken }: Home, env: ProcessContext['env']): s
   env.PEER_API_TOKEN ? 'PEER_API_TOKEN' : apiToken;
 
 /**
- * Warns if the API listens on a non-loopback address. This is not an error: a container must listen on all its
- * addresses, and its host decides who can reach them.
+ * Warns if the API listens on a non-loopback address. This is not an error: in a container, the API must listen on all
+ * addresses, and the container's host controls access.
  */
 export function warnIfApiExposed(url: string, log: Log): void {
   if (!isLoopback(new URL(url).hostname)) log('warn', 'http', { reason: noTlsWarning });

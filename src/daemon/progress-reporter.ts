@@ -1,5 +1,5 @@
 import type { ProcessContext } from '../base/process-context.ts';
-import { every, spawn } from '../base/supervisor.ts';
+import { every, spawnJob } from '../base/supervisor.ts';
 import { GitHub } from '../github/api/github.ts';
 import { gitHubSettings } from '../github/api/settings.ts';
 import { ProgressComments } from '../github/report/progress-comments.ts';
@@ -30,19 +30,19 @@ const jobName = 'updating comments on GitHub';
  * Keeps the progress comments on issues up to date, in the repositories that this PC polls. Returns a function that
  * stops reporting.
  *
- * `nextRequestAt` returns the time at which the GitHub rate limit allows requests again.
+ * `requestsAllowedAt` returns the time at which the GitHub rate limit allows requests again.
  */
 export function startProgressReporter(
   { env }: ProcessContext,
   service: PeerService,
-  nextRequestAt: () => WallMs,
+  requestsAllowedAt: () => WallMs,
 ): () => void {
   const github = new GitHub(gitHubSettings(env));
   const comments = new ProgressComments(
     github,
     supervisedClock(jobName),
     wallMs(service.startedAt.getTime()),
-    nextRequestAt,
+    requestsAllowedAt,
   );
   const updateComments = (key: TaskKey | null): void => {
     const view = service.view();
@@ -57,7 +57,7 @@ export function startProgressReporter(
     }));
     const names = new Map<string, string>(view.names());
     const nameOf = (peer: string): string => names.get(peer) ?? 'another PC';
-    for (const { watch } of polledWatches) spawn(jobName, () => comments.report(watch, tasks, nameOf));
+    for (const { watch } of polledWatches) spawnJob(jobName, () => comments.report(watch, tasks, nameOf));
   };
   let invalidateCacheAt = Number.POSITIVE_INFINITY;
   const unsubscribe = service.subscribe((event) => {
@@ -68,7 +68,7 @@ export function startProgressReporter(
     if (source?.type === 'issue' && repository?.type === 'github' && key !== undefined) updateComments(key);
   });
   const stopTimer = every(jobName, checkIntervalMs, () => {
-    if (Date.now() >= invalidateCacheAt && nextRequestAt() <= Date.now()) {
+    if (Date.now() >= invalidateCacheAt && requestsAllowedAt() <= Date.now()) {
       invalidateCacheAt = Number.POSITIVE_INFINITY;
       comments.invalidateCache();
     }

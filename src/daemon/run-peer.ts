@@ -4,10 +4,10 @@ import { DisposeStack } from '../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
-import { hasLogin } from '../github/api/access.ts';
+import { hasGitHubCredentials } from '../github/api/access.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
-import { createMesh, loadMesh } from '../peer/home/mesh.ts';
+import { createMeshCredentials, loadMesh } from '../peer/home/mesh.ts';
 import { saveName, saveNameAfterConflict } from '../peer/home/name.ts';
 import type { PeerService } from '../peer/service.ts';
 import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts';
@@ -16,11 +16,11 @@ import { recordSandboxState } from './checks/lost-sandbox.ts';
 import { checkStart } from './checks/start-checks.ts';
 import { serveControlApi } from './control-api.ts';
 import { openCostLedger } from './cost-ledger.ts';
-import { openHttp, tokenLocation, warnIfApiExposed } from './http-api.ts';
+import { startHttpApiIfEnabled, tokenLocation, warnIfApiExposed } from './http-api.ts';
 import { createLog, parseLogLevel } from './log/log.ts';
 import { startLogRotation } from './log/rotate-log.ts';
 import { stderrWriter } from './log/stderr-writer.ts';
-import { logFailures, watchProblems } from './log/watch-problems.ts';
+import { startLoggingFailures, watchProblems } from './log/watch-problems.ts';
 import { createFirstMesh } from './mesh/first-mesh.ts';
 import { MeshFileWriter } from './mesh/mesh-file-writer.ts';
 import { restorePause } from './requests/pause.ts';
@@ -38,7 +38,10 @@ const compactionIntervalMs = 3_600_000;
 
 /** Options and callbacks of the CLI command that runs the peer in its process. */
 export interface PeerHost {
-  /** True for `peer run`: the peer connects to no other PC, watches no repository and installs no signal handlers. */
+  /**
+   * Whether the peer runs standalone, as in `peer run`: it connects to no other PC, watches no repository and installs
+   * no signal handlers.
+   */
   readonly isAlone: boolean;
   /**
    * Called once the peer is ready. The `crash` callback makes `runPeer` throw the given error. Unless `isAlone` is set,
@@ -62,10 +65,10 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   }
 
   await using resources = new DisposeStack();
-  resources.defer(logFailures(log));
+  resources.defer(startLoggingFailures(log));
   let watcher: RunningWatcher | null = null;
   // Bind the ports first, so a port conflict fails the start before other peers see this peer.
-  const httpApi = await openHttp(options, home, context.env);
+  const httpApi = await startHttpApiIfEnabled(options, home, context.env);
   resources.defer(() => httpApi?.close());
   const webhooks = await startWebhookListener(context, options, (delivery) => watcher?.handleWebhook(delivery));
   resources.defer(() => webhooks?.close());
@@ -78,7 +81,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   }
   const costLedger = resources.use(await openCostLedger(service, { path: home.costs, log }));
   if (rollout !== null) resources.defer(rollout.start(service, () => stop(true)));
-  await serveControlApi(peer, { httpApi, watcher, costs: costLedger.rows, stop });
+  await serveControlApi(peer, { httpApi, watcher, readCosts: costLedger.rows, stop });
 
   const apiInfo = httpApi && { url: httpApi.url, tokenIn: tokenLocation(home, context.env) };
   printReady(context, service, options.logFormat, apiInfo);
@@ -118,7 +121,7 @@ async function openMesh({ context, home, flags, isAlone }: StartRequest, { mdns 
   });
   const mesh =
     existingMesh ??
-    (isAlone ? createMesh() : await createFirstMesh(context, home, mdns, () => saveOptions(home, flags)));
+    (isAlone ? createMeshCredentials() : await createFirstMesh(context, home, mdns, () => saveOptions(home, flags)));
   return { meshFile: new MeshFileWriter(home, mesh), isNewMesh: existingMesh === null };
 }
 
@@ -129,7 +132,7 @@ async function openMesh({ context, home, flags, isAlone }: StartRequest, { mdns 
 async function launchPeer(startRequest: StartRequest, options: StartOptions, offer: Offer, resources: DisposeStack) {
   const { context, home, flags, isAlone, log } = startRequest;
   // Cache the GitHub login now: the peer needs it to bid for tasks, and `gh` is slow.
-  await hasLogin(context.env);
+  await hasGitHubCredentials(context.env);
   const { meshFile, isNewMesh } = await openMesh(startRequest, options);
   // Redact the notification target: a webhook URL often contains a token.
   secrets.registerVariables({ notify: options.notify.customTarget ?? undefined });

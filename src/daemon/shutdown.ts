@@ -3,7 +3,7 @@ import { type ProcessContext, watchdogOf } from '../base/process-context.ts';
 import { statusJson } from '../peer/control/json.ts';
 import type { Log } from '../peer/driver.ts';
 import type { PeerService } from '../peer/service.ts';
-import { remainingTasksText } from '../view/task-text.ts';
+import { tasksWaitingAfterStopText } from '../view/task-text.ts';
 
 /**
  * The process exits after this timeout even if the shutdown hangs. Handing running tasks over to other peers takes up
@@ -14,38 +14,41 @@ const shutdownTimeoutMs = 9_500;
 interface ShutdownControls {
   /** Begins the shutdown. May be called repeatedly: the peer restarts only if every call passes `restart = true`. */
   readonly stop: (restart?: boolean) => void;
-  /** Shuts down after a fatal error. The peer then exits with the error, unless the user has also requested a stop. */
+  /**
+   * Shuts down after a fatal error. The peer then exits with the error, unless the user has also requested a stop,
+   * which clears `shouldRestart`.
+   */
   readonly fail: (error: unknown) => void;
 }
 
 /**
  * Creates the functions that hand running work over to other peers and stop this peer. When the shutdown ends,
- * `stopped` resolves to whether the peer should restart.
+ * `completion` resolves to whether the peer should restart.
  */
 export function createShutdown(
   service: PeerService,
-  stopped: PromiseWithResolvers<boolean>,
+  completion: PromiseWithResolvers<boolean>,
   log: Log,
 ): ShutdownControls {
   let isStopping = false;
   let shouldRestart = true;
   const errors: unknown[] = [];
   const settle = (): void =>
-    shouldRestart && errors.length > 0 ? stopped.reject(errors[0]) : stopped.resolve(shouldRestart);
+    shouldRestart && errors.length > 0 ? completion.reject(errors[0]) : completion.resolve(shouldRestart);
   const stop = (restart = false): void => {
     shouldRestart &&= restart;
     if (isStopping) return;
     isStopping = true;
-    const remainingWorkText = restart ? null : remainingTasksText(statusJson(service));
+    const remainingWorkText = restart ? null : tasksWaitingAfterStopText(statusJson(service));
     log('info', 'stopping', remainingWorkText === null ? {} : { reason: remainingWorkText });
     const timeoutMessage = 'some work could not be handed over in time; other peers will notice and continue it';
     setTimeout(() => {
-      if (!shouldRestart) return stopped.reject(new CliError(ExitCodes.failed, timeoutMessage));
+      if (!shouldRestart) return completion.reject(new CliError(ExitCodes.failed, timeoutMessage));
       log('warn', 'stopping', { reason: timeoutMessage });
       settle();
     }, shutdownTimeoutMs).unref();
     service.stop().then(settle, (error: unknown) => {
-      stopped.reject(shouldRestart ? (errors[0] ?? error) : new CliError(ExitCodes.failed, messageOf(error)));
+      completion.reject(shouldRestart ? (errors[0] ?? error) : new CliError(ExitCodes.failed, messageOf(error)));
     });
   };
   const fail = (error: unknown): void => {

@@ -41,8 +41,8 @@ export interface AcceptorStep {
 export const initialAcceptorState: AcceptorState = { promised: null, accepted: null, lease: null };
 
 /**
- * Restores an acceptor after a restart (A4). The downtime is unknown, so the last accepted lease restarts with its full
- * duration, `electorLeaseMs`.
+ * Restores an acceptor after a restart (A4). The downtime is unknown, so the last accepted lease is granted again for
+ * its full duration, `electorLeaseMs`.
  */
 export function restartAcceptor(
   stored: Pick<AcceptorState, 'promised' | 'accepted'>,
@@ -149,7 +149,7 @@ const liveLeaseHolder = (state: AcceptorState, now: MonoMs): Owner | null => {
   return lease && ownerOf(lease.ballot);
 };
 
-/** Returns the accepted value if it has this version, or null. */
+/** Returns the accepted value if its `valueVersion` matches, otherwise null. */
 const storedValueFor = (
   { accepted }: AcceptorState,
   valueVersion: AcceptedValue['valueVersion'],

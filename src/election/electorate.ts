@@ -3,7 +3,7 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
 
 /**
- * Returns how many electors a task gets: 5, or at most 3 if fewer than five peers are live. Never 4, because four
+ * Returns how many electors a task gets: 5 if at least five peers are live, otherwise up to 3. Never 4, because four
  * electors tolerate only one failure, just like three.
  */
 export const electorateSize = (livePeerCount: number): number => (livePeerCount >= 5 ? 5 : Math.min(livePeerCount, 3));
@@ -36,8 +36,8 @@ export function nextElectorate(
 ): readonly PeerId[] {
   const ranked = rankByHash(remainingPeers, nonce);
   const incumbents = ranked.filter((peer) => electorate.includes(peer));
-  const candidates = ranked.filter((peer) => !electorate.includes(peer));
-  const chosen = new Set([...incumbents, ...candidates].slice(0, electorateSize(remainingPeers.length)));
+  const nonElectors = ranked.filter((peer) => !electorate.includes(peer));
+  const chosen = new Set([...incumbents, ...nonElectors].slice(0, electorateSize(remainingPeers.length)));
   return ranked.filter((peer) => chosen.has(peer));
 }
 

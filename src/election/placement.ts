@@ -27,8 +27,8 @@ export interface BidInput {
 export interface Requirement {
   readonly specialties: readonly string[];
   /**
-   * Whether the specialties are mandatory. True if the user named them: a peer must then have all of them to bid. False
-   * if they were inferred: they then only affect the score.
+   * True if the user named the specialties explicitly: a peer must then have all of them to bid. False if the
+   * specialties were inferred: they then only affect the score.
    */
   readonly explicit: boolean;
 }

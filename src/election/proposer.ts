@@ -102,11 +102,12 @@ export class Proposer {
   readonly #self: Owner;
   readonly #leaseMs: number;
   #highestBallotNumber = 0;
+  /** In the diagram above, "majority open" means that a majority has promised and reports no lease of another owner. */
   #phase: 'idle' | 'preparing' | 'accepting' | 'leading' | 'sealing' = 'idle';
   #ballot: Ballot | null = null;
   /** Keyed by elector, so duplicate messages count once (P2). */
   #promises = new Map<PeerId, AcceptedValue | null>();
-  #rejections = new Set<PeerId>();
+  #prepareRejections = new Set<PeerId>();
   #lastWrite: SentWrite | null = null;
   #committed: CommittedWrite | null = null;
   #inFlightDeadline: Deadline | null = null;
@@ -148,7 +149,7 @@ export class Proposer {
     return this.#lastWrite?.value ?? this.#register.initial;
   }
 
-  /** Whether the last write is still waiting for acknowledgements from a majority. */
+  /** Whether the last value sent is not committed yet. A pending lease renewal alone does not count. */
   get isWriting(): boolean {
     return (
       this.#lastWrite !== null &&
@@ -181,7 +182,7 @@ export class Proposer {
     this.#phase = 'preparing';
     this.#ballot = ballot;
     this.#promises = new Map();
-    this.#rejections = new Set();
+    this.#prepareRejections = new Set();
     this.#lastWrite = null;
     this.#leaseDeadline = null;
     this.#inFlightDeadline = this.#newDeadline(now);
@@ -231,7 +232,7 @@ export class Proposer {
     if (message.promised !== null) this.observeBallotNumber(message.promised.number);
     if (this.#phase !== 'preparing' || this.#ballot === null || !isSameBallot(message.ballot, this.#ballot))
       return noEvent;
-    return this.#recordRejection(from, this.#rejections);
+    return this.#recordRejection(from, this.#prepareRejections);
   }
 
   /**

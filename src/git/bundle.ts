@@ -50,7 +50,7 @@ export interface PackedCheckpoint {
    * null.
    */
   readonly sizeWithSessionBytes: number | null;
-  /** A fingerprint that changes whenever the work's files or the session change. */
+  /** A fingerprint of the checkpoint's content. Changes whenever the work's files or the session change. */
   readonly content: string;
   /** The work's tree id. */
   readonly tree: string;
@@ -126,7 +126,7 @@ export async function commitSession(request: SessionRequest): Promise<CommitId |
   const names = await readdir(request.sessionDir).catch(() => []);
   if (names.length === 0) return null;
   if (!existsSync(request.gitDir)) await initBare(request.gitDir, request.base);
-  return withoutConversion(request.gitDir, () => commitFiles(request));
+  return withoutContentConversion(request.gitDir, () => commitFiles(request));
 }
 
 async function commitFiles({ gitDir, sessionDir, scratch, signal }: SessionRequest): Promise<CommitId | null> {
@@ -140,9 +140,9 @@ async function commitFiles({ gitDir, sessionDir, scratch, signal }: SessionReque
   await git(['add', '--all', '--force', '--', '.'], options);
   const { stdout } = await git(['ls-files', '--stage', '-z'], options);
   const entries = splitNul(stdout);
-  const specialEntries = entries.filter((entry) => !regularFileModePattern.test(entry));
-  if (specialEntries.length === entries.length) return null;
-  const input = joinNul(specialEntries.map((entry) => entry.slice(entry.indexOf('\t') + 1)));
+  const nonRegularEntries = entries.filter((entry) => !regularFileModePattern.test(entry));
+  if (nonRegularEntries.length === entries.length) return null;
+  const input = joinNul(nonRegularEntries.map((entry) => entry.slice(entry.indexOf('\t') + 1)));
   if (input !== '') await git(['update-index', '--force-remove', '-z', '--stdin'], { ...options, input });
   const tree = (await git(['write-tree'], options)).stdout;
   return commitIdSchema.parse((await git(['commit-tree', tree], { ...options, input: 'session\n' })).stdout);
@@ -154,7 +154,7 @@ const regularFileModePattern = /^100(644|755) /;
  * Runs `action` with git's content conversion disabled, so files are stored and checked out byte for byte regardless of
  * the repository's attributes.
  */
-export async function withoutConversion<T>(gitDir: string, action: () => Promise<T>): Promise<T> {
+export async function withoutContentConversion<T>(gitDir: string, action: () => Promise<T>): Promise<T> {
   const attributes = join(gitDir, 'info', 'attributes');
   await mkdir(join(gitDir, 'info'), { recursive: true });
   await writeFile(attributes, '* -text -eol -ident -filter -working-tree-encoding\n');
@@ -234,7 +234,7 @@ async function restoreSession({ gitDir, scratch, signal }: UnpackRequest, sessio
   if (!hasOnlyRegularFiles)
     throw new WorkspaceError('bad-checkpoint', 'the checkpoint’s session contains something other than plain files');
   await git(['read-tree', sessionRef], options);
-  await withoutConversion(gitDir, () => git(['checkout-index', '--all', '--force'], options));
+  await withoutContentConversion(gitDir, () => git(['checkout-index', '--all', '--force'], options));
 }
 
 async function resolveRef(gitDir: string, ref: string): Promise<string | null> {

@@ -6,7 +6,10 @@ const lfsNote = 'Files in Git LFS are only pointers here. Leave them as they are
 const submoduleNote = 'you can check out another commit that its server has, but changes in it are not published';
 
 /** Returns hints for the agent's prompt about limitations of the clone: submodules and Git LFS files. */
-export function cloneNotes({ mirrorDirsByPath, missing }: ClonedSubmodules, usesLfs: boolean): readonly string[] {
+export function describeCloneLimitations(
+  { mirrorDirsByPath, missing }: ClonedSubmodules,
+  usesLfs: boolean,
+): readonly string[] {
   const notes = [
     ...[...mirrorDirsByPath.keys()].map((path) => `\`${path}\` is a submodule: ${submoduleNote}.`),
     ...missing.map(({ path, reason }) => `The submodule \`${path}\` is not here: ${reason}.`),

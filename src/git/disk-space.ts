@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { spawn } from '../base/supervisor.ts';
+import { spawnJob } from '../base/supervisor.ts';
 import { systemDrive } from '../base/systems/wsl.ts';
 import { WorkspaceError } from './errors.ts';
 
@@ -92,7 +92,7 @@ export class DiskSpaceMonitor {
     };
     const schedulePoll = (ms: number): void => {
       this.#timer = setTimeout(
-        () => spawn('checking the free space', () => poll()),
+        () => spawnJob('checking the free space', () => poll()),
         Math.min(pollIntervalMs.max, Math.max(pollIntervalMs.min, ms)),
       );
     };

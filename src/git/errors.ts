@@ -11,7 +11,7 @@ export type WorkspaceErrorCode =
   | 'bad-result'
   /** The base branch was rewritten during the attempt, and the work conflicts with the new history. */
   | 'base-rewritten'
-  /** The work changes only CI workflows, which needs the user's permission. */
+  /** The work changes only CI workflows, and the user has not allowed workflow changes. */
   | 'only-workflows'
   /** The unfinished work contains a secret, so it must stay on this PC. */
   | 'has-secret'

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { lstat, mkdir, realpath, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { run } from '../base/run.ts';
-import { spawn } from '../base/supervisor.ts';
+import { spawnJob } from '../base/supervisor.ts';
 
 /** Returns the paths inside an attempt's root folder, `work/<task>-<attempt>`. */
 export const attemptPaths = (root: string) => ({
@@ -13,7 +13,7 @@ export const attemptPaths = (root: string) => ({
   sessionDir: join(root, 'session'),
   /** The bare repository from which the finished commit is pushed. */
   publishDir: join(root, 'publish.git'),
-  /** Path prefix of the packfiles with the original versions of files that tests changed. */
+  /** Path prefix of the packfiles that back up files changed by tests. The packfiles hold the original versions. */
   originalsPackPrefix: join(root, 'before'),
   /** The bare repository into which an earlier attempt's saved work is unpacked. */
   savedWorkDir: join(root, 'saved.git'),
@@ -26,7 +26,7 @@ const scanTimeoutMs = 10 * 60_000;
  * Makes everything in the folders readable for the peer. Also removes pipes and sockets, because git fails on them.
  * Call it only when no process of the agent is running.
  */
-export async function makeReadable(...folders: readonly string[]): Promise<void> {
+export async function makeReadableForGit(...folders: readonly string[]): Promise<void> {
   const fixFolderModes = ['-type', 'd', '!', '-perm', '-700', '-exec', 'chmod', 'u+rwx', '{}', ';'];
   const fixFileModes = ['-type', 'f', '!', '-perm', '-400', '-exec', 'chmod', 'u+r', '{}', '+'];
   const removeSpecialFiles = ['!', '-type', 'f', '!', '-type', 'd', '!', '-type', 'l', '-exec', 'rm', '-f', '{}', '+'];
@@ -36,8 +36,8 @@ export async function makeReadable(...folders: readonly string[]): Promise<void>
 }
 
 /**
- * Removes FIFOs named like a file that git reads, because git would block on them forever. Other FIFOs stay: the agent
- * may still be using them.
+ * Removes FIFOs that have the name of a git file, such as `.gitignore`, because git would block on them forever. Other
+ * FIFOs stay: the agent may still be using them.
  */
 export async function removeBlockingFifos(...folders: readonly string[]): Promise<void> {
   const names = ['.gitignore', '.gitattributes', 'HEAD'].flatMap((name) => ['-o', '-name', name]).slice(1);
@@ -56,7 +56,7 @@ export async function removeFolder(path: string): Promise<void> {
     await rm(path, { recursive: true, force: true });
   } catch {
     // Read-only folders, such as Go's module cache, must be made writable first.
-    await makeReadable(path);
+    await makeReadableForGit(path);
     await rm(path, { recursive: true, force: true });
   }
 }
@@ -76,7 +76,7 @@ export async function removeFolderInBackground(path: string, trashDir: string): 
   }
   // Use a single shell script, so that the deletion finishes even if the peer exits first.
   const script = 'rm -rf -- "$1" || { chmod -R u+rwX "$1"; rm -rf -- "$1"; }';
-  spawn('deleting the folder of an attempt', () => run('nice', ['sh', '-c', script, 'sh', trashedPath]));
+  spawnJob('deleting the folder of an attempt', () => run('nice', ['sh', '-c', script, 'sh', trashedPath]));
 }
 
 /**
@@ -123,7 +123,7 @@ export async function isInsideClone(clone: string, folder: string): Promise<bool
 export const tryRemoveFolder = (path: string): Promise<void> => removeFolder(path).catch(() => {});
 
 /** Returns the direct children of `folder` that contain files owned by another user. */
-export async function findForeignOwnedFolders(folder: string): Promise<readonly string[]> {
+export async function findFoldersWithForeignFiles(folder: string): Promise<readonly string[]> {
   const uid = process.getuid?.() ?? 0;
   // Root may remove everything.
   if (uid === 0) return [];

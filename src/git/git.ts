@@ -120,7 +120,7 @@ export async function git(args: readonly string[], options: GitOptions = {}): Pr
   const trace = options.remote === undefined ? null : openTrace();
   try {
     const env = { ...buildEnv(options), ...trace?.variables };
-    const result = await run('git', await withSafeDirectoryWrapper(args, options), {
+    const result = await run('git', await addSafeDirectoryWrapper(args, options), {
       cwd,
       env,
       input,
@@ -158,7 +158,7 @@ async function classifyFailure({ remote }: GitOptions, trace: GitTrace | null): 
  * Users add the work tree to `safe.directory`, as git advises. But upload-pack and receive-pack look for the `.git`
  * folder in that list. The wrapper skips their ownership check if git already trusts the work tree.
  */
-async function withSafeDirectoryWrapper(args: readonly string[], { remote }: GitOptions): Promise<readonly string[]> {
+async function addSafeDirectoryWrapper(args: readonly string[], { remote }: GitOptions): Promise<readonly string[]> {
   if (remote === undefined || !isAbsolute(remote.url)) return args;
   const isOwnedByUser = await stat(remote.url).then(
     ({ uid }) => uid === process.geteuid?.(),
@@ -224,8 +224,8 @@ const baseSettings: readonly (readonly [key: string, value: string])[] = [
 ];
 
 /**
- * Extra settings for commands in the user's own repositories. Since version 3, git does not discover bare repositories
- * by default.
+ * Extra settings for commands in the user's own repositories. The user's repository may be bare, and git 3 no longer
+ * discovers bare repositories by default.
  */
 const userRepoSettings: readonly (readonly [string, string])[] = [['safe.bareRepository', 'all']];
 
@@ -242,7 +242,7 @@ function buildEnv({ gitDir, remote, loadsUserConfig = remote !== undefined, env 
     // The user's repository may be a partial clone, which fetches missing objects from its origin.
     ...(loadsUserConfig ? { GIT_NO_LAZY_FETCH: '0' } : isolatedConfigEnv),
     ...(processTag === null ? {} : { [ProcessTagVariable]: processTag }),
-    // Force English: git's messages are shown to users.
+    // Force English, because git's messages are quoted in our own English messages.
     LC_ALL: 'C',
     GIT_ATTR_NOSYSTEM: '1',
     GIT_TERMINAL_PROMPT: '0',

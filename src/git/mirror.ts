@@ -79,13 +79,14 @@ export class Mirrors {
       const branchName = baseBranch ?? remote.defaultBranch ?? null;
       const remoteDefault = branchName === null ? await readDefaultBase(remote, signal) : null;
       await this.#updateOrCreate(dir, remote, remoteDefault, signal);
-      if (baseBranch !== null && pullHeadPattern.test(baseBranch)) await fetchPull(dir, remote, baseBranch, signal);
+      if (baseBranch !== null && pullHeadPattern.test(baseBranch))
+        await fetchPullRequestHead(dir, remote, baseBranch, signal);
       const branches = await listBranches(dir);
       const branch = branchName ?? remoteDefault?.branch ?? '';
       const commit = branches.get(branch);
       if (commit === undefined)
         throw baseBranch === null && branches.size > 0 ? noDefaultBranchError() : missingBranchError(branch, branches);
-      return { dir, base: { branch, commit }, branches, release: this.#addReference(dir) };
+      return { dir, base: { branch, commit }, branches, release: this.#incrementRefCount(dir) };
     });
   }
 
@@ -99,7 +100,7 @@ export class Mirrors {
     return this.#runExclusive(dir, async () => {
       signal.throwIfAborted();
       await this.#updateOrCreate(dir, remote, null, signal);
-      return { dir, release: this.#addReference(dir) };
+      return { dir, release: this.#incrementRefCount(dir) };
     });
   }
 
@@ -132,7 +133,7 @@ export class Mirrors {
     return requireWritableDisk(this.#folder, this.#readFreeBytes);
   }
 
-  #addReference(dir: string): () => void {
+  #incrementRefCount(dir: string): () => void {
     const adjustRefCount = (delta: number): void =>
       void this.#refCounts.set(dir, (this.#refCounts.get(dir) ?? 0) + delta);
     adjustRefCount(1);
@@ -277,7 +278,7 @@ function toInitialFetchError({ message, stderr, exitCode }: GitError, { url }: G
 const pullHeadPattern = /^pull\/\d+\/head$/;
 
 /** Fetches a pull request's head as a local branch. The next full fetch prunes that branch. */
-async function fetchPull(dir: string, remote: GitRemote, name: string, signal: AbortSignal): Promise<void> {
+async function fetchPullRequestHead(dir: string, remote: GitRemote, name: string, signal: AbortSignal): Promise<void> {
   const args = [...quietFetchArgs, '--', remote.url, `+refs/${name}:refs/heads/${name}`];
   await git(args, { gitDir: dir, remote, signal });
 }
@@ -335,7 +336,8 @@ const emptyRepositoryError = (): WorkspaceError =>
 /**
  * Fetches all branches and tags.
  *
- * @throws GitError. The code is `failed` only if the fetch failed although the remote answers `git ls-remote`.
+ * @throws GitError. The code `failed` implies that the remote is reachable: it answered `git ls-remote` after the
+ * failed fetch.
  */
 async function fetchAll(dir: string, remote: GitRemote, signal: AbortSignal): Promise<void> {
   // If the remote is shallow, the mirror becomes shallow too.

@@ -31,10 +31,10 @@ export interface PrepareWorkTreeRequest {
 export async function prepareWorkTree(request: PrepareWorkTreeRequest): Promise<CommitId | null> {
   const { clone, savedWorkDir, mirror, task, savedWork, hasBranchMoved, signal } = request;
   if (savedWork === null || savedWork.commit === savedWork.base) {
-    const base = findCommitToMerge(request);
-    if (base === null || (await isBaseMerged(clone, base, signal))) return null;
-    await runAllowingConflicts(clone, ['merge', '--quiet', '--no-commit', '--no-ff', base], signal);
-    return base;
+    const baseBranchTip = findCommitToMerge(request);
+    if (baseBranchTip === null || (await isBaseMerged(clone, baseBranchTip, signal))) return null;
+    await runAllowingConflicts(clone, ['merge', '--quiet', '--no-commit', '--no-ff', baseBranchTip], signal);
+    return baseBranchTip;
   }
   if (hasBranchMoved) await cherryPickSavedWork(clone, savedWorkDir, savedWork, signal);
   else await checkOutSavedWork(clone, savedWorkDir, task, savedWork.commit, signal);
@@ -51,8 +51,8 @@ function findCommitToMerge({ task: { body }, mirror }: PrepareWorkTreeRequest): 
 }
 
 /** Whether the branch already contains the base. Someone may have resolved the conflict in the meantime. */
-async function isBaseMerged(clone: string, base: CommitId, signal: AbortSignal): Promise<boolean> {
-  return (await git(['rev-list', '-1', base, '^HEAD'], cloneGitOptions(clone, signal))).stdout === '';
+async function isBaseMerged(clone: string, baseBranchTip: CommitId, signal: AbortSignal): Promise<boolean> {
+  return (await git(['rev-list', '-1', baseBranchTip, '^HEAD'], cloneGitOptions(clone, signal))).stdout === '';
 }
 
 /**
@@ -98,7 +98,7 @@ const mergeStateFiles = ['MERGE_HEAD', 'MERGE_MSG', 'MERGE_MODE', 'AUTO_MERGE', 
  * commit.
  */
 async function runAllowingConflicts(clone: string, args: readonly string[], signal: AbortSignal): Promise<void> {
-  // Exit code 1 means that there are conflicts.
+  // Git reports conflicts with exit code 1. `gitSucceeds` does not throw for that code.
   await gitSucceeds(args, cloneGitOptions(clone, signal));
   await Promise.all(mergeStateFiles.map((name) => rm(join(clone, '.git', name), { force: true })));
 }

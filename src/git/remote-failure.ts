@@ -100,7 +100,7 @@ export async function classifyRemoteFailure(url: string, trace: string): Promise
 
 function classifyHttpStatus(status: number): RemoteFailure {
   if (status < 300) return 'failed';
-  // A redirect counts as not found, because credentials are never sent to another address.
+  // A redirect counts as not found. Redirects are disabled, so that credentials are never sent to another address.
   if (status < 400 || status === 404 || status === 410) return 'not-found';
   if (status === 401 || status === 407) return 'auth';
   if (status === 403 || status === 451) return 'forbidden';

@@ -55,7 +55,10 @@ export async function downloadAttachment(
   return download(fetch, fileUrl, maxFileBytes, token);
 }
 
-/** Returns null if the file is missing or too large. `fetch` drops the token on a cross-origin redirect. */
+/**
+ * Downloads a file. Returns null if the file is missing or too large. A redirect cannot leak the token to another
+ * origin, because `fetch` drops it.
+ */
 async function download(
   fetch: Fetch,
   fileUrl: string,

@@ -24,7 +24,7 @@ const query = `query Edits($owner: String!, $name: String!, $number: Int!, $sinc
   }
 }`;
 
-const fix = 'let the token read issues';
+const permissionFix = 'let the token read issues';
 
 const actorSchema = z.object({ login: z.string() }).nullable();
 const timeSchema = z.iso.datetime({ offset: true }).transform((text) => Date.parse(text));
@@ -54,7 +54,12 @@ export async function fetchEditsSince(
   number: number,
   sinceMs: number,
 ): Promise<readonly IssueEdit[]> {
-  const request = { query, schema: responseSchema, problem: 'GitHub does not say who edited the issue', fix };
+  const request = {
+    query,
+    schema: responseSchema,
+    problem: 'GitHub does not say who edited the issue',
+    fix: permissionFix,
+  };
   const variables = { number, since: new Date(sinceMs).toISOString() };
   const { issue } = (await runGraphql(octokit, repository, request, variables)).repository;
   const latestEdit = issue.lastEditedAt === null ? [] : [{ by: issue.editor?.login ?? null, atMs: issue.lastEditedAt }];

@@ -15,10 +15,12 @@ export function withFormerName(mesh: WatcherMesh, formerSlug: WatchKey): Watcher
     pullKeyPrefix(formerRepository, Number(/!(\d+):$/.exec(prefix)?.[1]));
   return {
     rounds: (key) => [...mesh.rounds(toFormerKey(key)), ...mesh.rounds(key)],
-    openIssues: (repository) => [...new Set([...mesh.openIssues(formerRepository), ...mesh.openIssues(repository)])],
-    stop: async (key, trigger) => {
-      await mesh.stop(toFormerKey(key), trigger);
-      await mesh.stop(key, trigger);
+    listIssuesWithOpenTask: (repository) => [
+      ...new Set([...mesh.listIssuesWithOpenTask(formerRepository), ...mesh.listIssuesWithOpenTask(repository)]),
+    ],
+    cancelTasks: async (key, trigger) => {
+      await mesh.cancelTasks(toFormerKey(key), trigger);
+      await mesh.cancelTasks(key, trigger);
     },
     listMeshPulls: (repository) => {
       const pulls = [...mesh.listMeshPulls(formerRepository), ...mesh.listMeshPulls(repository)];
@@ -51,7 +53,7 @@ export function withFormerName(mesh: WatcherMesh, formerSlug: WatchKey): Watcher
     advertisePollable: (keys) => mesh.advertisePollable(keys),
     isSpecialty: (word) => mesh.isSpecialty(word),
     isFull: () => mesh.isFull(),
-    start: (repository, trigger) => mesh.start(repository, trigger),
+    startTask: (repository, trigger) => mesh.startTask(repository, trigger),
     sendNote: async (keyPrefix, trigger) => {
       await mesh.sendNote(
         keyPrefix.includes('!') ? toFormerPrefix(keyPrefix) : toFormerKey(keyPrefix as TaskKey),

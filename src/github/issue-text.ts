@@ -37,7 +37,7 @@ export interface IssueTextSource {
   /** The texts of related issues. If space is short, these are truncated first. */
   readonly linkedIssueTexts?: readonly string[];
   /** The number of older comments that are missing from `comments`. */
-  readonly unreadCommentCount: number;
+  readonly missingCommentCount: number;
   /** Explanations of other omissions, one line each, such as comments by untrusted users. */
   readonly notes: readonly string[];
 }
@@ -52,7 +52,7 @@ const omissionNoteBytes = 500;
 
 /** Formats an issue: the body, then as many of the newest comments as fit, oldest first. */
 export function formatIssueText(
-  { body: fullBody, comments, linkedIssueTexts = [], unreadCommentCount, notes }: IssueTextSource,
+  { body: fullBody, comments, linkedIssueTexts = [], missingCommentCount, notes }: IssueTextSource,
   maxBytes: number = Limits.prompt,
 ): { readonly text: string; readonly truncated: boolean } {
   const availableBytes = maxBytes - omissionNoteBytes;
@@ -63,7 +63,7 @@ export function formatIssueText(
   );
   const bodyText = body.length < fullBody.length ? `${body}\n\n[The rest of the body was left out.]` : body;
   const includedComments = newestThatFit(comments, availableBytes - sizeWithSeparator(body));
-  const omittedCount = unreadCommentCount + comments.length - includedComments.length;
+  const omittedCount = missingCommentCount + comments.length - includedComments.length;
   const omissionNotes = [
     ...(omittedCount === 0
       ? []

@@ -15,7 +15,7 @@ import { stripInvisible } from './text/invisible.ts';
 
 /** An issue as it was when its task was submitted. All its text is untrusted. */
 export interface IssueSnapshot {
-  /** The current name, even if the repository was renamed. */
+  /** The repository's current name, which differs from the requested name after a rename. */
   readonly repository: RepositoryName;
   readonly key: TaskKey;
   readonly number: number;
@@ -88,13 +88,17 @@ export async function fetchIssue(
   const writers = new WriteAccessChecker(octokit, repository);
   // Check for edits after reading the text. Otherwise an edit could slip in between the check and the read.
   if (trigger !== null) await assertNoUntrustedEdits({ octokit, repository, number: issue.number, trigger, writers });
-  const { selectedComments, notes, strangers } = await selectComments(comments, {
+  const {
+    selectedComments,
+    notes,
+    strangers: untrustedCommentCount,
+  } = await selectComments(comments, {
     issue,
     trigger,
     allComments,
     writers,
   });
-  const newestComments = newestWithinLimit(selectedComments);
+  const newestComments = selectNewestComments(selectedComments);
   const body = visibleText(issue.body);
   const commentTexts = newestComments.map((comment) => `${headingOf(comment)}\n${visibleText(comment.body)}`);
   const prose = [issue, ...newestComments].map((item) => visibleProse(item.body));
@@ -114,11 +118,11 @@ export async function fetchIssue(
         writers,
         serverUrl: github.settings.serverUrl,
       }),
-      unreadCommentCount:
+      missingCommentCount:
         Math.max(0, issue.comments - comments.length) + selectedComments.length - newestComments.length,
       notes,
     }),
-    strangers,
+    strangers: untrustedCommentCount,
     labels: issue.labels
       .map(labelName)
       .filter((name) => name !== '')
@@ -225,7 +229,7 @@ function isBeforeTrigger({ id, created_at, updated_at }: Comment, { at, comment 
 }
 
 /** Returns the newest comments up to a total size, to bound the time spent parsing untrusted text. */
-function newestWithinLimit(comments: readonly Comment[]): readonly Comment[] {
+function selectNewestComments(comments: readonly Comment[]): readonly Comment[] {
   let remainingLength = 4 * Limits.prompt;
   const start = comments.findLastIndex(({ body }) => {
     remainingLength -= body?.length ?? 0;

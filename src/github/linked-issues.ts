@@ -42,12 +42,12 @@ export async function fetchLinkedIssueTexts(
   context: LinkedIssuesContext,
 ): Promise<readonly string[]> {
   const parent = parseIssueApiUrl(issue.parent_issue_url ?? '');
-  const includedIssues = [
+  const issueAndParent = [
     { issueRepository: context.repository, number: issue.number },
     ...(parent === null ? [] : [parent]),
   ];
   const mentionedIssues = findMentions(text, context).filter(
-    (entry) => !includedIssues.some((other) => isSameIssue(entry, other)),
+    (entry) => !issueAndParent.some((other) => isSameIssue(entry, other)),
   );
   const linkedSections = await Promise.all([
     ...(parent === null ? [] : [fetchParentText(parent, context)]),

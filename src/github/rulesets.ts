@@ -21,8 +21,8 @@ export async function findAlternativeBranch(
   repository: RepositoryName,
   issue: number,
 ): Promise<string | null> {
-  const baseName = `issue-${issue}`;
-  const defaultName = `peer/${baseName}`;
+  const unprefixedName = `issue-${issue}`;
+  const defaultName = `peer/${unprefixedName}`;
   const rules = await fetchBranchRules(octokit, repository, defaultName);
   if (canCreateBranch(rules, defaultName)) return null;
   const patterns = branchNamePatterns(rules);
@@ -30,13 +30,13 @@ export async function findAlternativeBranch(
     ...patterns.map(({ operator, pattern }) => (operator === 'starts_with' ? pattern : '')),
     ...commonPrefixes,
   ];
-  for (const name of prefixes.map((prefix) => `${prefix}${baseName}`)) {
+  for (const name of prefixes.map((prefix) => `${prefix}${unprefixedName}`)) {
     if (!patterns.every((pattern) => satisfiesPattern(pattern, name))) continue;
     // Different rules may apply to the candidate name.
     if (canCreateBranch(await fetchBranchRules(octokit, repository, name), name)) return name;
   }
   // The default name may satisfy all patterns and still be forbidden by a rule against creating branches. Use the name
-  // anyway in that case: the token may be able to bypass the rule, which the API response does not reveal.
+  // anyway in that case: the listed rules do not say whether the token can bypass them.
   if (patterns.every((pattern) => satisfiesPattern(pattern, defaultName))) return null;
   const message = `a rule of ${repository.owner}/${repository.name} forbids the branch ${defaultName}`;
   throw new ForgeError('invalid', message, 'allow branches that begin with `peer/`', null);

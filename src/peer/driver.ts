@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { secrets } from '../base/secrets/secrets.ts';
-import { spawn } from '../base/supervisor.ts';
+import { spawnJob } from '../base/supervisor.ts';
 import type { LogChunk, LogUnavailable } from '../protocol/agent.ts';
 import { encodeGossip, encodeHello } from '../protocol/codec.ts';
 import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
@@ -40,7 +40,8 @@ export type Log = (
 export interface DriverDeps {
   readonly core: Core;
   /**
-   * The mesh's name and original key. Both are sent to PCs that join, so joining through this peer requires `firstKey`.
+   * The mesh's name and original key, which this peer sends to PCs that join. Without `firstKey`, no new PC can join
+   * through this peer.
    */
   readonly mesh: { readonly name: string; readonly firstKey?: Uint8Array };
   readonly saveMesh: ((mesh: MeshState) => void) | undefined;
@@ -49,11 +50,11 @@ export interface DriverDeps {
   readonly agents: LiveAgents;
   /** Verifies a peer's signature. */
   readonly verify: Verify;
-  /** Replicates checkpoints to other peers, and stores the copies that they send. */
+  /** Transfers checkpoints: sends copies to other peers, and stores the copies that they send. */
   readonly copies: CheckpointTransfers;
   /** Handles code reviews that one peer requests from another. */
   readonly reviews: Reviews;
-  /** Handles transfers of issue-mesh releases between peers. Their file names start with `program/`. */
+  /** Transfers issue-mesh releases between peers. The file name of a release starts with `program/`. */
   readonly programs: FileHandler | undefined;
   /** Overrides the default rate limit per member. */
   readonly rateLimit?: MemberLimit | undefined;
@@ -159,7 +160,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
   }
 
   problems(): readonly Problem[] {
-    const obstacles = this.#duplicateDetector.appendObstacle(this.#deps.network.obstacles());
+    const obstacles = this.#duplicateDetector.appendObstacle(this.#deps.network.connectionObstacles());
     const networkProblems = findPeerProblems(this, {
       isRefused: this.#isRejectedByMesh,
       obstacles,
@@ -254,7 +255,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
         this.#deps.network.addPeer(peer, [...new Set([...hello.advert.addresses, ...addresses])]);
         this.#mailbox.put({ type: 'peer-up', peer, hello }, peer);
       },
-      // Keep the peer's cached hello message: a new connection to that peer may already have replaced it.
+      // Do not clear the peer's cached hello here: the cached hello may already belong to a new connection.
       onDown: (peer, hasEnded) => this.#mailbox.put({ type: 'peer-down', peer, hasEnded }, peer),
       onPut: (from, name, chunks) => this.#fileHandlerFor(name).onPut(from, name, chunks),
       onGet: (from, name) => this.#fileHandlerFor(name).onGet(from, name),
@@ -300,7 +301,8 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
     const rawMessages = this.#filter.splitFrame(from, frame);
     this.#rateLimiter.onFrame(from, rawMessages.length, frame.length);
     for (const rawMessage of rawMessages) this.#mailbox.put(() => this.#parseMessage(from, rawMessage), from);
-    const needsBackpressure = this.#mailbox.count(from) > maxQueuedPerPeer || this.#rateLimiter.isLowPriority(from);
+    const needsBackpressure =
+      this.#mailbox.countQueuedFrom(from) > maxQueuedPerPeer || this.#rateLimiter.isLowPriority(from);
     return needsBackpressure ? this.#waitForBacklog(from) : undefined;
   }
 
@@ -324,7 +326,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
   /** Converts a message to a core input. Returns null if the core does not handle the message. */
   #toInput(from: PeerId, message: Message): Input | null {
     if (message.type === 'log-query') {
-      spawn('sending a log', () => this.#logQueries.handleQuery(from, message));
+      spawnJob('sending a log', () => this.#logQueries.handleQuery(from, message));
       return null;
     }
     if (message.type === 'log-piece') {
@@ -369,7 +371,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
         return this.#replicate(effect);
       case 'forget-checkpoints':
         agents.onTaskEnded(effect.task);
-        return spawn('removing saved work', () => this.#deps.copies.remove(effect.task, effect.except));
+        return spawnJob('removing saved work', () => this.#deps.copies.remove(effect.task, effect.except));
       case 'keep-mesh':
         network.changeKey(effect.mesh.key.key);
         return this.#deps.saveMesh?.(effect.mesh);
@@ -399,7 +401,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
 
   #replicate({ run, blob, to }: Extract<Effect, { type: 'replicate' }>): void {
     const task = taskOfRun(run);
-    spawn('copying saved work', () =>
+    spawnJob('copying saved work', () =>
       this.#deps.copies.replicate(task, blob, to, (holders, isLast) =>
         this.#mailbox.put({ type: 'replicated', run, blob, holders, isLast }),
       ),
@@ -417,7 +419,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
 
   #emit(event: PeerEvent): void {
     if (event.type !== 'task') this.#deps.log(logLevelOf(event, this.startedAt.getTime()), event.type, event);
-    for (const listener of this.#listeners) spawn('handling an event', () => listener(event));
+    for (const listener of this.#listeners) spawnJob('handling an event', () => listener(event));
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * Maximum number of round-robin passes in a batch if only greedy sources have items. A source is greedy if it sends far
- * more than usual. A short batch lets new items from other sources in sooner.
+ * more than usual. With a short batch, new items from other sources wait less.
  */
 const maxGreedyRounds = 8;
 

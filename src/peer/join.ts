@@ -15,8 +15,8 @@ import { sendJoinRequest } from './network/handshake/join-handshake.ts';
 import { encodeJoinRequest, parseJoinAnswer } from './network/handshake/messages.ts';
 
 /**
- * Joins a mesh with a join code. If the code is an invitation, contacts the inviting peer to get the mesh key.
- * `address` is tried and saved in addition to the addresses in the code, which may be unreachable.
+ * Joins a mesh with a join code. If the code is an invitation, contacts the inviting peer to get the mesh key. The
+ * addresses in the code may be unreachable, so `address` is an extra address to try and save.
  * @throws HomeError `bad-join-code`, `no-answer`, `other-mesh`.
  */
 export async function join(home: Home, code: string, peerName: string, address?: string): ReturnType<typeof joinMesh> {
@@ -63,8 +63,7 @@ async function diagnoseJoinFailure(addresses: readonly string[], cause: unknown)
     const message = `the join code has expired, or was already used: ${advice}`;
     return new HomeError('bad-join-code', 'the join code', message, { cause });
   }
-  // WSL uses addresses in 172.16.0.0/12, so such an address suggests that the inviter runs in WSL. This PC's own OS
-  // says nothing about the inviter's.
+  // Guess from the addresses whether the inviter runs in WSL, which uses 172.16.0.0/12.
   const mayBeWsl = addresses.some((address) => /^\/ip4\/172\.(?:1[6-9]|2\d|3[01])\./.test(address));
   const hint = mayBeWsl ? `. If it runs in WSL: ${wslNatWarning}` : '';
   const addressList = addresses.join(', ');

@@ -31,7 +31,7 @@ const isOutgoingMessage = ({ type }: Effect): boolean => type === 'send' || type
 /** Maximum number of inputs per batch: large enough to amortize an fsync, small enough for low latency. */
 const maxBatchSize = 256;
 /**
- * A lazy record needs no fsync of its own and normally waits for the next one. This many pending records force an
+ * Number of pending records that forces an fsync. Below this limit, lazy records wait until another record needs an
  * fsync.
  */
 const maxLazyRecords = 256;
@@ -75,8 +75,7 @@ export class Mailbox {
     return this.#isClosed;
   }
 
-  /** Returns the number of queued inputs from the given peer. */
-  count(from: PeerId): number {
+  countQueuedFrom(from: PeerId): number {
     return this.#queue.count(from);
   }
 
@@ -135,7 +134,7 @@ export class Mailbox {
   /** Runs one step of the core. If the PC has slept since the last step, first delivers a `woke` input. */
   #step(input: Input): readonly Effect[] {
     const now = this.#deps.now();
-    const sleptMs = this.#sleepDetector.check(now);
+    const sleptMs = this.#sleepDetector.takeClockJumpMs(now);
     const wakeEffects = sleptMs === 0 ? [] : this.#deps.core.step({ type: 'woke', lostMs: sleptMs }, now);
     return [...wakeEffects, ...this.#deps.core.step(input, now)];
   }

@@ -3,7 +3,7 @@ import { type Hello, type IncompatiblePeer, supportedProtocols } from '../protoc
 import {
   isValidMeshKey,
   isValidVoucher,
-  type Member,
+  type MemberListEntry,
   type MembershipStatus,
   type SignedMember,
   verifyMember,
@@ -24,8 +24,8 @@ export interface NetworkFilterDeps {
    */
   readonly findKnownTask: (id: TaskId) => Task | null;
   /**
-   * Called when this peer must leave the polling of watched repositories to a peer with an incompatible protocol
-   * version.
+   * Called when a peer with an incompatible protocol version takes precedence over this peer in polling the watched
+   * repositories.
    */
   readonly onIncompatible: (peer: PeerId, other: IncompatiblePeer) => void;
   /** Called when a member sends invalid data. */
@@ -41,10 +41,10 @@ export interface RefusedPeer {
 /** Maximum number of refused peers to show in `status`. The oldest are evicted first. */
 const maxRefusedPeers = 32;
 /**
- * Maximum number of cached hello messages, including those of connections that failed to open. Also limits
- * `#loggedErrorKeys`.
+ * Maximum size of `#hellos` and of `#loggedErrorKeys`. `#hellos` includes the hello messages of connections that failed
+ * to open.
  */
-const maxHellos = 1_024;
+const maxCacheEntries = 1_024;
 
 /**
  * Validates network input before the core sees it: decides which peers are accepted, decodes messages, and verifies
@@ -62,8 +62,8 @@ export class NetworkFilter {
   }
 
   /**
-   * Validates the hello message that a peer sends when it connects. Returns null to accept the peer, or the reason to
-   * refuse it.
+   * Decides whether to accept a connecting peer, based on its hello message. Returns the reason to refuse the peer, or
+   * null to accept it.
    */
   accept(from: PeerId, bytes: Uint8Array): string | null {
     const decoded = decodeHello(bytes, this.#deps.wallMs());
@@ -73,7 +73,7 @@ export class NetworkFilter {
         ? 'its hello names another peer'
         : this.#checkMembership(from, decoded.value);
     if (decoded.ok && reason === null) {
-      setBounded(this.#hellos, from, decoded.value, maxHellos);
+      setBounded(this.#hellos, from, decoded.value, maxCacheEntries);
       this.#refusalReasons.delete(from);
       return null;
     }
@@ -140,7 +140,7 @@ export class NetworkFilter {
   }
 
   /** Drops member entries with an invalid signature. */
-  #verifyMembers(signedMembers: readonly SignedMember[]): readonly Member[] {
+  #verifyMembers(signedMembers: readonly SignedMember[]): readonly MemberListEntry[] {
     const { verify, wallMs } = this.#deps;
     return signedMembers.flatMap((member) => verifyMember(member, verify, wallMs()) ?? []);
   }
@@ -164,7 +164,7 @@ export class NetworkFilter {
   #reportInvalid(level: 'debug' | 'warn', event: string, peer: PeerId, reason: string): void {
     const errorKey = `${event} ${peer}`;
     this.#deps.log(this.#loggedErrorKeys.has(errorKey) ? 'debug' : level, event, { peer, reason });
-    setBounded(this.#loggedErrorKeys, errorKey, true, maxHellos);
+    setBounded(this.#loggedErrorKeys, errorKey, true, maxCacheEntries);
     this.#deps.onInvalidData(peer);
   }
 }

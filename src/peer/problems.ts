@@ -19,7 +19,7 @@ export type ClockProblem =
    */
   | { readonly type: 'clock-off'; readonly name: string; readonly isHere: boolean; readonly aheadMs: number }
   /**
-   * The clocks of the named PCs are up to `byMs` apart. No majority agrees, so the wrong clock cannot be identified.
+   * The clocks of the named PCs differ by up to `byMs`. No majority agrees, so the wrong clock cannot be identified.
    */
   | { readonly type: 'clocks-differ'; readonly names: readonly string[]; readonly byMs: number };
 
@@ -43,7 +43,7 @@ interface RepeatedFailure {
   readonly reason: string;
 }
 
-/** The sandbox worked the last time that the peer ran, but is now unavailable. `reason` includes the fix. */
+/** The sandbox is unavailable, although it worked in the peer's previous run. `reason` includes the fix. */
 interface SandboxUnavailableProblem {
   readonly type: 'sandbox-gone';
   readonly reason: string;

@@ -29,7 +29,7 @@ export const defaultMemberLimit: MemberLimit = {
 const invalidMessageCost = 10;
 /** Gossip costs more than other messages, because the peer verifies its signature and forwards it. */
 const gossipCost = 10;
-/** How long a throttled member is reported to the user. */
+/** How long the warning about a throttled member stays visible to the user. */
 const throttleWarningDurationMs = 10 * 60_000;
 /** Bounds memory use. A real mesh has far fewer members. */
 const maxTrackedMembers = 1_024;

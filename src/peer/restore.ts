@@ -1,6 +1,6 @@
 import { type Task, type Verify, verifyTask } from '../protocol/record.ts';
 import type { StoredState } from './core/step/stored.ts';
-import { registerKey, taskKey } from './store/format.ts';
+import { registerRecordKey, taskRecordKey } from './store/format.ts';
 import type { DataLoss, Store, StoreContents, UnreadableRecord } from './store/store.ts';
 
 /** The state that the peer loaded from disk at startup. */
@@ -17,26 +17,26 @@ export interface RestoredState {
  * Opens the store and loads its contents.
  *
  * A peer that has lost a stored vote could vote twice, which breaks rules A1, A2 and A4 of docs/protocol.md. The
- * `shouldKeepIdentity` callback receives the data loss, if any, and decides whether the peer keeps its identity.
+ * `keepOrDeleteIdentity` callback receives the data loss, if any, and returns whether the peer keeps its identity.
  *
- * The callback must delete the old identity before it returns false. The reason: this function repairs the store next,
- * and after a crash the next start would no longer detect the loss.
+ * The callback must delete the old identity before it returns false, because this function then repairs the store.
+ * Otherwise, a crash after the repair would leave the old identity with a store that no longer shows the loss.
  * @throws StoreError, after closing the store.
  */
 export async function restoreState(
   store: Store,
   verify: Verify,
-  shouldKeepIdentity: (loss: DataLoss | null) => Promise<boolean> = async () => true,
+  keepOrDeleteIdentity: (loss: DataLoss | null) => Promise<boolean> = async () => true,
 ): Promise<RestoredState> {
   const contents = await store.open();
   try {
     const { tasks, invalid } = verifyStoredTasks(contents, verify);
     const unreadable = [...contents.unreadable, ...invalid];
-    const keepsIdentity = await shouldKeepIdentity(
+    const keepsIdentity = await keepOrDeleteIdentity(
       mayHaveLostVotes(contents, unreadable) ? { type: 'unreadable-votes' } : contents.dataLoss,
     );
     const registers = keepsIdentity ? contents.stored.registers : [];
-    const oldIdentityVoteKeys = keepsIdentity ? [] : contents.stored.registers.map(registerKey);
+    const oldIdentityVoteKeys = keepsIdentity ? [] : contents.stored.registers.map(registerRecordKey);
     const incarnation = await store.recordStart([...unreadable.map(({ key }) => key), ...oldIdentityVoteKeys]);
     return { incarnation, stored: { ...contents.stored, registers }, tasks, unreadableRecords: unreadable };
   } catch (error) {
@@ -52,8 +52,8 @@ function verifyStoredTasks(
   const [tasks, invalid]: [Task[], UnreadableRecord[]] = [[], []];
   for (const { task: id, record } of stored.tasks) {
     const task = verifyTask(record, verify);
-    if ('invalid' in task) invalid.push({ key: taskKey(id), reason: task.invalid });
-    else if (task.id !== id) invalid.push({ key: taskKey(id), reason: 'it is the record of another task' });
+    if ('invalid' in task) invalid.push({ key: taskRecordKey(id), reason: task.invalid });
+    else if (task.id !== id) invalid.push({ key: taskRecordKey(id), reason: 'it is the record of another task' });
     else tasks.push(task);
   }
   return { tasks, invalid };
@@ -70,7 +70,7 @@ const kindsWithoutVotes = ['knowledge', 'submission', 'peer', 'spend', 'quota', 
  * its task record. A record of an unknown kind may also contain a vote.
  */
 function mayHaveLostVotes({ stored }: StoreContents, unreadable: readonly UnreadableRecord[]): boolean {
-  const votedTaskKeys = new Set(stored.registers.map(({ task }) => taskKey(task)));
+  const votedTaskKeys = new Set(stored.registers.map(({ task }) => taskRecordKey(task)));
   return unreadable.some(({ key }) =>
     key.startsWith('task!') ? votedTaskKeys.has(key) : !kindsWithoutVotes.some((kind) => key.startsWith(`${kind}!`)),
   );

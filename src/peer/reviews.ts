@@ -16,16 +16,16 @@ import type { Network } from './network/network.ts';
 type Chunks = AsyncIterable<Uint8Array>;
 
 /**
- * Asks another PC to review work with the agent named in the request. Resolves to null if no PC completes the review.
+ * Asks another PC for a review. The request names the reviewing agent. Resolves to null if no PC completes the review.
  */
-export type RequestReview = (
+export type RequestReviewFn = (
   request: ReviewRequest,
   onUpdate: (update: ReviewUpdate) => void,
   signal: AbortSignal,
 ) => Promise<ReviewUpdate | null>;
 
 /** Reviews the work of another PC. Returns null if this PC is busy or lacks the requested agent. */
-export type PerformReview = (
+export type PerformReviewFn = (
   task: Task,
   request: ReviewRequest,
   from: PeerId,
@@ -37,7 +37,7 @@ export interface ReviewsDeps {
   readonly network: Pick<Network, 'put' | 'get'>;
   readonly peers: () => readonly PeerView[];
   readonly taskOf: (id: TaskId) => Task | null;
-  readonly performReview: PerformReview;
+  readonly performReview: PerformReviewFn;
   /** Returns this PC's remaining budget for today, or null if it has no daily budget. */
   readonly remainingTodayUsd: () => number | null;
   /** Adds an amount to this PC's recorded spending. */
@@ -73,7 +73,7 @@ export class Reviews {
   }
 
   /** Tries the available PCs in turn until one completes the review. */
-  readonly requestReview: RequestReview = async (request, onUpdate, signal) => {
+  readonly requestReview: RequestReviewFn = async (request, onUpdate, signal) => {
     const candidates = this.#deps
       .peers()
       .filter((peer) => !peer.self && isAvailable(peer) && hasAgent(peer, request.agent));

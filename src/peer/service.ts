@@ -5,14 +5,14 @@ import type { Command, PeerEvent, Reply } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import type { RefusedPeer } from './network-filter.ts';
 import type { Problem } from './problems.ts';
-import type { PerformReview } from './reviews.ts';
+import type { PerformReviewFn } from './reviews.ts';
 
 /** The agent runner of a real peer. Adds the methods that the simulator does not need. */
 export interface LiveAgents extends AgentRunner {
   /** Reads a chunk of the log of an attempt that ran on this PC. */
   readLog(query: LogQuery): Promise<LogChunk | LogUnavailable>;
   /** Reviews the work of another PC. */
-  readonly review?: PerformReview;
+  readonly review?: PerformReviewFn;
   /** Stops all running attempts. Resolves once they are fully cleaned up. */
   close(): Promise<void>;
 }

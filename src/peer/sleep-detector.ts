@@ -11,7 +11,7 @@ export class SleepDetector {
   #offsetMs: number | null = null;
 
   /** Returns how far the two clocks diverged since the last call, in ms, or 0 if that is below `minSleepMs`. */
-  check({ monoMs, wallMs }: Now): number {
+  takeClockJumpMs({ monoMs, wallMs }: Now): number {
     const offsetMs = wallMs - monoMs;
     const jumpMs = this.#offsetMs === null ? 0 : Math.abs(offsetMs - this.#offsetMs);
     this.#offsetMs = offsetMs;

@@ -14,7 +14,7 @@ import type { FileHandler, Network } from './network/network.ts';
 import type { Problem } from './problems.ts';
 import type { MemberLimit } from './rate-limiter.ts';
 import type { RestoredState } from './restore.ts';
-import { type RequestReview, Reviews } from './reviews.ts';
+import { type RequestReviewFn, Reviews } from './reviews.ts';
 import type { LiveAgents, PeerService } from './service.ts';
 import type { Store } from './store/store.ts';
 import { waitUntil } from './wait-until.ts';
@@ -46,11 +46,11 @@ export interface PeerOptions
   readonly createAgentRunner: (
     checkpointTransfers: Pick<CheckpointTransfers, 'store' | 'fetch'>,
     getRetentionStatus: (task: TaskId) => RetentionStatus,
-    requestReview: RequestReview,
+    requestReview: RequestReviewFn,
   ) => LiveAgents;
   readonly checkpointFolder: CheckpointFolder;
   /**
-   * Handles transfers of issue-mesh release packages between peers. Absent if this peer does not accept updates from
+   * Transfers issue-mesh release packages ("programs") between peers. Absent if this peer does not accept updates from
    * other peers.
    */
   readonly programs?: FileHandler;
@@ -61,8 +61,8 @@ export interface PeerOptions
   readonly log: Log;
   readonly timing?: Partial<Timing>;
   /**
-   * Called when a disk write fails or a bug is detected. The process must exit, because it can no longer guarantee that
-   * its election votes are persisted.
+   * Called when a disk write fails or a bug is detected. The process must exit: the peer can no longer guarantee that
+   * the votes it casts are persisted.
    */
   readonly onFatal: (error: unknown) => void;
 }

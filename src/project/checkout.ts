@@ -4,13 +4,13 @@ import { z } from 'zod';
 import { oneLine } from '../base/lines.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import type { LentFile } from '../git/commit/checks/leaks.ts';
-import type { IndexFile } from '../git/commit/staging/index-files.ts';
+import type { GitFileEntry } from '../git/commit/staging/index-files.ts';
 import type { Obstacle } from '../protocol/causes.ts';
 import type { Repository } from '../protocol/record.ts';
 import { findExecutable } from '../sandbox/processes/search-path.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../sandbox/sandbox.ts';
 import { createCommand, type ProjectCommand, type TestSuite } from './ecosystems/ecosystem.ts';
-import { findProjects, findRelevantProjects, type Project } from './projects.ts';
+import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
 import { Installer, type SetupStep, type WarmCacheContext } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
@@ -29,9 +29,9 @@ import { Tree } from './tree.ts';
 export interface CheckoutOptions extends ShellOptions {
   readonly repository: Repository;
   /** The tracked files of the clone. */
-  readonly files: readonly IndexFile[];
+  readonly files: readonly GitFileEntry[];
   /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
-  readonly baselineFiles?: readonly IndexFile[];
+  readonly baselineFiles?: readonly GitFileEntry[];
   /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
@@ -49,7 +49,7 @@ export type SuiteResult = PlannedSuite &
 export const noTestsExitCode = 93;
 
 /**
- * A clone in which dependencies are installed and tests run. Used to test an agent's work, to test the base commit for
+ * Installs dependencies and runs tests in one clone. Used to test an agent's work, to test the base commit for
  * comparison, and for dry runs.
  */
 export class Checkout {
@@ -107,21 +107,21 @@ export class Checkout {
   }
 
   get #relevantProjects(): readonly Project[] {
-    return findRelevantProjects(this.#projects, this.#options.folder);
+    return findProjectsForFolder(this.#projects, this.#options.folder);
   }
 
   /**
    * Copies the user's local files from the `lend` setting, such as `.env`, into the clone. Then installs the
-   * dependencies. If `isTrusted` is true, the installation may be cached for later tasks.
+   * dependencies. If `isSetupTrusted` is true, the installation may be cached for later tasks.
    */
   async setUp(
-    isTrusted: boolean,
+    isSetupTrusted: boolean,
     deadline: Deadline,
   ): Promise<{ readonly lendResult: LendResult; readonly steps: readonly SetupStep[] }> {
     const { paths, settings } = this.#options;
     const lendResult = await lendFiles(paths.clone, settings.lend);
     this.#lentFiles = lendResult.files;
-    const cacheContext = await this.#createCacheContext(isTrusted);
+    const cacheContext = await this.#createCacheContext(isSetupTrusted);
     const steps = await this.#installer.setUp(
       this.tree,
       this.#projects,

@@ -32,7 +32,7 @@ export interface DryRunRequest {
 }
 
 export interface DryRunResult {
-  /** Which of the user's local files, such as `.env`, were copied into the clone. */
+  /** The result of copying ("lending") the user's local files, such as `.env`, into the clone. */
   readonly lendResult: LendResult;
   readonly setupSteps: readonly SetupStep[];
   /** Null if tests are disabled. */

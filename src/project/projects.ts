@@ -58,8 +58,11 @@ async function findEcosystemProjects(
   return projects;
 }
 
-/** Returns the projects that contain `folder`, and the projects with tests in direct subfolders of `folder`. */
-export const findRelevantProjects = (projects: readonly Project[], folder: string): readonly Project[] =>
+/**
+ * Returns the projects that contain `folder`. Also returns each project that is a direct subfolder of `folder` and has
+ * tests.
+ */
+export const findProjectsForFolder = (projects: readonly Project[], folder: string): readonly Project[] =>
   projects.filter(
     ({ tree, suites }) =>
       isInFolder(`${folder}/`, tree.folder) || (suites.length > 0 && folderOf(tree.folder) === folder),
@@ -80,22 +83,22 @@ export function findAffectedProjects(projects: readonly Project[], changedPaths:
     const enclosingProjects = projectsWithTests.filter(({ tree }) => isInFolder(path, tree.folder));
     const projectsBySource = projectsWithTests.filter((project) => matchesPath(project, path, 'sources'));
     const projectsByInstallInput = projectsWithTests.filter((project) => matchesPath(project, path, 'inputs'));
-    const [makeProjects, nonMakeProjects] = partitionMakefileProjects(
+    const [makefileProjects, nonMakefileProjects] = partitionMakefileProjects(
       enclosingProjects.length > 0 ? enclosingProjects : projectsWithTests,
     );
     const isSource = ecosystems.some(({ sources }) => sources.test(path));
     const matchedProjects = [...projectsBySource, ...projectsByInstallInput];
-    const needsMakefileTests = projectsBySource.length === 0 && (isSource || nonMakeProjects.length === 0);
+    const needsMakefileTests = projectsBySource.length === 0 && (isSource || nonMakefileProjects.length === 0);
     for (const project of [
-      ...(matchedProjects.length > 0 ? matchedProjects : nonMakeProjects),
-      ...(needsMakefileTests ? makeProjects : []),
+      ...(matchedProjects.length > 0 ? matchedProjects : nonMakefileProjects),
+      ...(needsMakefileTests ? makefileProjects : []),
     ])
       affectedProjects.add(project);
     // A source file also counts as covered if an install depends on it: the install may compile it as a native
     // extension.
     const isCovered =
       projectsBySource.length > 0 ||
-      makeProjects.length > 0 ||
+      makefileProjects.length > 0 ||
       projectsByInstallInput.some(({ install }) => install !== null);
     if (isSource && !isCovered && !ignoredFolderPattern.test(path)) untestedPaths.push(path);
   }

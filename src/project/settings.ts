@@ -5,7 +5,7 @@
 export interface ProjectSettings {
   readonly setup: string | false | null;
   readonly verify: string | false | null;
-  /** Local files to copy ("lend") into the clone: path in the clone → path on this PC. */
+  /** The local files that are copied ("lent") into the clone. Maps each path in the clone to a path on this PC. */
   readonly lend: Readonly<Record<string, string>>;
 }
 

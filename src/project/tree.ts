@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readRegularFile } from '../base/files/regular-file.ts';
-import type { IndexFile } from '../git/commit/staging/index-files.ts';
+import type { GitFileEntry } from '../git/commit/staging/index-files.ts';
 import { isInsideClone } from '../git/folders.ts';
 
 /** Size limit for reading a file. Ample for any manifest. */
@@ -25,7 +25,7 @@ export class Tree {
     this.#root = root ?? this;
   }
 
-  static of(clone: string, files: readonly IndexFile[]): Tree {
+  static of(clone: string, files: readonly GitFileEntry[]): Tree {
     return new Tree(clone, '', new Map(files.map(({ path, modeAndId }) => [path, modeAndId])), null);
   }
 

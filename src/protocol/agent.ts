@@ -55,7 +55,7 @@ export interface Job {
   readonly notes?: readonly Note[];
 }
 
-/** Whether a user's note is still unread by any agent, according to the saved checkpoint. */
+/** Whether the task has a note that no agent has acknowledged, according to the saved checkpoint. */
 export const hasUnacknowledgedNotes = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
   notes.some(({ key }) => saved?.checkpoint.heard?.includes(key) !== true);
 
@@ -75,7 +75,8 @@ export type PublishStep = (typeof PublishSteps)[number];
 
 /**
  * An event from a running attempt. Costs are running totals in USD, or null if the agent does not report them. The
- * `quota` report means that a usage or spending limit interrupted the attempt until the time `until`, if known.
+ * `quota` report means that a usage or spending limit interrupted the attempt. Its `until` is when the limit resets, or
+ * null if unknown.
  */
 export type AgentReport =
   | { readonly type: 'progress'; readonly text: string; readonly costUsd: number | null }
@@ -114,7 +115,7 @@ export type AgentReport =
   | {
       readonly type: 'failed';
       readonly reason: string;
-      /** Whether a retry cannot help, so the task fails. */
+      /** True if retrying is pointless. The whole task then fails. */
       readonly final: boolean;
       readonly costUsd: number | null;
       /** The agent exited within seconds, so it may be broken on this PC. */

@@ -18,7 +18,7 @@ export const scorePartsSchema = z.object({
   /** How well the peer's specialties match the task. */
   specialty: fractionSchema,
   freeSlots: fractionSchema,
-  /** 1 if the peer already has a clone of the repository, otherwise 0. */
+  /** 1 if the peer already has a clone of the repository (a warm start), otherwise 0. */
   warm: fractionSchema,
   /** The peer's success rate in earlier attempts. */
   success: fractionSchema,

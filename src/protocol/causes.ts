@@ -5,7 +5,9 @@ import { Limits } from './values/limits.ts';
 import { openEnum, openUnion } from './values/newer.ts';
 import { nameSchema, specialtySchema, totalCostSchema } from './values/schemas.ts';
 
-/** The verbatim message of a service or tool. For display only, never used for decisions. */
+/**
+ * The verbatim message of a service or tool, as held in the `said` fields. For display only, never used for decisions.
+ */
 const verbatimMessageSchema = z.string().max(Limits.line);
 
 /**
@@ -104,7 +106,7 @@ export const causeSchema = openUnion<Cause>(strictCauseSchema, 'code', { code: '
  * Cause schema for clients of the local API. Unlike `causeSchema`, it discards the content of an unknown cause and
  * returns only the code `newer`.
  */
-export const knownCauseSchema = strictCauseSchema.catch({ code: 'newer' });
+export const localApiCauseSchema = strictCauseSchema.catch({ code: 'newer' });
 
 /** A group of peers that decline a task for the same cause, `why`. */
 export const declineGroupSchema = z.object({
@@ -119,7 +121,10 @@ export type DeclineGroup = z.infer<typeof declineGroupSchema>;
 /** Decline groups, sorted by the number of missing specialties, in ascending order. */
 export const declineGroupsSchema = z.array(declineGroupSchema).max(Limits.declineGroups);
 
-/** An environment problem on the worker's PC that makes tests fail and that only the user can fix. */
+/**
+ * An environment problem on the worker's PC that makes tests fail and that only the user can fix. Unrelated to
+ * `ConnectionObstacle`.
+ */
 export type Obstacle = {
   readonly code: 'blocked-host' | 'local-service' | 'hidden-path' | 'missing-program' | 'missing-version';
   /**
@@ -130,8 +135,8 @@ export type Obstacle = {
 };
 
 /**
- * Maximum size of a `subject`. Older peers accept at most 256 bytes of unknown fields per object, and the other
- * optional fields of a task result also need room.
+ * Maximum size of a `subject`. Older peers do not know a task result's `testProblem` field, and accept at most 256
+ * bytes of unknown fields per object. The result's other optional fields also need room.
  */
 export const maxSubjectBytes = 160;
 

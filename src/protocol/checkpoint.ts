@@ -22,7 +22,7 @@ export const checkpointSchema = extensible({
    * ignores the session and continues from the commit.
    */
   session: z.string().min(1).max(50).nullable(),
-  /** The keys of the users' notes that the agent has acknowledged ("heard"). */
+  /** The keys of the notes that the agent has acknowledged. */
   heard: noteKeysSchema.readonly().optional(),
   at: wallMsSchema,
 });

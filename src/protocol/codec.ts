@@ -27,8 +27,8 @@ export const encodeMessage = (message: Message): Uint8Array => encodeCbor(messag
 /** Joins already encoded messages into a frame: a CBOR array of messages that are sent to one peer together. */
 export function joinIntoFrame(messages: readonly Uint8Array[]): Uint8Array {
   const header = encodeCbor(messages.length);
-  // A CBOR array header equals the encoded length, with the major type changed from 0 (integer) to 4 (array). See RFC
-  // 8949, 3.1.
+  // A CBOR array header is the item count, encoded as an integer, with the major type changed from 0 (integer) to 4
+  // (array). See RFC 8949, 3.1.
   header[0] = (header[0] ?? 0) | 0x80;
   const frame = new Uint8Array(messages.reduce((sum, { length }) => sum + length, header.length));
   frame.set(header);
@@ -46,7 +46,9 @@ export const encodeHello = (hello: Hello): Uint8Array => encodeCbor(hello);
 
 export interface DecodedFrame {
   readonly messages: readonly Message[];
-  /** The reason for each skipped message. A newer peer may send message types that this peer does not know. */
+  /**
+   * One rejection reason for each skipped message. A newer peer may send message types that this peer does not know.
+   */
   readonly rejected: readonly string[];
 }
 

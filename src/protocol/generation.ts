@@ -20,13 +20,13 @@ export const generationSchema = z.object({
 });
 export type Generation = Readonly<z.infer<typeof generationSchema>>;
 
-export const originId = 'origin' as GenerationId;
+export const originGenerationId = 'origin' as GenerationId;
 
 export const originGenerationOf = (task: {
   readonly body: { readonly electorate: readonly PeerId[] };
 }): Generation => ({
   number: 0,
-  id: originId,
+  id: originGenerationId,
   electorate: task.body.electorate,
   forced: false,
 });

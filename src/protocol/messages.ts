@@ -31,8 +31,8 @@ const messageVariant = <Type extends string, Shape extends z.ZodRawShape>(type: 
   z.object({ type: z.literal(type), ...shape });
 
 /** The task state that an elector last accepted, as reported in a Paxos promise (rule P2 in docs/protocol.md). */
-const acceptedSchema = z.object({ version: versionSchema, valueVersion: versionSchema, value: taskStateSchema });
-export type AcceptedValue = z.infer<typeof acceptedSchema>;
+const acceptedValueSchema = z.object({ version: versionSchema, valueVersion: versionSchema, value: taskStateSchema });
+export type AcceptedValue = z.infer<typeof acceptedValueSchema>;
 
 /** The result of a submission. `existing`: a task with this key already exists and is returned instead. */
 export const submitReplySchema = z.discriminatedUnion('type', [
@@ -91,12 +91,12 @@ export const messageSchema = z.discriminatedUnion('type', [
     task,
     generation,
     ballot: ballotSchema,
-    accepted: acceptedSchema.nullable(),
+    accepted: acceptedValueSchema.nullable(),
     lease: ownerSchema.nullable(),
   }),
   /**
-   * Rejects a `prepare` (rule A1 in docs/protocol.md). `holder` is the owner of an unexpired lease, and `promised` is a
-   * higher ballot that the elector has already promised.
+   * Rejects a `prepare` (rule A1 in docs/protocol.md). `holder`, if set, owns an unexpired lease. `promised`, if set,
+   * is a higher ballot that the elector has already promised.
    */
   messageVariant('prepare-reject', {
     task,
@@ -150,7 +150,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     version: versionSchema.nullable(),
     state: taskStateSchema,
   }),
-  /** The sender is shutting down, so other peers must replace it as an elector. */
+  /** The sender is shutting down. Tasks that use the sender as an elector must choose a replacement. */
   messageVariant('leaving', {}),
 
   /** The leader's call for bids on the task's next attempt. */
@@ -236,15 +236,18 @@ export const messageSchema = z.discriminatedUnion('type', [
     members: z.string().max(64).optional(),
   }),
   messageVariant('sync-buckets', { buckets: z.array(z.string().max(16)).max(256) }),
-  /** The tasks in the given buckets. `reply: true` asks the receiver to answer with its own entries if it is behind. */
+  /**
+   * The tasks in the given buckets. If `reply` is true and the receiver is behind, the receiver answers with its own
+   * entries.
+   */
   messageVariant('sync-entries', {
     buckets: z.array(z.int().min(0).max(255)).max(256),
     entries: z.array(z.object({ task: taskIdSchema, stamp: stampSchema.nullable() })).max(Limits.syncEntries),
     reply: z.boolean(),
   }),
   /**
-   * Entries of the list of watched repositories. `reply: true` requests an answer: `entries` is then the complete list,
-   * and the receiver sends back any entries that the sender lacks.
+   * Entries of the list of watched repositories. If `reply` is true, `entries` is the complete list, and the receiver
+   * sends back any entries that the sender lacks.
    */
   messageVariant('watches', { entries: z.array(watchEntrySchema).max(2 * Limits.watches), reply: z.boolean() }),
   /**
@@ -257,8 +260,8 @@ export const messageSchema = z.discriminatedUnion('type', [
     reply: z.boolean(),
   }),
   /**
-   * Reports that `peer` runs an incompatible protocol version. The sender leaves the polling of the repositories in
-   * `polls` to that peer.
+   * Reports that `peer` runs an incompatible protocol version. `polls` lists the repositories that the sender lets
+   * `peer` poll.
    */
   messageVariant('incompatible-peer', {
     peer: peerIdSchema,
@@ -280,7 +283,7 @@ export const messageSchema = z.discriminatedUnion('type', [
    * already ended.
    */
   messageVariant('submit', { request: z.string().max(64), draft: draftSchema, again: z.boolean() }),
-  /** The answer to `submit`. Here `reply` holds the result of the submission. */
+  /** The answer to `submit`. `reply` is the result of the submission, not a flag as in the sync messages. */
   messageVariant('submit-answer', { request: z.string().max(64), reply: submitReplySchema }),
 
   /**

@@ -31,8 +31,8 @@ import { budgetSchema, modelSchema, specialtySchema } from './values/schemas.ts'
 export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 
 /**
- * The repository to work on. A `path` repository exists only on the PC `host`, so other PCs decline the task. Its
- * `folder` is an id by which other peers on that PC recognize the same folder.
+ * The repository to work on. A `path` repository exists only on the PC `host`, so other PCs decline the task. The field
+ * `folder` is an id, not a path: other peers on that PC use it to recognize the same folder.
  */
 export const knownRepositorySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('github'), owner: z.string().min(1).max(100), name: z.string().min(1).max(100) }),
@@ -120,12 +120,12 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     adopted: z.literal(true).optional(),
     /**
      * Set if the pull request's branch is in a fork. The outer `branch` field then holds a ref such as `pull/12/head`.
-     * Otherwise an older peer without fork support could push to an unrelated branch of the same name.
+     * Given the real branch name, an older peer without fork support could push to an unrelated branch of that name.
      */
     fork: forkSchema.optional(),
     /**
-     * The title and text of the original task that opened the pull request. Absent if the mesh did not open the pull
-     * request, or if an older peer submitted the follow-up.
+     * The original request: the title and text of the task that opened the pull request. Absent if the mesh did not
+     * open the pull request, or if an older peer submitted the follow-up.
      */
     origin: utf8StringSchema(Limits.originalTaskText).optional(),
   }),
@@ -167,7 +167,7 @@ const draftShape = {
   branch: z.string().min(1).max(200).optional(),
   /** The monorepo folder to work in. Null: the repository root. */
   path: z.string().min(1).max(500).nullable(),
-  /** The test command that must pass before publishing. Null: auto-detect. */
+  /** The shell command that tests the work, and must pass before publishing. Null: auto-detect. */
   verify: z.string().min(1).max(2_000).nullable(),
   /**
    * Whether changes to CI workflows may be published. Off by default, because workflows run before anyone reviews them.
@@ -300,14 +300,18 @@ export function signTask(body: TaskBody, sign: Sign): Task {
  * records are expected input. Pass `now` for a record from another peer, to also check the bounds of its numbers. A
  * stored record has already passed that check.
  */
-export function verifyTask(signed: SignedRecord, verify: Verify, now?: WallMs): Task | { readonly invalid: string } {
+export function verifyTask(
+  signed: SignedRecord,
+  verifySignature: Verify,
+  now?: WallMs,
+): Task | { readonly invalid: string } {
   const value = decodeCbor(signed.bytes);
   if (now !== undefined && !isBounded(value, maxAcceptedNumber(now))) return { invalid: 'a number in it is too large' };
   const parsed = taskBodySchema.safeParse(value);
   if (!parsed.success) return { invalid: z.prettifyError(parsed.error) };
   const body = parsed.data;
   if (new Set(body.electorate).size !== body.electorate.length) return { invalid: 'an elector is named twice' };
-  if (!verify(body.submitter, signed.bytes, signed.signature)) return { invalid: 'the signature is invalid' };
+  if (!verifySignature(body.submitter, signed.bytes, signed.signature)) return { invalid: 'the signature is invalid' };
   return { id: taskIdOf(signed.bytes), body, signed };
 }
 
@@ -343,8 +347,9 @@ export const isBranchForIssue = (issue: number, branch: string): boolean =>
 
 /**
  * Returns the id of the event that started a task, derived from the task's key and round. The task's commits carry this
- * id. If a network partition creates two tasks for one event, the id ensures that only one of them publishes. Except
- * for follow-ups, the id also depends on `meshSecret`, because other meshes may work on the same issue.
+ * id. If a network partition creates two tasks for one event, the id ensures that only one of them publishes. The id
+ * also depends on `meshSecret`, because other meshes may work on the same issue. The id of a follow-up omits the
+ * secret.
  */
 export function eventIdOf({ source, key, round }: TaskBody, meshSecret: string): string {
   const name = source.type === 'pull' ? `${key} ${round}` : `${meshSecret} ${key} ${round}`;

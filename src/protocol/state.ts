@@ -144,8 +144,8 @@ const knownPhaseSchema = z.discriminatedUnion('name', [
   extensible({ name: z.literal('publishing'), attempt: z.int().positive(), worker: peerIdSchema }),
   ...knownTerminalPhaseSchema.options,
   /**
-   * Placeholder for a phase that only newer issue-mesh versions know. The task has ended if its `endedAt` is set. Until
-   * then, only newer peers may lead the task.
+   * Placeholder for a phase that only newer issue-mesh versions know. The task has ended if its `endedAt` is set. While
+   * `endedAt` is null, only newer peers may lead the task.
    */
   extensible({ name: z.literal('newer') }),
 ]);
@@ -261,7 +261,7 @@ export function assign(state: TaskState, worker: PeerId, at: WallMs): TaskState 
 }
 
 /** Records a checkpoint once a majority of the electors has a copy. The phase stays `assigned` or `publishing`. */
-export function saveCheckpoint(state: TaskState, checkpoint: Checkpoint): TaskState {
+export function recordCheckpoint(state: TaskState, checkpoint: Checkpoint): TaskState {
   const { attempt } = expectActivePhase(state);
   if (checkpoint.attempt !== attempt) throw new Error(`bug: a checkpoint of attempt ${checkpoint.attempt}`);
   const { commit, at, number, finished } = checkpoint;
@@ -379,13 +379,16 @@ export function dropUnacknowledgedNotes(state: TaskState, acknowledgedKeys: read
 export const unacknowledgedNotes = (state: TaskState, acknowledgedKeys: readonly string[]): readonly Note[] =>
   notesWithText(state).filter(({ key }) => !acknowledgedKeys.includes(key));
 
-/** Reduces notes to their keys. Older peers without note support accept only small unknown fields. */
+/**
+ * Reduces notes to their keys, for older peers without note support. Those peers treat `notes` as an unknown field, and
+ * accept it only if it is small.
+ */
 export const stripNoteText = (state: TaskState): TaskState =>
   notesWithText(state).length === 0 ? state : { ...state, notes: state.notes?.map(({ key }) => ({ key })) };
 
 /**
- * Returns the failure reason if the task's budget is spent, or null if budget remains or no agent is needed. Publishing
- * costs nothing, so finished work is still published.
+ * Returns the failure reason if the task's budget is spent, otherwise null. Also returns null if the work is finished,
+ * because publishing it costs nothing.
  */
 export function outOfBudgetReason(
   { spentUsd, checkpoint, publication }: TaskState,

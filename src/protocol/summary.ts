@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { compareVersions, describeVersion, type Version, versionSchema } from './ballot.ts';
 import { bidAnswerSchema } from './bids.ts';
 import { declineGroupsSchema } from './causes.ts';
-import { compareGenerations, type Generation, originId } from './generation.ts';
+import { compareGenerations, type Generation, originGenerationId } from './generation.ts';
 import { isTerminal, type TaskState, taskStateSchema } from './state.ts';
 import { attemptDetailsShape } from './values/attempt-details.ts';
 import { extensible } from './values/bounds.ts';
@@ -19,7 +19,7 @@ export const historyEventSchema = extensible({
   detail: z.string().max(Limits.reason),
   /** The attempt that the event is about. */
   attempt: z.int().positive().optional(),
-  /** The peers that declined or stopped, and why. */
+  /** The peers that declined the task or could not continue their attempt, grouped by reason. */
   declined: declineGroupsSchema.optional(),
 });
 export type TaskHistoryEvent = z.infer<typeof historyEventSchema>;
@@ -34,13 +34,13 @@ export const commitMetadataShape = {
   version: versionSchema,
   leader: peerIdSchema.nullable(),
   /**
-   * Why no peer takes the task, as groups of declining peers. Empty if no peer has answered. Null unless the task is
-   * waiting for a worker.
+   * The peers that declined the task, grouped by reason. Empty if no peer has answered. Null unless the task is waiting
+   * for a worker.
    */
   stalled: declineGroupsSchema.nullable(),
   /** The responses to the last call for bids. Empty if an earlier summary already carried them. */
   answers: z.array(rankedAnswerSchema).max(Limits.bidsPerSummary),
-  /** The events added to the task's history (its "story") since the last summary. */
+  /** The events added to the task's history since the last summary. */
   story: z.array(historyEventSchema).max(Limits.historyEventsPerSummary),
 };
 
@@ -62,7 +62,7 @@ export type Progress = z.infer<typeof progressSchema>;
  * higher stamp decides which copy continues.
  */
 export const stampSchema = z.object({
-  /** Rank of the task's end: 2 = done, 1 = failed or cancelled, 0 = not ended. */
+  /** Ranks how the task ended: 2 = done, 1 = failed or cancelled, 0 = not ended. */
   ended: z.int().min(0).max(2),
   generation: z.object({ number: z.int().nonnegative(), id: generationIdSchema }),
   version: versionSchema,
@@ -70,7 +70,7 @@ export const stampSchema = z.object({
 export type Stamp = z.infer<typeof stampSchema>;
 
 export function stampOf(state: TaskState, version: Version): Stamp {
-  const { number, id } = state.generation ?? { number: 0, id: originId };
+  const { number, id } = state.generation ?? { number: 0, id: originGenerationId };
   const endRank = state.phase.name === 'done' ? 2 : isTerminal(state) ? 1 : 0;
   return { ended: endRank, generation: { number, id }, version };
 }

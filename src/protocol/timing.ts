@@ -37,22 +37,28 @@ export interface Timing {
   /** How long a worker waits for copies of its checkpoint before it continues without them. */
   readonly replicationTimeoutMs: number;
   /**
-   * How long a worker waits for copies of a failed attempt's checkpoint. This wait is longer, because it blocks nothing
-   * and the next attempt needs the copies.
+   * Replaces `replicationTimeoutMs` for the checkpoint of a failed attempt. This wait is longer, because it blocks
+   * nothing and the next attempt needs the copies.
    */
   readonly failedReplicationTimeoutMs: number;
   /** How long the leader's permission to push or to open a pull request is valid. */
   readonly publishGrantMs: number;
   /** The fraction of `publishGrantMs` that the worker uses. The rest is a margin for clock drift. */
   readonly usableGrantFraction: number;
-  /** How long a submitter waits to learn which peers are available as electors. */
+  /**
+   * How long a submitter waits for answers to its `preflight` message, which asks which peers are available as
+   * electors.
+   */
   readonly preflightTimeoutMs: number;
   readonly submitTimeoutMs: number;
   readonly resendIntervalMs: number;
   readonly cancelTimeoutMs: number;
   /** Delay before a task's set of electors is replaced, if the set has the wrong size or an elector is missing. */
   readonly electorateRepairDelayMs: number;
-  /** In a mesh of two PCs: how long a peer that exited has to restart before the other peer takes over its tasks. */
+  /**
+   * In a mesh of two PCs: how long a peer waits for the other peer to restart after an exit, before taking over its
+   * tasks.
+   */
   readonly restartGraceMs: number;
   /** When a user adopts a task: how long the peer waits for the reachable electors to send their state. */
   readonly adoptReadTimeoutMs: number;
@@ -76,8 +82,8 @@ export interface Timing {
    */
   readonly initialPollDelayMs: number;
   /**
-   * Startup grace period for a newer peer with an incompatible protocol. Such a peer needs this time to find out which
-   * repositories it can poll.
+   * How long a newly seen peer with an incompatible protocol is assumed to poll every repository. The peer needs this
+   * time to find out which repositories it can read.
    */
   readonly incompatiblePeerStartupMs: number;
   /**

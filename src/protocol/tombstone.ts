@@ -68,6 +68,6 @@ export function buildTombstone(recordFields: TombstoneRecordFields, state: TaskS
 const truncateReason = (phase: TerminalPhase): TerminalPhase =>
   phase.name === 'done' ? phase : { ...phase, reason: phase.reason.slice(0, Limits.tombstoneText) };
 
-/** Sorts older tasks first, so that every peer drops the same tombstones. */
+/** Sorts older tasks first. The order is the same on every peer, so all peers drop the same tombstones at the limit. */
 export const compareTombstones = (a: Tombstone, b: Tombstone): number =>
   a.createdAt - b.createdAt || compareStrings(a.task, b.task);

@@ -23,7 +23,10 @@ const botLoginSchema = z
   .max(100)
   .regex(/^[A-Za-z0-9_.[\]-]+$/);
 
-/** A base branch name. Limited in bytes, because older peers do not know this field and reject large unknown fields. */
+/**
+ * The name of a watch's base branch. Older peers treat `base` as an unknown field, and they limit unknown fields in
+ * bytes. The length is therefore checked in bytes too.
+ */
 export const watchBaseSchema = z
   .string()
   .min(1)
@@ -47,7 +50,7 @@ export const watchSchema = extensible({
   label: z.string().min(1).max(Limits.label),
   /** Events before this time are ignored. The time is compared with GitHub's timestamps. */
   since: wallMsSchema,
-  /** The only bots whose labels and comments start work. */
+  /** The only bots that can start work by adding a label or a comment. */
   bots: z
     .array(extensible({ login: botLoginSchema, id: z.int().positive() }))
     .max(Limits.botsPerWatch)
@@ -61,7 +64,7 @@ export const watchSchema = extensible({
   /** GitHub's repository id, which survives renames. Absent until a peer has polled the repository. */
   id: z.int().positive().optional(),
   /**
-   * The repository's name before its last rename. Tasks created before the rename have this name in their task keys.
+   * The repository's key before its last rename. Tasks created before the rename have this old name in their task keys.
    */
   formerly: watchKeySchema.optional(),
 });
@@ -71,7 +74,7 @@ export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): Watc
   `${owner}/${name}`.toLowerCase() as WatchKey;
 
 /** Returns the short hash by which a peer advertises that it can poll a watched repository. */
-export const pollIdOf = (key: WatchKey): string => bytesToHex(sha256(utf8ToBytes(key))).slice(0, 16);
+export const watchKeyHashOf = (key: WatchKey): string => bytesToHex(sha256(utf8ToBytes(key))).slice(0, 16);
 export const pollIdSchema = z.string().regex(/^[0-9a-f]{16}$/);
 
 /**
@@ -97,7 +100,10 @@ export const pullStatusSchema = extensible({
   isStopped: z.boolean(),
   /** The head commit. Absent if the pull request is closed, or if the polling peer runs an older issue-mesh version. */
   head: commitIdSchema.optional(),
-  /** The human action that blocks the merge, such as `a review by @acme/web`. Absent if none is known. */
+  /**
+   * What must happen before the pull request can merge, such as `a review by @acme/web` or the name of a check. Absent
+   * if nothing is known to block the merge.
+   */
   waitsFor: z.string().max(Limits.mergeBlockerText).optional(),
   /** When the pull request was merged or closed, according to GitHub. Absent if unknown. */
   endedAt: wallMsSchema.optional(),

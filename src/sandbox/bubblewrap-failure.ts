@@ -23,14 +23,14 @@ const blockingSettings = [
 ] as const;
 
 /** Whether this process runs in a container. Docker and Podman each create one of these marker files. */
-const isContainer = (): boolean => ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path));
+const isInContainer = (): boolean => ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path));
 const containerRunFlags = ['seccomp', 'apparmor', 'systempaths'].map((option) => `--security-opt ${option}=unconfined`);
 
 /** Explains why bubblewrap failed on this PC and how to fix it. */
 export async function explainBubblewrapFailure(
   stderr: string,
   readSetting: ReadSetting = readKernelSetting,
-  inContainer = isContainer(),
+  inContainer = isInContainer(),
 ): Promise<string> {
   const lastLine =
     stderr

@@ -80,7 +80,7 @@ const isolationFlags = [
   ...['--cap-drop', 'ALL', '--new-session'],
 ];
 
-/** Root needs this capability to create a nested sandbox. */
+/** If the peer runs as root, creating a nested sandbox requires this capability. */
 const nestingFlags = process.getuid?.() === 0 ? ['--cap-add', 'CAP_SETFCAP'] : [];
 
 /** Launch through a shell, so that a missing executable gives the usual exit code 127 instead of bubblewrap's 1. */
@@ -112,7 +112,7 @@ export class Bubblewrap implements Sandbox {
   async confine(command: SupervisedCommand, needs: SandboxNeeds, paths: AttemptPaths): Promise<SupervisedCommand> {
     const { bwrapPath, nsenter, userHome, peerHome } = this.#deps;
     assertExecutableExists(basename(bwrapPath), bwrapPath);
-    this.#denials.startCommand();
+    this.#denials.clearBlockedHosts();
     const setup = await this.#getOrCreateSetup(paths);
     const gateway = await this.#openGateway(setup.createAllowList);
     const { commandProxyEnv, childProxyEnv } = await configureProxies(needs, gateway);
@@ -281,12 +281,12 @@ export class Bubblewrap implements Sandbox {
 
 /**
  * Allows the command's hosts in the gateway. Returns the proxy variables for the command and for its child processes.
- * Both sets are usually empty. An agent CLI with credentials reaches its vendor's API through a password-protected
- * proxy. Its child processes do not get the password.
+ * Usually no variables are needed, because the gateway is transparent. An agent CLI with credentials reaches its
+ * vendor's API through a password-protected proxy. The CLI's child processes do not get the password.
  */
 async function configureProxies({ hosts, login }: SandboxNeeds, gateway: Gateway) {
-  const directTargets = new AllowList(hosts).literalTargets().map(formatTarget);
-  const fallbackProxyUrl = await gateway.allow(login === undefined ? hosts : directTargets);
+  const targetsWithoutDns = new AllowList(hosts).literalTargets().map(formatTarget);
+  const fallbackProxyUrl = await gateway.allow(login === undefined ? hosts : targetsWithoutDns);
   const childProxyEnv =
     fallbackProxyUrl === null
       ? {}

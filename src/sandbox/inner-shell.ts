@@ -13,8 +13,8 @@ import type { LoginNeeds } from './sandbox.ts';
 export const innerShellPath = '/run/issue-mesh/shell';
 
 /**
- * Path of the inner shell when it serves as the user's login shell, for agent CLIs that call `bash -lc COMMAND`. The
- * file is named `bash` because those CLIs detect the shell by its name.
+ * Path of the inner shell when it serves as the user's shell in /etc/passwd, for agent CLIs that call `bash -lc
+ * COMMAND`. The file is named `bash` because those CLIs detect the shell by its name.
  */
 export const innerUserShellPath = '/run/issue-mesh/bash';
 
@@ -22,7 +22,7 @@ export const innerUserShellPath = '/run/issue-mesh/bash';
  * Matches the agent CLI's credentials file, and the temporary and lock files that the CLI creates during a token
  * refresh.
  */
-const isCredentialsFile = (name: string, credentialsFileName: string): boolean =>
+const isCredentialsOrLockFile = (name: string, credentialsFileName: string): boolean =>
   name.startsWith(credentialsFileName) || name.includes('.lock');
 /**
  * Matches Claude Code's account file. The file lies next to the credentials only if the user has relocated Claude
@@ -44,7 +44,8 @@ export async function createLoginMounts({
   if (folder === null) return [];
   const entries = await readdir(folder, { withFileTypes: true });
   const hiddenEntries = entries.filter(
-    ({ name }) => !isCredentialsFile(name, credentialsFileName) && !isAccountFile(name) && !(name in mountOverrides),
+    ({ name }) =>
+      !isCredentialsOrLockFile(name, credentialsFileName) && !isAccountFile(name) && !(name in mountOverrides),
   );
   return [
     ...hiddenEntries.map(

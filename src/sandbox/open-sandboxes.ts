@@ -30,8 +30,8 @@ export type OpenSandboxesResult =
   | { readonly type: 'none'; readonly reason: string };
 
 /** The sandbox-runtime version that the tests run against. */
-export const runtimeVersion = '0.0.84';
-const runtimeInstallHint = `\`npm install -g @anthropic-ai/sandbox-runtime@${runtimeVersion}\``;
+export const sandboxRuntimeVersion = '0.0.84';
+const runtimeInstallHint = `\`npm install -g @anthropic-ai/sandbox-runtime@${sandboxRuntimeVersion}\``;
 
 /**
  * Probes which sandbox works on this PC. Prefers bubblewrap to sandbox-runtime, because bubblewrap hides more of the
@@ -63,7 +63,8 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
   const nsenter = await findExecutable([...peerPathFolders(), '/usr/bin'], 'nsenter');
   if (nsenter === null)
     return noSandboxResult("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
-  // Import lazily: the config parsers are slow to load, and most commands need no sandbox.
+  // Import lazily: the module depends on TOML and YAML parsers that are slow to load, and most commands need no
+  // sandbox.
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
   const deps = { ...commonDeps(options), bwrapPath, nsenter };
   const failure = await probeBubblewrap(deps);

@@ -31,8 +31,8 @@ export interface SandboxNeeds {
    */
   readonly hosts: readonly string[];
   /**
-   * The agent CLI's credentials. Only the CLI can read them: its shell commands run in a nested sandbox that hides
-   * them.
+   * The agent CLI's credentials. Unless `Sandbox.isInPlace` is set, the CLI's shell commands run in a nested sandbox
+   * that hides the credentials.
    */
   readonly login?: LoginNeeds;
 }
@@ -51,11 +51,14 @@ export interface LoginNeeds {
   /** Maps the name of an entry in `folder` to the folder that is mounted in its place. */
   readonly mountOverrides: Readonly<Record<string, string>>;
   /**
-   * Set if the CLI always runs commands with the shell from /etc/passwd. The sandbox then installs its own shell
-   * wrapper there.
+   * Set if the CLI always runs commands with the shell from /etc/passwd. The sandbox then provides a passwd file that
+   * names its shell wrapper as the user's shell.
    */
   readonly usesUserShell?: boolean;
-  /** For error messages: the CLI's name, and the API key variable that can replace the login. */
+  /**
+   * Names for error messages. `program` is the CLI's name. `key` is the name of the API key variable that can replace
+   * the login.
+   */
   readonly names: { readonly program: string; readonly key: string };
 }
 
@@ -66,8 +69,8 @@ export interface LoginNeeds {
 export interface Sandbox {
   readonly name: string;
   /**
-   * True if the sandbox creates no mounts. Commands then see each clone at its host path, and they can read the agent
-   * CLI's credentials.
+   * True if the sandbox creates no mounts, so files stay "in place": commands see each clone at its host path. Commands
+   * can then also read the agent CLI's credentials.
    */
   readonly isInPlace?: boolean;
   /**
@@ -79,7 +82,7 @@ export interface Sandbox {
   /** Maps a host path to the path that commands see. */
   toSandboxPath(path: string, attemptPaths: AttemptPaths): string;
   /**
-   * Returns the `allowHosts` entries that would have allowed the connections blocked since the last command started.
+   * Returns the hosts that the sandbox has blocked since the last command started, formatted as `allowHosts` entries.
    */
   blockedHosts(): readonly string[];
   /** Shuts down the sandbox's network. */

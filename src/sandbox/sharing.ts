@@ -93,20 +93,20 @@ const extractPaths = (line: string, folder: string): readonly string[] =>
     .flatMap((suffix) => /^[^\s:;,'"`()<>]*[^\s:;,'"`()<>.]/.exec(suffix) ?? [])
     .map((name) => join(folder, name));
 
-/** Returns a hint if the agent's output mentions a hidden file in the user's home, otherwise null. */
-export async function explainHiddenHomeFile(
+/** Returns a hint if the agent's output mentions a path in the user's home that the sandbox hides, otherwise null. */
+export async function explainUnsharedHomePath(
   output: readonly string[],
   visiblePaths: readonly string[],
 ): Promise<string | null> {
-  const path = await findHiddenHomePath(output, visiblePaths);
+  const path = await findUnsharedHomePath(output, visiblePaths);
   return (
     path &&
     `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json and run \`peer restart\``
   );
 }
 
-/** Returns the first hidden file in the user's home that the output mentions, or null. */
-export async function findHiddenHomePath(
+/** Searches the output for paths in the user's home. Returns the first path that the sandbox hides, or null. */
+export async function findUnsharedHomePath(
   output: readonly string[],
   visiblePaths: readonly string[],
 ): Promise<string | null> {

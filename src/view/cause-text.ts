@@ -12,14 +12,14 @@ export const toIsoTime = (at: Timestamp): string => new Date(at).toISOString();
  * A group of PCs that declined a task for the same reason. `until` is a number inside the peer and an ISO string in
  * JSON.
  */
-type AnyDeclineGroup = Omit<DeclineGroup, 'until'> & { readonly until: Timestamp | null };
+type DeclineGroupOrJson = Omit<DeclineGroup, 'until'> & { readonly until: Timestamp | null };
 /**
  * Why a task makes no progress: too many of its electors are unreachable, or every PC has declined it. `unreachable`
  * and `electors` are counts.
  */
 export type StallInfo =
   | { readonly type: 'unreachable'; readonly unreachable: number; readonly electors: number }
-  | { readonly type: 'declined'; readonly declined: readonly AnyDeclineGroup[] };
+  | { readonly type: 'declined'; readonly declined: readonly DeclineGroupOrJson[] };
 
 /**
  * Explains why a task is stalled, such as `desktop's API key was rejected (set ANTHROPIC_API_KEY there); laptop does
@@ -63,7 +63,7 @@ export function localCauseText(cause: Cause): string {
   return `${summary}${inParentheses(detail)}${fix ? `: ${fix}` : ''}`;
 }
 
-function declinedText(groups: readonly AnyDeclineGroup[], formatTime: TimeFormatter): string {
+function declinedText(groups: readonly DeclineGroupOrJson[], formatTime: TimeFormatter): string {
   if (groups.length === 0) return 'no PC has answered';
   const texts = groups.map((group) => {
     const { summary, fix } = describeCause(group.why, subjectOf(group), ' there');
@@ -87,7 +87,7 @@ interface Subject {
   readonly isSingular: boolean;
 }
 
-function subjectOf({ count, names }: AnyDeclineGroup): Subject {
+function subjectOf({ count, names }: DeclineGroupOrJson): Subject {
   if (names.length === 0) return { name: `${count} PCs`, possessive: `${count} PCs'`, isSingular: false };
   const name = joinWords(names, 'and');
   return { name, possessive: `${name}'s`, isSingular: count === 1 };
@@ -102,8 +102,8 @@ interface CausePhrases {
 }
 
 /**
- * Returns the phrases that describe a cause. `locationSuffix` is the word " there" in a fix for another PC, and empty
- * if the user is at the affected PC.
+ * Returns the phrases that describe a cause. `locationSuffix` says where to apply the fix: " there" for another PC, or
+ * empty for the user's own PC.
  */
 function describeCause(
   cause: Cause,
@@ -153,11 +153,14 @@ function describeCause(
         ...(cause.fixes.length > 0 && { fix: cause.fixes.join(', or ') }),
       };
     case 'no-token':
-      return { summary: `${name} ${has} no GitHub token`, fix: setVariableHint('a GITHUB_TOKEN', locationSuffix) };
+      return {
+        summary: `${name} ${has} no GitHub token`,
+        fix: formatEnvVariableHint('a GITHUB_TOKEN', locationSuffix),
+      };
     case 'token-rejected':
       return {
         summary: `${possessive} GitHub token${pluralSuffix} ${was} rejected`,
-        fix: setVariableHint('a valid GITHUB_TOKEN', locationSuffix),
+        fix: formatEnvVariableHint('a valid GITHUB_TOKEN', locationSuffix),
       };
     case 'token-rights': {
       const fix = 'let the token write contents and pull requests';
@@ -241,8 +244,8 @@ function describeCause(
  * Returns a hint to set an environment variable. The hint for another PC says to restart its peer, because a running
  * process does not see new variables.
  */
-const setVariableHint = (variable: string, locationSuffix: ' there' | ''): string =>
-  locationSuffix === '' ? `set ${variable}` : `start the peer there with ${variable}`;
+const formatEnvVariableHint = (variablePhrase: string, locationSuffix: ' there' | ''): string =>
+  locationSuffix === '' ? `set ${variablePhrase}` : `start the peer there with ${variablePhrase}`;
 
 /** Returns a login's display name and how to replace the login. */
 function describeLogin(
@@ -251,18 +254,18 @@ function describeLogin(
 ): readonly [name: string, fix: string] {
   switch (login) {
     case 'api-key':
-      return ['API key', setVariableHint('a valid ANTHROPIC_API_KEY', locationSuffix)];
+      return ['API key', formatEnvVariableHint('a valid ANTHROPIC_API_KEY', locationSuffix)];
     case 'auth-token':
-      return ['API token', setVariableHint('a valid ANTHROPIC_AUTH_TOKEN', locationSuffix)];
+      return ['API token', formatEnvVariableHint('a valid ANTHROPIC_AUTH_TOKEN', locationSuffix)];
     case 'oauth-token':
       return [
         'Claude Code token',
-        setVariableHint('a new CLAUDE_CODE_OAUTH_TOKEN from `claude setup-token`', locationSuffix),
+        formatEnvVariableHint('a new CLAUDE_CODE_OAUTH_TOKEN from `claude setup-token`', locationSuffix),
       ];
     case 'plan':
       return ['Claude Code login', `run \`claude\`${locationSuffix} and /login`];
     case 'openai-key':
-      return ['OpenAI key', setVariableHint('a valid CODEX_API_KEY', locationSuffix)];
+      return ['OpenAI key', formatEnvVariableHint('a valid CODEX_API_KEY', locationSuffix)];
     case 'codex-login':
       return ['Codex login', `run \`codex login\`${locationSuffix}`];
     default:

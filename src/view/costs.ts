@@ -5,8 +5,8 @@ import { costUsdSchema, type TaskJson } from './task-json.ts';
 import { wasRefusedBeforeStart } from './task-text.ts';
 
 /**
- * The agent costs for one day, repository, PC and agent. Every PC knows all tasks, so any PC can compute the costs of
- * the whole mesh.
+ * The cost of one agent on one PC, for one repository and day. Every PC knows all tasks, so any PC can compute the
+ * costs of the whole mesh.
  */
 
 export const costRowSchema = z.object({
@@ -78,12 +78,12 @@ export const runningAttemptCosts = (tasks: Iterable<TaskJson>, nowMs: number): r
 export const allCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>
   sumRows([...endedAttemptCosts(tasks), ...runningAttemptCosts(tasks, nowMs)]);
 
-type RowKey = (row: CostRow) => string;
+type RowKeyFunction = (row: CostRow) => string;
 
 /** Sums the rows that share a key. The default key is the day, repository, PC and agent. */
 export function sumRows(
   rows: readonly CostRow[],
-  keyOf: RowKey = ({ day, repository, peer, agent }) => JSON.stringify([day, repository, peer, agent]),
+  keyOf: RowKeyFunction = ({ day, repository, peer, agent }) => JSON.stringify([day, repository, peer, agent]),
 ): readonly CostRow[] {
   return [...Map.groupBy(rows, keyOf).values()].flatMap(([first, ...others]) =>
     first === undefined ? [] : [others.reduce(addRows, first)],
@@ -103,7 +103,10 @@ const countRuns = (rows: readonly CostRow[] = []): number => rows.reduce((sum, {
  * Merges stored and current rows. For each day, takes the set of rows that has more runs. A day's run count only grows
  * until its tasks are pruned, so nothing is counted twice or lost.
  */
-export function mergeByMaximum(storedRows: readonly CostRow[], currentRows: readonly CostRow[]): readonly CostRow[] {
+export function mergeByMaxRunCount(
+  storedRows: readonly CostRow[],
+  currentRows: readonly CostRow[],
+): readonly CostRow[] {
   const [storedByDay, currentByDay] = [storedRows, currentRows].map((rows) => Map.groupBy(rows, ({ day }) => day));
   const days = new Set([...(storedByDay?.keys() ?? []), ...(currentByDay?.keys() ?? [])]);
   return [...days].toSorted().flatMap((day) => {

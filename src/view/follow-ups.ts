@@ -46,9 +46,9 @@ export function createSupersededCheck(tasks: Iterable<TaskJson>): (task: TaskJso
 }
 
 /**
- * Whether `laterTask` makes `failedTask` obsolete. Every follow-up tests and merges again, so any later task supersedes
- * a follow-up for failed checks or a conflict. If `failedTask` answers a review or has an open question, `laterTask`
- * must be of the same kind.
+ * Whether `laterTask` makes `failedTask` obsolete. Any later task supersedes a follow-up for failed checks or a merge
+ * conflict, because GitHub runs the checks and detects conflicts again for each new commit. If `failedTask` is a
+ * follow-up for a review or has an open question, `laterTask` must be of the same kind.
  */
 function supersedes(laterTask: TaskJson, failedTask: TaskJson): boolean {
   if (laterTask.createdAt <= failedTask.createdAt) return false;

@@ -5,8 +5,8 @@ import { isEnded } from './task-text.ts';
 import { isWaitingForUser } from './wait-reason.ts';
 
 /**
- * The groups of the task list in the terminal and on the web page, most urgent first. `person` holds the tasks that
- * need the user's attention.
+ * The groups of the task list in the terminal and on the web page, most urgent first. `person` is the "Needs you"
+ * group: the tasks that need the user's attention.
  */
 export const GroupNames = ['person', 'review', 'working', 'waiting', 'merged', 'ended'] as const;
 export type GroupName = (typeof GroupNames)[number];
@@ -69,8 +69,8 @@ export function groupTasks(tasks: Iterable<TaskJson>, nowMs: number): readonly G
     // List each pull request once, under the task that created it.
     const isAlreadyListed = pullKey !== null && listedPulls.has(pullKey);
     // A pull request with pending work is not ready for review.
-    const openPullGroup = pullKey !== null && pullsWithPendingWork.has(pullKey) ? 'waiting' : 'review';
-    groups[isAlreadyListed ? 'ended' : task.status === 'merged' ? 'merged' : openPullGroup].push(task);
+    const groupIfUnmerged = pullKey !== null && pullsWithPendingWork.has(pullKey) ? 'waiting' : 'review';
+    groups[isAlreadyListed ? 'ended' : task.status === 'merged' ? 'merged' : groupIfUnmerged].push(task);
     if (pullKey !== null) listedPulls.add(pullKey);
   }
   return GroupNames.flatMap((name) =>
@@ -128,7 +128,10 @@ function byLatestChange(a: TaskJson, b: TaskJson): number {
 const byOldest = (a: TaskJson, b: TaskJson): number =>
   a.createdAt < b.createdAt ? -1 : a.createdAt > b.createdAt ? 1 : byId(a, b);
 
-/** Orders waiting tasks by priority, then by age. Pull requests that wait for more work come last. */
+/**
+ * Orders waiting tasks by priority, then by age. Ended tasks come last: they are in this group only because their pull
+ * request has pending work.
+ */
 const byStartOrder = (a: TaskJson, b: TaskJson): number =>
   Number(isEnded(a)) - Number(isEnded(b)) || priorityRank(b.priority) - priorityRank(a.priority) || byOldest(a, b);
 

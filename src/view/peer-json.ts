@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { knownCauseSchema } from '../protocol/causes.ts';
+import { localApiCauseSchema } from '../protocol/causes.ts';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { costUsdSchema, timestampSchema } from './task-json.ts';
 
@@ -23,13 +23,13 @@ export const peerJsonSchema = z.object({
   agents: z.array(z.object({ name: z.string(), until: timestampSchema.nullable() })).default([]),
   /** The name of the PC's sandbox. Null if agents run unconfined. */
   sandbox: z.string().nullable(),
-  /** Set while the PC takes no work. `reason` is the explanation as text, and `why` is the same as structured data. */
-  unavailable: z.object({ until: timestampSchema.nullable(), reason: z.string(), why: knownCauseSchema }).nullable(),
+  /** Set while the PC takes no work. `reason` is the cause as text, and `why` is the cause as structured data. */
+  unavailable: z.object({ until: timestampSchema.nullable(), reason: z.string(), why: localApiCauseSchema }).nullable(),
   /**
-   * Set if the PC cannot work on GitHub tasks. `reason` is the explanation as text, and `why` is the same as structured
+   * Set if the PC cannot work on GitHub tasks. `reason` is the cause as text, and `why` is the cause as structured
    * data.
    */
-  noGitHub: z.object({ reason: z.string(), why: knownCauseSchema }).nullable(),
+  noGitHub: z.object({ reason: z.string(), why: localApiCauseSchema }).nullable(),
   /** Time since the last contact with the PC. 0 while it is connected. */
   lastSeenMs: z.number(),
   connected: z.boolean(),

@@ -22,8 +22,8 @@ export const lostPeerText = ({ lostAt }: LostPeer, nowMs: number): string =>
   `lost ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;
 
 /**
- * Explains why a PC takes no work, or returns null. The text starts with "until …", because callers may truncate its
- * end.
+ * Explains why a PC takes no work, or returns null. The end time ("until …"), if any, comes first, so that truncating
+ * the text does not cut it off.
  */
 export function unavailableText({ unavailable, noGitHub, running }: PeerJson, nowMs: number): string | null {
   // Mention missing GitHub access only while the PC is idle. A busy PC shows its task instead.

@@ -2,7 +2,7 @@ import { groupDeclines } from '../election/placement.ts';
 import { wallMs } from '../protocol/values/ids.ts';
 import type { BidJson, TaskJson } from './task-json.ts';
 import type { PeerNameLookup } from './task-text.ts';
-import { waitText } from './wait-reason.ts';
+import { formatWaitReason } from './wait-reason.ts';
 
 /**
  * Display text for each component of a bid's score, highest weight first. `warm` means that the PC has already cloned
@@ -32,7 +32,7 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
     competingBid === undefined
       ? 'no other PC could take it'
       : explainWinningBid(winningBid, competingBid, attempts, nameOf);
-  return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${waitText({ type: 'declined', declined: declineGroups })}`}`;
+  return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${formatWaitReason({ type: 'declined', declined: declineGroups })}`}`;
 }
 
 function explainWinningBid(

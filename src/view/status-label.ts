@@ -9,7 +9,7 @@ import {
   splitQuestion,
   statusWord,
 } from './task-text.ts';
-import { waitText } from './wait-reason.ts';
+import { formatWaitReason } from './wait-reason.ts';
 
 /**
  * How to style a label. `act`: the user must act. `warn`: a problem that may resolve itself. `good`: going well.
@@ -26,11 +26,11 @@ export interface StatusLabel {
 export function taskStatusLabel(task: TaskJson, group: GroupName, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
   switch (group) {
     case 'person':
-      return { text: needsUserText(task), tone: 'act' };
+      return { text: userActionText(task), tone: 'act' };
     case 'review':
       return { text: reviewText(task), tone: task.result?.pullRequest?.checks === 'failed' ? 'act' : 'plain' };
     case 'working':
-      return { text: workText(task, nameOf, nowMs), tone: 'good' };
+      return { text: runningTaskText(task, nameOf, nowMs), tone: 'good' };
     case 'waiting':
       return {
         text: shortWaitText(task) ?? (isEnded(task) ? pendingWorkText(task) : 'looking for a PC'),
@@ -44,9 +44,9 @@ export function taskStatusLabel(task: TaskJson, group: GroupName, nameOf: PeerNa
 
 const pendingWorkText = (task: TaskJson): string => `${pullRequestLabel(task)} · has more work to do`;
 
-const shortWaitText = ({ waiting }: TaskJson): string | null => waiting && waitText(waiting, true);
+const shortWaitText = ({ waiting }: TaskJson): string | null => waiting && formatWaitReason(waiting, true);
 
-function needsUserText(task: TaskJson): string {
+function userActionText(task: TaskJson): string {
   if (task.question !== null) return `asks: ${splitQuestion(task.question).questionText}`;
   return task.status === 'failed' ? `failed: ${task.reason}` : (shortWaitText(task) ?? 'its tests fail');
 }
@@ -68,7 +68,7 @@ function reviewText(task: TaskJson): string {
     .join(' · ');
 }
 
-function workText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
+function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
   const startedAt = task.attempts.at(-1)?.startedAt;
   const elapsed = startedAt === undefined ? null : formatElapsed(nowMs - Date.parse(startedAt));
   const { attempt } = task;

@@ -28,8 +28,8 @@ export function statusOf(task: StatusInput): Status {
 }
 
 /**
- * Returns the status of a task that is done. The state of its pull request or branch takes precedence over a retry,
- * because each round has its own pull request.
+ * Returns the status of a task that is done. A known pull request or branch state decides the status even if the task
+ * was retried, because a retry gets its own pull request.
  */
 function resultStatus({ result, retriedAs }: StatusInput): Status {
   const resultState = result?.pullRequest?.state ?? result?.branchState;

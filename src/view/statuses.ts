@@ -13,7 +13,7 @@ export const Statuses = [
   'continued',
   /** A user marked the task as needing no further work. */
   'dismissed',
-  /** The task is in a state that only a newer version of issue-mesh knows. */
+  /** The task's state is unknown to this version of issue-mesh, because a newer version wrote it. */
   'newer',
 ] as const;
 export type Status = (typeof Statuses)[number];

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { declineGroupSchema, knownCauseSchema } from '../protocol/causes.ts';
+import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
@@ -22,7 +22,7 @@ const bidJsonSchema = z.object({
   parts: z.record(z.string(), z.number()),
   /** Why the peer declined, as text. `decline` has the same reason as structured data. */
   declined: z.string().nullable(),
-  decline: z.object({ why: knownCauseSchema, until: timestampSchema.nullable() }).nullable(),
+  decline: z.object({ why: localApiCauseSchema, until: timestampSchema.nullable() }).nullable(),
 });
 export type BidJson = z.infer<typeof bidJsonSchema>;
 
@@ -37,14 +37,14 @@ const attemptJsonSchema = z.object({
    */
   outcome: z.string().nullable(),
   reason: z.string().nullable(),
-  /** Set if a user took over the work. Such an attempt has not failed. */
+  /** Set if a user took the work over from the agent. The attempt then does not count as failed. */
   taken: z.literal(true).exactOptional(),
   /**
    * The folder on the worker's PC that holds work which could not be saved as a checkpoint. Null if there is no such
    * work.
    */
   keptIn: z.string().nullable(),
-  /** The cost so far while the attempt runs. Null if the agent does not report it. */
+  /** The attempt's cost, or its cost so far if it is still running. Null if the agent does not report costs. */
   costUsd: costUsdSchema,
   /** The executor that ran the attempt, such as `codex`. Null while the attempt runs, or if unknown. */
   agent: z.string().nullable().default(null),
@@ -65,12 +65,12 @@ const stallJsonSchema = z.discriminatedUnion('type', [
    */
   z.object({ type: z.literal('unreachable'), unreachable: z.int(), electors: z.int() }),
   /**
-   * Every peer has declined the task. `declined` groups the peers by cause, sorted by the number of missing
-   * specialties, in ascending order.
+   * Every peer has declined the task. `declined` groups the peers by cause. Groups whose peers lack the fewest required
+   * specialties come first.
    */
   z.object({
     type: z.literal('declined'),
-    declined: z.array(declineGroupSchema.extend({ why: knownCauseSchema, until: timestampSchema.nullable() })),
+    declined: z.array(declineGroupSchema.extend({ why: localApiCauseSchema, until: timestampSchema.nullable() })),
   }),
 ]);
 
@@ -160,14 +160,14 @@ export const taskJsonSchema = z.object({
       /** Whether the repository's test command passed, or null if none was run. */
       verified: z.boolean().nullable(),
       /**
-       * Why the tests did not pass, if the change is not at fault. `code` is `fails-on-base`, `not-comparable`,
+       * The cause of a test failure that is unrelated to the change. `code` is `fails-on-base`, `not-comparable`,
        * `blocked-host`, `local-service`, `hidden-path`, `missing-program` or `missing-version`. `subject` names the
        * command, host, path or version concerned.
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
       /**
-       * The review by a second agent before publishing. `by` names the reviewer. `remarks` counts its comments, and is
-       * null if the review failed.
+       * The code review that a second agent did before publishing. `by` names the reviewer. `remarks` is the number of
+       * review comments, or null if the review failed.
        */
       secondLook: z.object({ by: z.string(), remarks: z.int().nullable() }).exactOptional(),
     })
@@ -176,9 +176,11 @@ export const taskJsonSchema = z.object({
   question: z.string().nullable(),
   /** Set if a user has marked the task as needing no further work. */
   dismissed: z.literal(true).exactOptional(),
-  /** The text of the agent's question, after a user has answered it. The work continues in the task `retriedAs`. */
+  /**
+   * The agent's question (not the answer). Set once a user has answered. The work continues in the task `retriedAs`.
+   */
   answered: z.string().exactOptional(),
-  /** Why the task is waiting, as text. `waiting` has the same reason as structured data. */
+  /** The reason why the task is waiting, as text. `waiting` has the same reason as structured data. */
   stalled: z.string().nullable(),
   waiting: stallJsonSchema.nullable(),
   /**
@@ -187,8 +189,8 @@ export const taskJsonSchema = z.object({
    */
   cancelPending: z.boolean(),
   /**
-   * The saved work that `peer retry` would continue from, or null. `peers` store it until the time `until`. `finished`
-   * means that the work can be published without running an agent.
+   * The saved work that `peer retry` would continue from, or null. `peers` lists the peers that store the work, and
+   * `until` is its expiry time. `finished` means that the work can be published without running an agent.
    */
   keptWork: z.object({ finished: z.boolean(), until: timestampSchema, peers: z.array(namedPeerSchema) }).nullable(),
   history: z.array(

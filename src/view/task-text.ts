@@ -27,8 +27,8 @@ export function createNameLookup(meshNames: MeshNames): PeerNameLookup {
 }
 
 /**
- * Names the PC that submitted the task. A PC whose peer is not running submits under a temporary id, for which `nameOf`
- * finds no name.
+ * Returns the name of the PC that submitted the task. If no peer was running on that PC, the submitter has a temporary
+ * id, and `nameOf` finds no name.
  */
 export const submitterText = ({ submitter }: Pick<TaskJson, 'submitter'>, nameOf: PeerNameLookup): string =>
   nameOf(submitter) === submitter.slice(-8) ? 'a PC whose peer was off' : nameOf(submitter);
@@ -40,7 +40,7 @@ export const isEnded = ({ state }: Pick<TaskJson, 'state'>): boolean =>
  * Describes the open tasks that have to wait when the last PC of the mesh stops. Returns null if there are none, or if
  * another PC is online.
  */
-export function remainingTasksText({
+export function tasksWaitingAfterStopText({
   tasks,
   peers,
 }: MeshNames & { readonly tasks: readonly TaskJson[] }): string | null {
@@ -55,7 +55,7 @@ export function remainingTasksText({
  */
 export const mayRunTwice = (task: TaskJson): boolean => task.generation.forced && !isEnded(task);
 
-/** Whether a majority of the electors is unreachable from the peer that reported the task. */
+/** Whether too few electors are reachable to form a majority, as seen by the peer that produced this `TaskJson`. */
 export const hasLostMajority = ({ electors }: Pick<TaskJson, 'electors'>): boolean =>
   electors.filter(({ reachable }) => reachable).length < majorityOf(electors.length);
 
@@ -104,10 +104,10 @@ export function splitQuestion(message: string): {
   const lines = message.split('\n').filter((line) => line.trim() !== '');
   const firstQuestionLine = lines.findIndex((line) => /[?？؟](?![\w.?=/])/.test(line));
   // If the question mark is in a list item, start at the line that introduces the list.
-  const foundIndex = lines.findLastIndex(
+  const questionOrListIntroIndex = lines.findLastIndex(
     (line, index) => index <= firstQuestionLine && !/^\s*(?:[-*•]|\w[.)])\s/.test(line),
   );
-  const startIndex = Math.max(0, foundIndex);
+  const startIndex = Math.max(0, questionOrListIntroIndex);
   return { introLines: lines.slice(0, startIndex), questionText: lines.slice(startIndex).join(' / ') };
 }
 
@@ -129,16 +129,16 @@ export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | n
 export function savedWorkText({ id, keptWork, attempts, retriedAs }: TaskJson, nameOf: PeerNameLookup): string | null {
   if (retriedAs !== null) return null;
   const retryCommand = `\`peer retry ${id.slice(0, 8)}\``;
-  const attemptWithUnsavedWork = attempts.findLast(({ keptIn }) => keptIn !== null);
+  const attemptWithLocalWork = attempts.findLast(({ keptIn }) => keptIn !== null);
   const locationText =
-    attemptWithUnsavedWork === undefined
+    attemptWithLocalWork === undefined
       ? null
-      : `in ${attemptWithUnsavedWork.keptIn} on ${nameOf(attemptWithUnsavedWork.worker)}`;
+      : `in ${attemptWithLocalWork.keptIn} on ${nameOf(attemptWithLocalWork.worker)}`;
   if (keptWork === null) return locationText && `kept ${locationText}: ${retryCommand} continues there`;
   const { finished, until, peers } = keptWork;
   const retryEffect = finished ? 'publishes it without running an agent' : 'continues from it';
-  const unsavedSuffix = locationText === null || finished ? '' : `; other changes are ${locationText}`;
-  return `kept on ${peersText(peers)} until ${formatLocalTime(until)}: ${retryCommand} ${retryEffect}${unsavedSuffix}`;
+  const localWorkSuffix = locationText === null || finished ? '' : `; other changes are ${locationText}`;
+  return `kept on ${peersText(peers)} until ${formatLocalTime(until)}: ${retryCommand} ${retryEffect}${localWorkSuffix}`;
 }
 
 /** Lists peers, such as `alpha, beta (unreachable)`. */

@@ -7,7 +7,7 @@ import type { TaskJson } from './task-json.ts';
  * Describes why a task waits: unreachable electors, or each PC's reason for declining. With `isShort`, PCs that share a
  * reason are counted instead of named.
  */
-export function waitText(waiting: StallInfo, isShort = false): string {
+export function formatWaitReason(waiting: StallInfo, isShort = false): string {
   if (waiting.type === 'unreachable') return stallText(waiting, formatLocalTime);
   const declined = waiting.declined.map((group) => ({
     ...group,
@@ -40,7 +40,7 @@ export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolea
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
 export function explainWait({ id, requires, waiting, electors }: TaskJson): string | null {
   if (waiting === null) return null;
-  const reason = waitText(waiting);
+  const reason = formatWaitReason(waiting);
   const shortId = id.slice(0, 8);
   if (waiting.type === 'unreachable') {
     // With only two electors, the remaining one takes over automatically.

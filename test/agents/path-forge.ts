@@ -1,4 +1,4 @@
-import type { Forge, PullRequestDraft } from '../../src/agents/forge/forge.ts';
+import type { Forge, NewPullRequest } from '../../src/agents/forge/forge.ts';
 import { readLocalTip } from '../../src/agents/forge/git-branches.ts';
 import { GitError, git } from '../../src/git/git.ts';
 import type { ReviewReply } from '../../src/github/text/replies.ts';
@@ -9,7 +9,7 @@ import { person } from './support.ts';
 /** A forge in a local bare repository, with pull requests in memory and failures on demand. */
 export class PathForge implements Forge {
   readonly opensPullRequests: boolean;
-  readonly pulls: Pick<PullRequestDraft, 'branch' | 'title' | 'body' | 'isDraft'>[] = [];
+  readonly pulls: Pick<NewPullRequest, 'branch' | 'title' | 'body' | 'isDraft'>[] = [];
   readonly replies: ReviewReply[] = [];
   readonly ready: number[] = [];
   readonly pushes: CommitId[] = [];
@@ -77,7 +77,7 @@ export class PathForge implements Forge {
     this.ready.push(pull);
   }
 
-  async openPullRequest({ branch, title, body, isDraft, commit }: PullRequestDraft): Promise<TaskResult> {
+  async openPullRequest({ branch, title, body, isDraft, commit }: NewPullRequest): Promise<TaskResult> {
     this.#fail('open');
     const number =
       this.pulls.findIndex((pull) => pull.branch === branch) + 1 || this.pulls.push({ branch, title, body, isDraft });

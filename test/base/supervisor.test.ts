@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { every, type Failure, onFailure, persistentFailures, spawn } from '../../src/base/supervisor.ts';
+import { every, type Failure, onFailure, persistentFailures, spawnJob } from '../../src/base/supervisor.ts';
 
 beforeEach(() => {
   vi.useFakeTimers({ now: 0 });
@@ -29,8 +29,8 @@ describe('spawn', () => {
   it('starts the work at once, and reports a throw like a rejection', async () => {
     const failures = reported();
     const { seconds, work } = failing(1);
-    spawn('rejecting', work);
-    spawn('throwing', () => JSON.parse('<html>'));
+    spawnJob('rejecting', work);
+    spawnJob('throwing', () => JSON.parse('<html>'));
     expect(seconds).toEqual([0]);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(failures.map(({ name }) => name).toSorted()).toEqual(['rejecting', 'throwing']);
@@ -39,7 +39,7 @@ describe('spawn', () => {
 
   it('retries with a growing pause, and shows a problem until the work succeeds', async () => {
     const { seconds, work } = failing(4);
-    spawn('saving', work, { retryUntil: new AbortController().signal });
+    spawnJob('saving', work, { retryUntil: new AbortController().signal });
     await vi.advanceTimersByTimeAsync(2_000);
     expect(shown('saving')).toEqual([]);
     await vi.advanceTimersByTimeAsync(2_000);
@@ -52,7 +52,7 @@ describe('spawn', () => {
   it('stops retrying when the signal aborts, and the problem expires', async () => {
     const { seconds, work } = failing(100);
     const stop = new AbortController();
-    spawn('aborted', work, { retryUntil: stop.signal });
+    spawnJob('aborted', work, { retryUntil: stop.signal });
     await vi.advanceTimersByTimeAsync(4_000);
     stop.abort();
     await vi.advanceTimersByTimeAsync(3_600_000);

@@ -6,7 +6,7 @@ import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { statusJson, taskJson, tombstoneJson } from '../../src/peer/control/json.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
-import { assign, saveCheckpoint } from '../../src/protocol/state.ts';
+import { assign, recordCheckpoint } from '../../src/protocol/state.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
@@ -90,7 +90,7 @@ describe('a checkpoint', () => {
       session: null,
       at: wallMs(Date.parse('2026-03-04T05:06:07Z')),
     };
-    const state = saveCheckpoint(assign(view.state, 'w' as PeerId, wallMs(1_000)), checkpoint);
+    const state = recordCheckpoint(assign(view.state, 'w' as PeerId, wallMs(1_000)), checkpoint);
     const task = { ...taskJson({ ...view, state }), createdAt: '2026-03-04T05:00:00.000Z' };
     vi.stubEnv('TZ', 'Asia/Kolkata');
     expect(task.attempts[0]?.checkpoints).toMatchObject([{ number: 2, finished: true }]);

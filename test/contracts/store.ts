@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { DurableRecord, StoredState } from '../../src/peer/core/step/stored.ts';
-import { taskKey } from '../../src/peer/store/format.ts';
+import { taskRecordKey } from '../../src/peer/store/format.ts';
 import type { Store } from '../../src/peer/store/store.ts';
-import { originId } from '../../src/protocol/generation.ts';
+import { originGenerationId } from '../../src/protocol/generation.ts';
 import { initialState } from '../../src/protocol/state.ts';
 import type { GenerationId } from '../../src/protocol/values/ids.ts';
 import {
@@ -156,7 +156,7 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
       await store.write([...everyKind(gone), ...everyKind(kept)]);
       const next = 'a'.repeat(16) as GenerationId;
       await store.write([{ kind: 'register', task: gone, register: movedRegister(next) }]);
-      await store.write([{ kind: 'forget', task: gone, generations: [originId, next] }]);
+      await store.write([{ kind: 'forget', task: gone, generations: [originGenerationId, next] }]);
       const stored = await reopened(store);
       expect(stored.tasks.map((one) => one.task)).toEqual([kept]);
       expect(stored.registers.map((one) => one.task)).toEqual([kept]);
@@ -171,7 +171,7 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
       const more = { ...someTombstone('a'), mood: 'sunny' };
       await store.write([
         { kind: 'tombstone', tombstone: more },
-        { kind: 'forget', task, generations: [originId] },
+        { kind: 'forget', task, generations: [originGenerationId] },
       ]);
       await store.write([{ kind: 'tombstone', tombstone: someTombstone('b') }]);
       await store.close();
@@ -230,7 +230,7 @@ export function storeContract(name: string, make: () => Promise<StoreWorld>): vo
       await store.close();
       const next = world.store();
       await next.open();
-      await next.recordStart([taskKey(taskOf('a')), taskKey(taskOf('c'))]);
+      await next.recordStart([taskRecordKey(taskOf('a')), taskRecordKey(taskOf('c'))]);
       const stored = await reopened(next);
       expect(stored.tasks.map((one) => one.task)).toEqual([taskOf('b')]);
       expect(stored.registers.map((one) => one.task)).toEqual([taskOf('a'), taskOf('b')]);

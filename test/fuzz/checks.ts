@@ -1,6 +1,6 @@
 import type { Effect } from '../../src/peer/core/step/io.ts';
 import type { DurableRecord, StoredState } from '../../src/peer/core/step/stored.ts';
-import { readContents, recordToOperations } from '../../src/peer/store/format.ts';
+import { parseStoreEntries, recordToOperations } from '../../src/peer/store/format.ts';
 import { decodeFrame, decodeGossip, encodeFrame, encodeGossip } from '../../src/protocol/codec.ts';
 import { compareStrings, type WallMs, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
@@ -46,7 +46,7 @@ export async function readBack(stored: StoredState): Promise<StoredState> {
     .flatMap(recordToOperations)
     .flatMap((one) => (one.type === 'put' ? [[one.key, one.value] as const] : []));
   const sorted = entries.toSorted(([a], [b]) => compareStrings(a, b));
-  return (await readContents('disk', each(sorted))).stored;
+  return (await parseStoreEntries('disk', each(sorted))).stored;
 }
 
 const recordsOf = (stored: StoredState): readonly DurableRecord[] => [

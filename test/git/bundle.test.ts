@@ -27,7 +27,10 @@ const elsewhere = async (): Promise<string> => {
 };
 type WhileStill = <T>(read: () => Promise<T>) => Promise<T>;
 const pack = async (whileSuspended: WhileStill = (read) => read()): Promise<PackedWork> => {
-  const progress = await workspace.pack({ hasSession: true, commit: null, isFinished: false, whileSuspended }, signal);
+  const progress = await workspace.packWork(
+    { hasSession: true, commit: null, isFinished: false, whileSuspended },
+    signal,
+  );
   if (progress === null) throw new Error('nothing was packed');
   return progress;
 };
@@ -95,7 +98,7 @@ describe('a checkpoint', () => {
 
   test('is not made if there is nothing to save', async () => {
     expect(
-      await workspace.pack(
+      await workspace.packWork(
         { hasSession: true, commit: null, isFinished: false, whileSuspended: (read) => read() },
         signal,
       ),
@@ -152,8 +155,8 @@ describe('a checkpoint', () => {
       whileSuspended: <T>(read: () => Promise<T>): Promise<T> => read(),
     };
     const error = { code: 'too-large', message: 'the work has 2 MiB, and at most 1 MiB can be saved' };
-    await expect(workspace.pack({ ...saving, isFinished: false }, signal)).rejects.toMatchObject(error);
-    const packed = await workspace.pack({ ...saving, isFinished: true }, signal);
+    await expect(workspace.packWork({ ...saving, isFinished: false }, signal)).rejects.toMatchObject(error);
+    const packed = await workspace.packWork({ ...saving, isFinished: true }, signal);
     expect(statSync(packed?.file ?? '').size).toBeGreaterThan(large);
   });
 

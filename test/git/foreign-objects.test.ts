@@ -33,7 +33,10 @@ describe('an agent that refers to the objects of another repository on this PC',
     const message = expect.stringMatching(reason);
     await expect(workspace.takeSnapshot(signal)).rejects.toMatchObject({ code: 'bad-result', message });
     await expect(
-      workspace.pack({ hasSession: false, commit: null, isFinished: false, whileSuspended: (read) => read() }, signal),
+      workspace.packWork(
+        { hasSession: false, commit: null, isFinished: false, whileSuspended: (read) => read() },
+        signal,
+      ),
     ).rejects.toMatchObject({ message });
     // The peer cannot tell whether there is work, so it keeps the clone.
     expect(existsSync((await workspace.close(false)) ?? '')).toBe(true);

@@ -110,7 +110,7 @@ describe('the agent’s history is published', () => {
     agent(first, script);
     const commit = await committed(first);
     const whileSuspended = <T>(read: () => Promise<T>): Promise<T> => read();
-    const progress = await first.pack({ hasSession: false, commit, isFinished: true, whileSuspended }, signal);
+    const progress = await first.packWork({ hasSession: false, commit, isFinished: true, whileSuspended }, signal);
     const saved = { file: progress?.file ?? '', base: first.base.commit, commit, hasSession: false };
     const task = taskFor(at.origin, { base: 'release' });
     const again = (): Promise<Workspace> =>

@@ -93,7 +93,7 @@ describe('an issue', () => {
 
 describe('the text of an issue', () => {
   const textOf = (body: string, comments: readonly string[], maxBytes?: number) =>
-    formatIssueText({ body, comments, unreadCommentCount: 0, notes: [] }, maxBytes);
+    formatIssueText({ body, comments, missingCommentCount: 0, notes: [] }, maxBytes);
 
   test.each([
     ['a body of many bytes', 'ü'.repeat(70_000), []],

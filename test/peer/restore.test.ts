@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { createTemporaryIdentity, createVerify } from '../../src/peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity } from '../../src/peer/home/identity.ts';
 import { type RestoredState, restoreState } from '../../src/peer/restore.ts';
 import type { DataLoss } from '../../src/peer/store/store.ts';
 import { signTask, type Task } from '../../src/protocol/record.ts';
@@ -31,7 +31,7 @@ describe('the start of a peer', () => {
       sign,
     );
     const store = new MemoryStore(disk);
-    await restoreState(store, createVerify());
+    await restoreState(store, createSignatureVerifier());
     await store.write([
       { kind: 'task', task: task.id, record: task.signed },
       { kind: 'register', task: task.id, register: someRegister(3) },
@@ -47,7 +47,7 @@ describe('the start of a peer', () => {
   const start = async (keepsIdentity = true): Promise<RestoredState & { readonly loss: DataLoss | null }> => {
     const store = new MemoryStore(disk);
     let loss: DataLoss | null = null;
-    const restored = await restoreState(store, createVerify(), async (found) => {
+    const restored = await restoreState(store, createSignatureVerifier(), async (found) => {
       loss = found;
       return keepsIdentity;
     });
@@ -110,7 +110,7 @@ describe('the start of a peer', () => {
     const refuse = async (): Promise<boolean> => {
       throw new Error('the identity cannot be removed');
     };
-    await expect(restoreState(store, createVerify(), refuse)).rejects.toThrow('cannot be removed');
+    await expect(restoreState(store, createSignatureVerifier(), refuse)).rejects.toThrow('cannot be removed');
     const { incarnation, loss } = await start();
     expect([incarnation, loss?.type]).toEqual([2, 'unreadable-votes']);
   });

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { PeerView } from '../../src/peer/core/step/io.ts';
-import { type PerformReview, Reviews } from '../../src/peer/reviews.ts';
+import { type PerformReviewFn, Reviews } from '../../src/peer/reviews.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../src/protocol/values/review.ts';
 import { taskFor } from '../agents/support.ts';
@@ -29,7 +29,7 @@ interface Pc {
   readonly running?: number;
   readonly executor?: string;
   /** What its agent does. Null: an older version, which refuses the request. */
-  readonly give: PerformReview | null;
+  readonly give: PerformReviewFn | null;
 }
 
 const viewOf = ({ name, running = 0, executor = 'codex' }: Omit<Pc, 'give'>): PeerView => ({
@@ -68,7 +68,7 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewUpdate) => void = ()
       yield* (await there(from).onGet('alpha' as PeerId, name)) ?? [];
     },
   };
-  const of = (self: string, give: PerformReview): Reviews => {
+  const of = (self: string, give: PerformReviewFn): Reviews => {
     const peers = () => views.map((one) => ({ ...one, self: one.advert.peer === self }));
     return new Reviews({
       network,
@@ -86,7 +86,7 @@ async function ask(pcs: readonly Pc[], onNews: (news: ReviewUpdate) => void = ()
 
 test('a free PC with the agent reviews the work', async () => {
   const given: unknown[] = [];
-  const give: PerformReview = async (...[about, asked, from]) => {
+  const give: PerformReviewFn = async (...[about, asked, from]) => {
     given.push(about.id, asked, from);
     return done;
   };
@@ -98,7 +98,7 @@ test('a free PC with the agent reviews the work', async () => {
 
 test('the next PC reviews it if one refuses, or goes in the middle, and the cost of both counts', async () => {
   const heard = Promise.withResolvers<void>();
-  const goes: PerformReview = async (_, __, ___, onNews) => {
+  const goes: PerformReviewFn = async (_, __, ___, onNews) => {
     onNews({ progress: 'reading', costUsd: 0.25 });
     await heard.promise;
     throw new Error('gone');
@@ -126,7 +126,7 @@ test('there is no review if no free PC has the agent', async () => {
 test('the other PC stops as soon as nobody waits for its review', async () => {
   const stop = new AbortController();
   const stopped = Promise.withResolvers<void>();
-  const give: PerformReview = (_, __, ___, ____, signal) => {
+  const give: PerformReviewFn = (_, __, ___, ____, signal) => {
     signal.addEventListener('abort', () => stopped.resolve());
     stop.abort(new Error('the attempt was stopped'));
     return stopped.promise.then(() => done);
@@ -137,7 +137,7 @@ test('the other PC stops as soon as nobody waits for its review', async () => {
 
 test('the PC that reviews counts the cost, and keeps to its own daily budget', async () => {
   leftTodayUsd = 0.4;
-  const give: PerformReview = async (_task, asked, _from, onNews) => {
+  const give: PerformReviewFn = async (_task, asked, _from, onNews) => {
     expect(asked.leftTodayUsd).toBe(0.4);
     for (const costUsd of [0.2, 0.2, 0.5]) onNews({ progress: '', costUsd });
     return done;

@@ -11,21 +11,23 @@ const at = (mono: number, wall: number): Now => ({ monoMs: monoMs(mono), wallMs:
 describe('a sleep', () => {
   it('is detected once, when the clocks have moved apart', () => {
     const watch = new SleepDetector();
-    expect([at(0, 0), at(5_000, 5_000), at(5_010, 65_010), at(6_000, 66_000)].map((now) => watch.check(now))).toEqual([
-      0, 0, 60_000, 0,
-    ]);
+    expect(
+      [at(0, 0), at(5_000, 5_000), at(5_010, 65_010), at(6_000, 66_000)].map((now) => watch.takeClockJumpMs(now)),
+    ).toEqual([0, 0, 60_000, 0]);
   });
 
   it('is not detected if the clocks only run at slightly different speeds, however long', () => {
     const watch = new SleepDetector();
-    const looks = Array.from({ length: 1_000 }, (_, minute) => watch.check(at(minute * 60_000, minute * 60_003)));
+    const looks = Array.from({ length: 1_000 }, (_, minute) =>
+      watch.takeClockJumpMs(at(minute * 60_000, minute * 60_003)),
+    );
     expect(looks.every((lostMs) => lostMs === 0)).toBe(true);
   });
 
   it('is also detected if the wall clock was set back', () => {
     const watch = new SleepDetector();
-    watch.check(at(0, 0));
-    expect(watch.check(at(10, -3_600_000))).toBeCloseTo(3_600_010);
+    watch.takeClockJumpMs(at(0, 0));
+    expect(watch.takeClockJumpMs(at(10, -3_600_000))).toBeCloseTo(3_600_010);
   });
 });
 

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { IndexFile } from '../../src/git/commit/staging/index-files.ts';
+import type { GitFileEntry } from '../../src/git/commit/staging/index-files.ts';
 import type { Files } from '../agents/support.ts';
 
 /** Writes the files, and lists them as git would. All are executable, so that some can stand in for programs. */
-export function writeTree(folder: string, files: Files): readonly IndexFile[] {
+export function writeTree(folder: string, files: Files): readonly GitFileEntry[] {
   mkdirSync(folder, { recursive: true });
   return Object.entries(files).map(([path, text]) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true });

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { findProjects, findRelevantProjects } from '../../src/project/projects.ts';
+import { findProjects, findProjectsForFolder } from '../../src/project/projects.ts';
 import { createTestPlan } from '../../src/project/testing/plan.ts';
 import { findToolchain, withToolchain } from '../../src/project/toolchain.ts';
 import { Tree } from '../../src/project/tree.ts';
@@ -29,7 +29,7 @@ async function commands(files: Files, ...changed: readonly string[]): Promise<re
 }
 
 const installs = async (files: Files, within = '') =>
-  findRelevantProjects(await findProjects(treeOf(files), within), within).flatMap(({ install }) => install ?? []);
+  findProjectsForFolder(await findProjects(treeOf(files), within), within).flatMap(({ install }) => install ?? []);
 
 describe('the tests of a repository', () => {
   const pytest = { 'pyproject.toml': '[tool.pytest.ini_options]' };

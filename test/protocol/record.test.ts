@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createTemporaryIdentity, createVerify } from '../../src/peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity } from '../../src/peer/home/identity.ts';
 import {
   resultBranchOf,
   type SignedRecord,
@@ -65,7 +65,7 @@ describe('a record', () => {
   it('opens to the task that was signed', async () => {
     const { sign, peer: submitter } = await createTemporaryIdentity();
     const task = signTask({ ...body, submitter }, sign);
-    expect(verifyTask(task.signed, createVerify())).toEqual(task);
+    expect(verifyTask(task.signed, createSignatureVerifier())).toEqual(task);
     expect(task.id).toBe(taskIdOf(task.signed.bytes));
     expect(task.body).toEqual({ ...body, submitter });
   });
@@ -90,7 +90,7 @@ describe('a damaged or hostile record', () => {
   it('is invalid if any byte was changed', async () => {
     const { sign, peer: submitter } = await createTemporaryIdentity();
     const { bytes, signature: real } = signTask({ ...body, submitter }, sign).signed;
-    const verify = createVerify();
+    const verify = createSignatureVerifier();
     for (let at = 0; at < bytes.length; at += 1) {
       const changed = bytes.slice();
       changed[at] = (changed[at] ?? 0) ^ 0x01;
@@ -103,7 +103,8 @@ describe('a damaged or hostile record', () => {
     const record = signTask({ ...body, submitter: owner.peer }, owner.sign).signed;
     const forged = signTask({ ...body, submitter: owner.peer }, stranger.sign).signed;
     const flipped = { ...record, signature: record.signature.map((byte, at) => (at === 0 ? byte ^ 1 : byte)) };
-    for (const bad of [forged, flipped]) expect(whyNot(bad, createVerify())).toBe('the signature is invalid');
+    for (const bad of [forged, flipped])
+      expect(whyNot(bad, createSignatureVerifier())).toBe('the signature is invalid');
   });
 
   it('has its fields checked before its signature', () => {

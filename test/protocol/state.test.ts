@@ -11,7 +11,7 @@ import {
   isTerminal,
   type Outcome,
   type Phase,
-  saveCheckpoint,
+  recordCheckpoint,
   startPublishing,
   type TaskState,
   taskStateSchema,
@@ -110,7 +110,7 @@ describe('publishing', () => {
 });
 
 describe('a checkpoint', () => {
-  const saved = saveCheckpoint(assigned, checkpoint);
+  const saved = recordCheckpoint(assigned, checkpoint);
 
   it('is kept after its attempt, so that the next one can continue from it', () => {
     expect(saved).toMatchObject({ phase: assigned.phase, checkpoint });
@@ -118,12 +118,12 @@ describe('a checkpoint', () => {
       { commit: checkpoint.commit, at: checkpoint.at, number: checkpoint.number, finished: checkpoint.finished },
     ]);
     expect(assign(endAttempt(saved, lapsed, at), other, at).checkpoint).toEqual(checkpoint);
-    expect(saveCheckpoint(publishing, checkpoint)).toMatchObject({ phase: publishing.phase, checkpoint });
+    expect(recordCheckpoint(publishing, checkpoint)).toMatchObject({ phase: publishing.phase, checkpoint });
   });
 
   it('resets the number of lapses', () => {
     const second = assign(again(initialState, lapsed, 4), other, at);
-    const state = saveCheckpoint(second, { ...checkpoint, attempt: 5 });
+    const state = recordCheckpoint(second, { ...checkpoint, attempt: 5 });
     expect(again(endAttempt(state, lapsed, at), lapsed, 3)).toMatchObject({ phase: { name: 'open' }, lapses: 4 });
     expect(again(endAttempt(state, lapsed, at), lapsed, 4).phase.name).toBe('failed');
   });
@@ -131,15 +131,15 @@ describe('a checkpoint', () => {
   it('is listed with its attempt, which keeps only the last ones', () => {
     let state = assigned;
     for (let number = 1; number <= Limits.checkpointsPerAttempt + 2; number += 1)
-      state = saveCheckpoint(state, { ...checkpoint, number, at: wallMs(number) });
+      state = recordCheckpoint(state, { ...checkpoint, number, at: wallMs(number) });
     expect(state.attempts[0]?.checkpoints).toHaveLength(Limits.checkpointsPerAttempt);
     expect(state.attempts[0]?.checkpoints[0]?.at).toBe(3);
     expect(state.checkpoint?.number).toBe(Limits.checkpointsPerAttempt + 2);
   });
 
   it('must belong to the attempt under way', () => {
-    expect(() => saveCheckpoint(initialState, checkpoint)).toThrow('bug');
-    expect(() => saveCheckpoint(assigned, { ...checkpoint, attempt: 2 })).toThrow('bug');
+    expect(() => recordCheckpoint(initialState, checkpoint)).toThrow('bug');
+    expect(() => recordCheckpoint(assigned, { ...checkpoint, attempt: 2 })).toThrow('bug');
   });
 
   it('is newer if its attempt or, within one attempt, its number is higher', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { DurableRecord } from '../../src/peer/core/step/stored.ts';
-import { createVerify } from '../../src/peer/home/identity.ts';
+import { createSignatureVerifier } from '../../src/peer/home/identity.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import { taskStateSchema } from '../../src/protocol/state.ts';
@@ -36,7 +36,7 @@ describe('a store of each released format', async () => {
       const losses: unknown[] = [];
       const { incarnation, tasks, stored, unreadableRecords } = await restoreState(
         store,
-        createVerify(),
+        createSignatureVerifier(),
         async (loss) => {
           losses.push(loss);
           return true;

@@ -1,5 +1,5 @@
 import type { TestProject } from 'vitest/node';
-import { runtimeVersion } from '../../src/sandbox/open-sandboxes.ts';
+import { sandboxRuntimeVersion } from '../../src/sandbox/open-sandboxes.ts';
 import { installedCli } from '../support/other-cli.ts';
 
 declare module 'vitest' {
@@ -9,5 +9,5 @@ declare module 'vitest' {
 }
 
 export async function setup(project: TestProject): Promise<void> {
-  project.provide('runtimePath', await installedCli('srt', '@anthropic-ai/sandbox-runtime', runtimeVersion));
+  project.provide('runtimePath', await installedCli('srt', '@anthropic-ai/sandbox-runtime', sandboxRuntimeVersion));
 }

@@ -46,7 +46,7 @@ const toLoopback: Lookup = async () => [{ address: '127.0.0.1', family: 4 }];
 
 async function allow(entries: readonly string[], lookup: Lookup = toLoopback): Promise<void> {
   const forward = new ForwardProxy({
-    dialFor: () => createDialer(new AllowList(entries), lookup),
+    selectDialer: () => createDialer(new AllowList(entries), lookup),
     onDenied: ({ host, port: to }, { message, missingEntry }) =>
       denied.push(`${host}:${to} ${message} ${missingEntry}`),
   });

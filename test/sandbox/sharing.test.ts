@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { SupervisedCommand } from '../../src/sandbox/processes/supervised.ts';
 import type { SandboxFactory, SandboxNeeds } from '../../src/sandbox/sandbox.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
-import { explainHiddenHomeFile, explainHiddenSiblings, withSharedAccess } from '../../src/sandbox/sharing.ts';
+import { explainHiddenSiblings, explainUnsharedHomePath, withSharedAccess } from '../../src/sandbox/sharing.ts';
 
 let folder = '';
 beforeEach(() => {
@@ -77,13 +77,13 @@ it('a file at home that the agent could not open is named, unless the agent sees
     `the sandbox hides ${path}: if the agent needs it, add it to allowPaths in config.json and run \`peer restart\``;
   const output = [`${work}/run.sh: 2: cannot open ${rc}: No such file`];
   const binds = [work];
-  expect(await explainHiddenHomeFile(output, binds)).toBe(advice(rc));
-  expect(await explainHiddenHomeFile(output, [...binds, rc])).toBeNull();
+  expect(await explainUnsharedHomePath(output, binds)).toBe(advice(rc));
+  expect(await explainUnsharedHomePath(output, [...binds, rc])).toBeNull();
   // As little as possible, and never the keys of the person.
   const own = join(folder, '.config/agent/rc');
-  expect(await explainHiddenHomeFile([`no "${own}".`], binds)).toBe(advice(own));
+  expect(await explainUnsharedHomePath([`no "${own}".`], binds)).toBe(advice(own));
   expect(
-    await explainHiddenHomeFile(
+    await explainUnsharedHomePath(
       [`cannot read ${folder}/.npmrc, ${folder}/.ssh/config, ${folder}/.ssh or ${folder}/.config`],
       binds,
     ),

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { maskNonPublicFiles } from '../../src/sandbox/files/system-files.ts';
+import { mountsMaskingNonPublicFiles } from '../../src/sandbox/files/system-files.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
@@ -21,15 +21,18 @@ it('finds the files and folders that not everybody may read, down to the given d
   const closed = join(folder.path, 'private');
   chmodSync(closed, 0o700);
   symlinkSync(key, join(folder.path, 'link'));
-  const hidden = async (levels?: number) => (await maskNonPublicFiles([folder.path], levels)).map(({ path }) => path);
+  const hidden = async (levels?: number) =>
+    (await mountsMaskingNonPublicFiles([folder.path], levels)).map(({ path }) => path);
   expect((await hidden(3)).toSorted()).toEqual([key, group, closed]);
   expect((await hidden()).toSorted()).toEqual([deep, key, group, closed].toSorted());
-  expect(await maskNonPublicFiles([folder.path, '/does/not/exist'], 1)).toEqual([{ type: 'empty', path: closed }]);
+  expect(await mountsMaskingNonPublicFiles([folder.path, '/does/not/exist'], 1)).toEqual([
+    { type: 'empty', path: closed },
+  ]);
 });
 
 it('searches the folder that a link leads to', async () => {
   file('disk/app/.env', 0o600);
   const link = join(folder.path, 'opt');
   symlinkSync(join(folder.path, 'disk'), link);
-  expect(await maskNonPublicFiles([link], 3)).toEqual([{ type: 'masked', path: join(link, 'app/.env') }]);
+  expect(await mountsMaskingNonPublicFiles([link], 3)).toEqual([{ type: 'masked', path: join(link, 'app/.env') }]);
 });

@@ -1,5 +1,5 @@
 import { type Ballot, describeVersion, type Version } from '../../src/protocol/ballot.ts';
-import { originId } from '../../src/protocol/generation.ts';
+import { originGenerationId } from '../../src/protocol/generation.ts';
 import type { Gossip, Message } from '../../src/protocol/messages.ts';
 import type { Phase, TaskState } from '../../src/protocol/state.ts';
 import { type GenerationId, shortPeerId, shortTaskId } from '../../src/protocol/values/ids.ts';
@@ -130,5 +130,5 @@ const acceptedText = ({ version, value }: { readonly version: Version; readonly 
 const watchText = ({ key, edit, watch }: WatchEntry): string =>
   `${key} ${edit.count}.${shortPeerId(edit.by)}${watch === null ? ' removed' : ''}`;
 
-const inGeneration = (id: GenerationId): string => (id === originId ? '' : `/${id.slice(0, 4)}`);
+const inGeneration = (id: GenerationId): string => (id === originGenerationId ? '' : `/${id.slice(0, 4)}`);
 const ballotText = ({ number, peer, incarnation }: Ballot): string => `${number}.${shortPeerId(peer)}.${incarnation}`;

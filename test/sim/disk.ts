@@ -6,7 +6,7 @@ import type {
   StoredState,
   StoredTaskState,
 } from '../../src/peer/core/step/stored.ts';
-import { originId } from '../../src/protocol/generation.ts';
+import { originGenerationId } from '../../src/protocol/generation.ts';
 import type { SignedRecord } from '../../src/protocol/record.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import { compareStrings, type GenerationId, type PeerId, type TaskId } from '../../src/protocol/values/ids.ts';
@@ -105,8 +105,8 @@ export class DiskImage {
   }
 }
 
-const keyOf = (task: TaskId, generation: GenerationId = originId): string =>
-  generation === originId ? task : `${task}.${generation}`;
+const keyOf = (task: TaskId, generation: GenerationId = originGenerationId): string =>
+  generation === originGenerationId ? task : `${task}.${generation}`;
 
 const sorted = <K extends string, V>(map: ReadonlyMap<K, V>): readonly (readonly [K, V])[] =>
   [...map].sort(([a], [b]) => compareStrings(a, b));

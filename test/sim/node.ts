@@ -89,6 +89,6 @@ export class Node {
 
   /** How long this PC has slept since the last call, as its own driver would notice. */
   lostMs(now: Now): number {
-    return this.#sleepWatch.check(now);
+    return this.#sleepWatch.takeClockJumpMs(now);
   }
 }

@@ -1,5 +1,5 @@
 import type { Input } from '../../src/peer/core/step/io.ts';
-import { type Member, type SignedMember, verifyMember } from '../../src/protocol/mesh/member.ts';
+import { type MemberListEntry, type SignedMember, verifyMember } from '../../src/protocol/mesh/member.ts';
 import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/record.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import type { Outgoing } from './records.ts';
@@ -21,7 +21,7 @@ export function opened(record: SignedRecord): Task {
   return task;
 }
 
-export const openedMembers = (signed: readonly SignedMember[]): readonly Member[] =>
+export const openedMembers = (signed: readonly SignedMember[]): readonly MemberListEntry[] =>
   signed.flatMap((one) => verifyMember(one, () => true, aboutNow) ?? []);
 
 /** What a heartbeat says is decoded anew each time: code that compares it by reference must not work here either. */

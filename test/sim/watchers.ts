@@ -1,6 +1,6 @@
 import type { PeerId, TaskKey } from '../../src/protocol/values/ids.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
-import { pollIdOf, type Watch, type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
+import { type Watch, type WatchKey, watchKeyHashOf, watchKeyOf } from '../../src/protocol/watch.ts';
 import type { FollowUps } from './follow-ups.ts';
 import type { ObservationOf, Observer } from './observation.ts';
 import type { Random } from './random.ts';
@@ -121,7 +121,7 @@ export class Watchers {
     const running = this.#world.names.filter((name) => this.#world.isRunning(name));
     // It reaches only one of them.
     if (this.#newer !== null && running[0] !== undefined)
-      this.#world.greet(running[0], this.#newer, repositories.map(keyOf).map(pollIdOf));
+      this.#world.greet(running[0], this.#newer, repositories.map(keyOf).map(watchKeyHashOf));
     for (const name of running) this.#watcherOf(name);
     this.#world.queue.after(pollEveryMs, () => this.#poll());
   }

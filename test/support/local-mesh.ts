@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
-import { createTemporaryIdentity, createVerify, type Identity } from '../../src/peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity, type Identity } from '../../src/peer/home/identity.ts';
 import type { MemberLimit } from '../../src/peer/rate-limiter.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import type { PeerService } from '../../src/peer/service.ts';
@@ -79,7 +79,7 @@ export class LocalMesh implements AsyncDisposable {
     const lines: Line[] = [];
     const network = this.hub.network(identity.peer);
     const death = Promise.withResolvers<void>();
-    const [verify, store] = [createVerify(), new MemoryStore(disk, sync)];
+    const [verify, store] = [createSignatureVerifier(), new MemoryStore(disk, sync)];
     const service = await startPeer({
       identity: { ...identity, verify },
       mesh: { name: 'home' },

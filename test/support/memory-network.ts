@@ -134,7 +134,7 @@ export class MemoryNetwork implements Network {
 
   invite(): void {}
 
-  obstacles(): readonly [] {
+  connectionObstacles(): readonly [] {
     return [];
   }
 

@@ -3,7 +3,7 @@ import {
   type BatchOperation,
   createCountsOperation,
   createQuarantineOperations,
-  readContents,
+  parseStoreEntries,
   recordToOperations,
   type StoreCounts,
 } from '../../src/peer/store/format.ts';
@@ -38,7 +38,7 @@ export class MemoryStore implements Store {
     if (this.disk.holder !== null) throw new StoreError('locked', 'memory', 'another store has this disk open');
     this.disk.holder = this;
     const sorted = [...this.disk.entries].sort(([a], [b]) => compareStrings(a, b));
-    const { stored, unreadable, counts } = await readContents('memory', each(sorted));
+    const { stored, unreadable, counts } = await parseStoreEntries('memory', each(sorted));
     this.counts = counts;
     return { stored, unreadable, dataLoss: null };
   }

@@ -6,7 +6,7 @@ import {
   type StoredState,
   type StoredTaskState,
 } from '../../src/peer/core/step/stored.ts';
-import { originId } from '../../src/protocol/generation.ts';
+import { originGenerationId } from '../../src/protocol/generation.ts';
 import type { SignedRecord } from '../../src/protocol/record.ts';
 import { assign, enterGeneration, initialState } from '../../src/protocol/state.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
@@ -66,7 +66,7 @@ export const someTombstone = (digit: string): Tombstone => ({
   endedAt: wallMs(2_000),
   attempts: 1,
   spentUsd: 0.25,
-  stamp: { ended: 2, generation: { number: 0, id: originId }, version },
+  stamp: { ended: 2, generation: { number: 0, id: originGenerationId }, version },
   end: {
     name: 'done',
     result: { branch: 'peer/issue-7-2', commit: 'c'.repeat(40) as CommitId, pullRequest: null },

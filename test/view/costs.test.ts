@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
-import { type CostRow, endedAttemptCosts, mergeByMaximum, runningAttemptCosts, sumRows } from '../../src/view/costs.ts';
+import {
+  type CostRow,
+  endedAttemptCosts,
+  mergeByMaxRunCount,
+  runningAttemptCosts,
+  sumRows,
+} from '../../src/view/costs.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { makeView } from '../peer/control/fake-service.ts';
 
@@ -54,12 +60,12 @@ it('runs without a price add nothing, and are not taken for free ones', () => {
 
 describe('what was known of a day', () => {
   it('is replaced by what has more runs, never added to it', () => {
-    expect(mergeByMaximum([row('2026-03-01', 2)], [row('2026-03-01', 3)])).toEqual([row('2026-03-01', 3)]);
-    expect(mergeByMaximum([row('2026-03-01', 3)], [row('2026-03-01', 3, 4)])).toEqual([row('2026-03-01', 3, 4)]);
+    expect(mergeByMaxRunCount([row('2026-03-01', 2)], [row('2026-03-01', 3)])).toEqual([row('2026-03-01', 3)]);
+    expect(mergeByMaxRunCount([row('2026-03-01', 3)], [row('2026-03-01', 3, 4)])).toEqual([row('2026-03-01', 3, 4)]);
   });
 
   it('stays when its tasks are removed', () => {
     const known = [row('2026-03-01', 3), row('2026-03-02', 1)];
-    expect(mergeByMaximum(known, [row('2026-03-02', 2)])).toEqual([row('2026-03-01', 3), row('2026-03-02', 2)]);
+    expect(mergeByMaxRunCount(known, [row('2026-03-02', 2)])).toEqual([row('2026-03-01', 3), row('2026-03-02', 2)]);
   });
 });

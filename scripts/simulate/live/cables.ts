@@ -44,7 +44,7 @@ export class Cables {
       disconnect: (peer) => network.disconnect(peer),
       changeKey: (key) => network.changeKey(key),
       invite: (secret, forMs) => network.invite(secret, forMs),
-      obstacles: () => network.obstacles(),
+      connectionObstacles: () => network.connectionObstacles(),
       traffic: () => network.traffic(),
       stop: () => {
         this.#ends.delete(network.self);

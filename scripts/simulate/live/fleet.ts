@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { CheckpointFolder } from '../../../src/peer/checkpoints/folder.ts';
 import type { PeerEvent } from '../../../src/peer/core/step/io.ts';
 import type { DurableRecord } from '../../../src/peer/core/step/stored.ts';
-import { createTemporaryIdentity, createVerify, type Identity } from '../../../src/peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity, type Identity } from '../../../src/peer/home/identity.ts';
 import { createLibp2pNetwork } from '../../../src/peer/network/libp2p.ts';
 import { restoreState } from '../../../src/peer/restore.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
@@ -83,7 +83,7 @@ export class Fleet {
       dial: this.up().flatMap(({ service }) => service.addresses().slice(0, 1)),
       mdns: false,
     });
-    const verify = createVerify();
+    const verify = createSignatureVerifier();
     const store = new WatchedStore(new MemoryStore(disk), (record) => onDurable(name, record));
     const service = await startPeer({
       identity: { ...identity, verify },

@@ -13,8 +13,8 @@ import type { ForgeResolver } from '../forge/forge.ts';
 const cacheTtlMs = 1_000;
 
 /**
- * Checks which repositories this PC can access, and which of them it has already cloned. The checks are synchronous and
- * cached, because the peer needs the answer before it can bid for a task.
+ * Checks the fitness of this PC for a repository: whether the PC can access it, and whether the PC has already cloned
+ * it. The checks are synchronous and cached, because the peer needs the answer before it can bid for a task.
  */
 export class RepositoryAccess {
   readonly #host: HostId;

@@ -62,10 +62,10 @@ export class AgentRuns {
     }: AgentRunOptions,
   ): Promise<ExecutorOutcome> {
     const { job, signal } = this.#deps;
-    let login: LoginNeeds | undefined;
+    let loginNeeds: LoginNeeds | undefined;
     const confine: ExecutorContext['confine'] = async (command, sandboxNeeds) => {
-      login = sandboxNeeds.login ?? login;
-      await registerLoginSecrets(login);
+      loginNeeds = sandboxNeeds.login ?? loginNeeds;
+      await registerLoginSecrets(loginNeeds);
       return sandbox.confine(command, sandboxNeeds, attemptPaths);
     };
     const context: ExecutorContext = {
@@ -93,7 +93,7 @@ export class AgentRuns {
       this.#suspendedMs += Math.max(0, performance.now() - startedAt - clock.tick());
       this.#usage.endRun();
       // The agent's CLI may have refreshed its login tokens, so register them for redaction again.
-      await registerLoginSecrets(login);
+      await registerLoginSecrets(loginNeeds);
     }
   }
 
@@ -119,8 +119,8 @@ export class AgentRuns {
   }
 
   /**
-   * Returns the limits of the next run. A run that is billed by usage is also capped at today's remaining budget.
-   * `job.spendableUsd` does not include that cap if the task's main agent is prepaid or runs on another PC.
+   * Returns the limits of the next run. A run that is billed by usage is also capped at today's remaining budget. The
+   * cap is applied here because `job.spendableUsd` omits it if the task's main agent is prepaid or runs on another PC.
    */
   #limitsForExecutor({ isPrepaid }: Executor, timeoutMs: number): RunLimits {
     const { leftTodayUsd } = this.#deps.job;
@@ -137,8 +137,9 @@ export class AgentRuns {
       idleMs: task.body.limits.idleMs,
       turns: defaultMaxTurns,
       costUsd: spendableUsd === null ? null : spendableUsd - spentUsd,
-      // A handover to another PC does not count as a failure, so the retry limit does not bound a task's total cost. To
-      // keep the task within its default budget, count part of the earlier attempts' cost as already spent.
+      // A handover to another PC does not count as a failure, so the retry limit does not bound a task's total cost.
+      // Earlier attempts may use the default task budget minus one attempt's budget. Count any excess as spent by this
+      // attempt, so that the task stays within its default budget.
       spentUsd: spentUsd + remainingUsd(earlierCostUsd, defaultTaskBudgetUsd - defaultAttemptBudgetUsd),
     };
   }

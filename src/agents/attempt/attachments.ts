@@ -12,10 +12,10 @@ import type { Forge } from '../forge/forge.ts';
 const maxAttachments = 10;
 
 /**
- * Downloads the images and files attached to an issue or pull request into `folder`, and replaces their URLs in the
- * prompt with local paths. A sandboxed agent cannot open the URLs.
+ * Downloads the images and files attached to an issue or pull request into `folder`. Returns the task with local paths
+ * in its prompt instead of the URLs, which a sandboxed agent cannot open.
  */
-export async function withAttachments(
+export async function downloadAttachments(
   task: Task,
   forge: Pick<Forge, 'fetchImage' | 'fetchAttachment'>,
   folder: string,

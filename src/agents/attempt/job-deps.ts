@@ -7,12 +7,12 @@ import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
 import { defaultSetup, defaultVerify } from '../../project/settings.ts';
 import { WarmCache } from '../../project/setup/warm-cache.ts';
-import { BaseResultCache } from '../../project/testing/base-result-cache.ts';
+import { BaseCommitResultCache } from '../../project/testing/base-result-cache.ts';
 import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import type { Forge } from '../forge/forge.ts';
 import { readGitIdentity } from '../publish/identity.ts';
-import type { Preflight } from '../publish/preflight.ts';
+import type { PreflightResult } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
 import { RepositoryAccess } from './access.ts';
 import { AttemptLogs } from './reporting/attempt-log.ts';
@@ -24,7 +24,7 @@ export interface AttemptResources {
   readonly publisher: Publisher;
   readonly forge: Forge;
   /** The result of the checks that run before the repository is cloned. */
-  readonly preflight: Preflight;
+  readonly preflight: PreflightResult;
   readonly sandbox: Sandbox;
   /** The organization's pull request template, used if the repository has none. */
   readonly defaultPullTemplate: Promise<string | null>;
@@ -73,7 +73,7 @@ export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
     access: new RepositoryAccess(host, forgeFor, mirrors),
     logs: new AttemptLogs(home),
     warmCache: new WarmCache(home, freeBytes),
-    baseResultCache: new BaseResultCache(),
+    baseResultCache: new BaseCommitResultCache(),
     /** Prefix of the tags that mark the child processes of all attempts. Unique to this peer's state folder. */
     processTagPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
   };

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { isVerified, verdictFromTrailer } from '../../project/testing/verdict.ts';
+import { toVerifiedFlag, verdictFromTrailer } from '../../project/testing/verdict.ts';
 import {
   type AgentReport,
   hasUnacknowledgedNotes,
@@ -44,7 +44,7 @@ import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptTests } from '../testing/attempt-tests.ts';
 import { withTestProblem } from '../testing/test-problem.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
-import { withAttachments, withPullDescription } from './attachments.ts';
+import { downloadAttachments, withPullDescription } from './attachments.ts';
 import type { AttemptResources, JobDeps, StepDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
@@ -54,11 +54,11 @@ import { type FinishedOutcome, WorkLoop, type WorkOutcome, wasSavedBeforeTests }
 /** If an agent fails within this time, its installation on this PC is probably broken. */
 const immediateFailureMs = 10_000;
 
-/** Runs one attempt, from its start to its final report. */
+/** Runs one attempt, from its start to its final report. The `Job` describes the attempt to run. */
 export class JobRun {
   readonly #job: Job;
   readonly #deps: JobDeps;
-  readonly #report: (report: AgentReport) => void;
+  readonly #sendReport: (report: AgentReport) => void;
   readonly #abortController = new AbortController();
   readonly #grants = new Grants();
   readonly #reporter: AttemptReporter;
@@ -78,7 +78,7 @@ export class JobRun {
     this.#job = job;
     this.#deps = deps;
     this.#processTagPrefix = `${deps.processTagPrefix}${randomUUID()}.`;
-    this.#report = report;
+    this.#sendReport = report;
     this.#reporter = new AttemptReporter(deps.planReservePercent, report);
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
   }
@@ -105,7 +105,7 @@ export class JobRun {
   }
 
   /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
-  get #isHandedOver(): boolean {
+  get #isHandingOver(): boolean {
     return this.#stopReason === 'draining' || this.#stopReason === 'quota';
   }
 
@@ -189,8 +189,8 @@ export class JobRun {
     try {
       await this.#workLoop?.earlyFetch;
       await this.#tests?.close();
-      // Installed dependencies are slow to delete, so delete them in the background. Do not if the disk may be full
-      // (the attempt threw, or `hasFilledDisk` is set): the next attempt needs the space.
+      // Installed dependencies are slow to delete, so delete them in the background. If the disk may be full (the
+      // attempt threw, or `hasFilledDisk` is set), wait for the deletion: the next attempt needs the space.
       const inBackground = this.#tests?.checkout.needsSetup === true && result !== null && !hasFilledDisk;
       this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
       if (this.#unsavedWorkFolder !== null)
@@ -240,7 +240,7 @@ export class JobRun {
       );
     if (this.#needsCheckpoint(outcome) && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
-    if (outcome.type === 'unchanged') return this.#endUnchanged(outcome.summary, workspace, publisher);
+    if (outcome.type === 'unchanged') return this.#endWithoutChanges(outcome.summary, workspace, publisher);
     if (
       outcome.type === 'failed' &&
       outcome.hasIgnoredFixRequests !== true &&
@@ -277,7 +277,7 @@ export class JobRun {
     if (this.#job.mustTest) await tests.requireExecutables();
     this.#tests = tests;
     const specialist = await this.#chooseSpecialist(workspace);
-    const task = await withAttachments(
+    const task = await downloadAttachments(
       await withPullDescription(this.#job.task, forge),
       forge,
       join(workspace.executorDir, 'attachments'),
@@ -305,7 +305,7 @@ export class JobRun {
   #needsCheckpoint(outcome: WorkOutcome): boolean {
     const isReplyOnly = outcome.type === 'unchanged' && this.#job.task.body.source.type === 'pull';
     const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isReplyOnly;
-    return isUnfinished || (this.#isHandedOver && !wasSavedBeforeTests(outcome));
+    return isUnfinished || (this.#isHandingOver && !wasSavedBeforeTests(outcome));
   }
 
   #createStepDeps(workspace: Workspace, sandbox: Sandbox): JobDeps & StepDeps {
@@ -342,20 +342,20 @@ export class JobRun {
       sessionFormat,
       files,
       intervalMs,
-      report: this.#report,
-      acknowledgedKeys: () => this.notes.acknowledgedKeys,
+      report: this.#sendReport,
+      acknowledgedNoteKeys: () => this.notes.acknowledgedKeys,
       whileSuspended: (read) => whileSuspended(new ProcessTree(this.#processTagPrefix), read),
       log: (text) => this.#reporter.log(text),
     });
   }
 
   /**
-   * Recreates the commit with trailers for the test and review results. Also recreates the repository that holds the
-   * commit, because the tests and the reviewer had write access to it.
+   * Recreates the commit with trailers for the test and review results. The new commit goes into a fresh git directory,
+   * because the tests and the reviewer had write access to the old directory.
    */
   async #addResultTrailers(workspace: Workspace, work: FinishedOutcome): Promise<CommitId> {
     if (!wasSavedBeforeTests(work) && workspace.reviewTrailer === null) return work.commit;
-    return workspace.recreateCommit(work.commit, isVerified(work.verdict), this.#signal);
+    return workspace.recreateCommit(work.commit, toVerifiedFlag(work.verdict), this.#signal);
   }
 
   /**
@@ -370,7 +370,7 @@ export class JobRun {
     this.#reporter.reportProgress(`publishing what attempt ${attempt} has finished`);
     const verifiedTrailer = workspace.restoredWork?.verified ?? null;
     const snapshot = await workspace.takeSnapshot(this.#signal, verifiedTrailer);
-    if (snapshot.type === 'unchanged') return this.#endUnchanged(null, workspace, resources.publisher);
+    if (snapshot.type === 'unchanged') return this.#endWithoutChanges(null, workspace, resources.publisher);
     if (snapshot.type === 'complaint') return failedResult(describeWorkProblem(snapshot.complaint), this.#costUsd);
     return this.#publish(workspace, resources, {
       commit: snapshot.commit,
@@ -390,7 +390,7 @@ export class JobRun {
    * Ends an attempt in which the agent changed nothing. If the task responds to review comments, the reviewers still
    * get a reply.
    */
-  async #endUnchanged(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<AttemptResult> {
+  async #endWithoutChanges(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<AttemptResult> {
     const { source } = this.#job.task.body;
     if (source.type === 'pull' && source.why === 'reviews') {
       const description: WorkDescription = { summary, verdict: { type: 'not-run', reason: null }, files: [] };
@@ -406,7 +406,7 @@ export class JobRun {
       forge,
       getNewCommentIds: () => this.notes.commentIds,
       grants: this.#grants,
-      report: this.#report,
+      report: this.#sendReport,
       getCostUsd: () => this.#costUsd,
       getModels: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#reporter.usage.models])],
       backoffMs: this.#deps.backoffMs,

@@ -36,9 +36,9 @@ export class Notes implements NoteChannel {
     this.#listener?.({ key: note.key, text: formatNotes(this.#task, [note]) });
   }
 
-  /** Call this when the agent starts. `sessionKeys` identifies the notes that are already in the resumed session. */
-  open(sessionKeys: readonly string[]): void {
-    const isInSession = ({ key }: Note): boolean => sessionKeys.includes(key);
+  /** Call this when the agent starts. `noteKeysInSession` lists the notes that the resumed session already contains. */
+  open(noteKeysInSession: readonly string[]): void {
+    const isInSession = ({ key }: Note): boolean => noteKeysInSession.includes(key);
     this.#acknowledged = this.#pending.filter(isInSession);
     this.#pending = this.#pending.filter((note) => !isInSession(note));
     this.#state = 'open';

@@ -11,14 +11,14 @@ import { handoverOf } from '../../protocol/record.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { refusalCauseOf } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
-import type { Preflight } from '../publish/preflight.ts';
+import type { PreflightResult } from '../publish/preflight.ts';
 import { type PublishedResult, requireFreeBranch } from '../publish/require-free-branch.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 
 export interface OpenWorkspaceDeps
   extends Pick<JobDeps, 'workspaces' | 'files' | 'backoffMs'>,
     Pick<StepDeps, 'signal' | 'reportProgress'>,
-    Pick<Preflight, 'remote' | 'identity' | 'createDefaultSubject'> {
+    Pick<PreflightResult, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
   /** The id of the event that triggered the task. See `eventIdOf`. */
   readonly event: string;
@@ -37,8 +37,8 @@ export interface OpenedWorkspace {
 }
 
 /**
- * Opens an attempt's workspace from the latest available work. In order of preference: a folder that the task's
- * previous round left on this PC, the last checkpoint, or a fresh clone.
+ * Opens an attempt's workspace from the latest available work. In order of preference: a folder that the previous round
+ * (the preceding task with the same key) left on this PC, the last checkpoint, or a fresh clone.
  * A follow-up on a pull request resumes the agent session of the preceding task.
  */
 export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWorkspace> {
@@ -46,11 +46,11 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
   const { saved } = job;
   if (deps.identity.isUnsigned)
     reportProgress('its commits will not be signed, because git cannot use your key without you');
-  const unsavedTaskId = findTaskWithUnsavedWork(job);
-  if (unsavedTaskId !== null) {
-    reportProgress(`fetching the repository, and what task ${shortTaskId(unsavedTaskId)} has left on this PC`);
+  const unsavedWorkTaskId = findTaskWithUnsavedWork(job);
+  if (unsavedWorkTaskId !== null) {
+    reportProgress(`fetching the repository, and what task ${shortTaskId(unsavedWorkTaskId)} has left on this PC`);
     const fallbackText = saved === null ? 'starting afresh' : 'continuing from an older checkpoint';
-    const opened = await tryRestore(deps, fallbackText, () => openFrom(deps, { retainedTaskId: unsavedTaskId }));
+    const opened = await tryRestore(deps, fallbackText, () => openFrom(deps, { retainedTaskId: unsavedWorkTaskId }));
     if (opened !== null) return { ...opened, resumedCheckpoint: null };
   }
   if (saved !== null) {
@@ -83,8 +83,8 @@ const canResumeSession = ({ executor }: OpenWorkspaceDeps, { checkpoint: { sessi
   session !== null && session === executor.sessionFormat;
 
 /**
- * Returns the id of the previous round's task if its work could not be checkpointed. Returns null once the current task
- * has a checkpoint.
+ * Returns the id of the preceding task with the same key, if that task could not checkpoint its work. Returns null once
+ * the current task has a checkpoint.
  */
 const findTaskWithUnsavedWork = ({ task, saved }: Job): TaskId | null =>
   saved?.task === task.id ? null : (task.body.unsavedWork?.task ?? null);

@@ -19,8 +19,8 @@ export interface PromptContext {
 }
 
 /**
- * Builds the agent's prompt. Only a prompt written by the mesh's user is treated as an instruction. Anyone can write an
- * issue, so issue text is wrapped in markers that declare it as untrusted data.
+ * Builds the agent's prompt. Only task text written by the mesh's user is treated as an instruction. Anyone can write
+ * an issue, so issue text is wrapped in markers that declare it as untrusted data.
  */
 export const buildPrompt = (
   task: Task,
@@ -167,7 +167,7 @@ function formatPullRequest({ prompt }: Task['body'], { number, url, why, origin 
 }
 
 /** Returns the truncated text of the task that opened a pull request, as context for its follow-ups. */
-export function formatOriginTask({ source, title, prompt }: Draft): string {
+export function formatOriginalTask({ source, title, prompt }: Draft): string {
   const text = `${source.type === 'issue' ? `Issue #${source.number}` : 'The first task'}: ${title}\n\n${prompt}`;
   // Leave room for U+FFFD (3 bytes), which replaces a character that is cut in two.
   return new TextDecoder().decode(Buffer.from(text).subarray(0, Limits.originalTaskText - 3));

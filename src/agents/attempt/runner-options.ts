@@ -12,7 +12,7 @@ import type { AskForReview } from '../review/ports.ts';
 import type { SpecialistCatalogue } from '../specialists/catalogue.ts';
 
 export interface AgentRunnerOptions {
-  /** The peer's state folder. This process holds an exclusive lock on it. */
+  /** The peer's state folder, not the user's home directory. This process holds an exclusive lock on it. */
   readonly home: string;
   readonly host: HostId;
   readonly executor: Executor | NoExecutor;
@@ -37,7 +37,7 @@ export interface AgentRunnerOptions {
   readonly verify?: VerifySettings;
   /** Settings for installing the repository's dependencies. */
   readonly setup?: SetupSettings;
-  /** Returns whether a task's files on this PC are still needed. */
+  /** Returns a task's status, which determines how long this PC keeps the task's files. */
   readonly retentionStatusOf?: (task: TaskId) => RetentionStatus;
   /** Creates the agents' sandboxes. If omitted, agents run unconfined. */
   readonly sandboxes?: SandboxFactory;
@@ -47,7 +47,7 @@ export interface AgentRunnerOptions {
   readonly identityFor?: typeof readGitIdentity;
   /** For each repository, whether its commits get a `Signed-off-by` trailer in the user's name. */
   readonly signOff?: Readonly<Record<string, boolean>>;
-  /** Returns the free disk space for a path. */
+  /** Reads the free disk space at a path, in bytes. */
   readonly freeBytes?: FreeSpaceReader;
   /** Delays between retries after a network error. */
   readonly backoffMs?: readonly number[];

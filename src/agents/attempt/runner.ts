@@ -1,5 +1,5 @@
 import { secrets } from '../../base/secrets/secrets.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import { setGitProcessTag } from '../../git/git.ts';
 import type {
   AgentReport,
@@ -44,11 +44,12 @@ export class Runner implements AgentRunner {
   constructor(options: AgentRunnerOptions) {
     this.#deps = createJobDeps(options);
     setGitProcessTag(`${this.#deps.processTagPrefix}git`);
-    spawn('cleaning up after the last run', () => this.#cleanupDone);
+    spawnJob('cleaning up after the last run', () => this.#cleanupDone);
   }
 
   /**
-   * Resolves when the startup cleanup has succeeded. Every job awaits this, and the next job retries a failed cleanup.
+   * Starts the startup cleanup unless it is running or has succeeded, and resolves on success. Every job awaits this
+   * promise, so the next job retries a failed cleanup.
    */
   get #cleanupDone(): Promise<void> {
     this.#cleanupPromise ??= this.#cleanUpLeftovers().catch((error: unknown) => {
@@ -75,7 +76,7 @@ export class Runner implements AgentRunner {
     this.#activeJobs.set(job.run, { job: jobRun, completion });
   }
 
-  /** Forwards the leader's permission for a publish step to the running attempt. */
+  /** Lets the running attempt perform a publish step, by forwarding the leader's grant. */
   publish(runId: RunId, step: PublishStep, validMs: number): void {
     this.#activeJobs.get(runId)?.job.receiveGrant(step, validMs);
   }
@@ -90,14 +91,17 @@ export class Runner implements AgentRunner {
 
   onTaskEnded(): void {
     // If a clone cannot be removed now, the peer removes it at its next start.
-    spawn('removing clones', async () => {
+    spawnJob('removing clones', async () => {
       await this.#cleanupDone;
       await this.#deps.workspaces.pruneRetained();
       await this.#pruneLogs();
     });
   }
 
-  /** Returns whether this PC can access the repository, and whether it already has a mirror of it. */
+  /**
+   * Returns this PC's fitness for a repository: whether the PC can access the repository, and whether it already has a
+   * mirror.
+   */
   fitness(repository: Repository): RepositoryFitness {
     return this.#deps.access.fitness(repository);
   }
@@ -150,8 +154,8 @@ export class Runner implements AgentRunner {
     await this.#deps.workspaces.cleanUpAfterCrash();
     await this.#pruneLogs();
     // Run these in the background: jobs need not wait for them.
-    spawn('removing old setups', () => this.#deps.warmCache.prune());
-    spawn('removing old mirrors', () => this.#deps.mirrors.prune());
+    spawnJob('removing old setups', () => this.#deps.warmCache.prune());
+    spawnJob('removing old mirrors', () => this.#deps.mirrors.prune());
   }
 
   /** Deletes old logs, at most once an hour. A peer may run for months, so pruning only at startup is not enough. */

@@ -1,6 +1,6 @@
 import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
-import { onlyWorkflowsError } from '../../git/commit/workflows.ts';
+import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { DiskSpaceMonitor, hasFilledDisk } from '../../git/disk-space.ts';
 import { testTimeoutMs } from '../../project/shell/shell.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
@@ -63,10 +63,7 @@ export type WorkOutcome =
   | { readonly type: 'unchanged'; readonly summary: string | null }
   /** `isSaved`: the work was checkpointed before the tests started. */
   | { readonly type: 'interrupted'; readonly isSaved: boolean }
-  /**
-   * `hasIgnoredFixRequests`: the agent was asked to fix its work, but the problem remained after the last allowed
-   * request.
-   */
+  /** `hasIgnoredFixRequests`: the problem remained although the agent was asked to fix it as often as allowed. */
   | { readonly type: 'failed'; readonly reason: string; readonly hasIgnoredFixRequests?: boolean }
   | Exclude<ExecutorOutcome, { type: 'finished' | 'interrupted' | 'failed' }>;
 
@@ -103,7 +100,7 @@ export class WorkLoop {
   readonly #runs: AgentRuns;
   /** Whether the last checkpoint contains all work that is worth saving. */
   #isCheckpointCurrent = false;
-  /** True once the agent has emitted an event or ended. From then on, the agent may be the cause of any error. */
+  /** True once the agent has emitted an event or completed a run. An error before then cannot be the agent's fault. */
   hasAgentStarted = false;
   /**
    * The git fetch that publishing needs, started early if no tests or review come first. Resolves to true if the fetch
@@ -113,6 +110,7 @@ export class WorkLoop {
   /** Whether the attempt was aborted because the agent filled the disk. */
   hasFilledDisk = false;
   review: Review | null;
+  /** The verdict of the last test run. `content` is the content hash of the tested change. */
   #lastTested: { readonly content: string; readonly verdict: Verdict } | null = null;
   /** True if the agent's last run changed nothing. Another run would cost money and probably change nothing either. */
   #isStuck = false;
@@ -195,7 +193,7 @@ export class WorkLoop {
   async #collectFeedback(result: CheckedWork): Promise<Feedback | null> {
     const { notes } = this.#deps;
     const prompt = buildFixPrompt(result);
-    const review = prompt === null && !notes.hasPending ? await this.#reviewOnce(result) : null;
+    const review = prompt === null && !notes.hasPending ? await this.#reviewIfNeeded(result) : null;
     if (!this.#runs.canContinue) {
       if (review !== null) this.#saveReview({ ...review, isAnswered: false });
       return null;
@@ -218,8 +216,8 @@ export class WorkLoop {
         return this.#runAgent(feedback.prompt);
       case 'review': {
         const outcome = await this.#runAgent(buildRemarksPrompt(feedback.review.details ?? ''));
-        // Record the review only after the agent has run. If this PC dies before then, the remarks are lost, so the
-        // next attempt must request a new review.
+        // Record the review only after the agent has run. A recorded review is not repeated, so recording it earlier
+        // would lose the remarks if this PC died during the run.
         if (outcome.type === 'finished' || outcome.type === 'failed')
           this.#saveReview({ ...feedback.review, isAnswered: outcome.type === 'finished' });
         return outcome;
@@ -242,7 +240,7 @@ export class WorkLoop {
    * notes during the review.
    * Follow-ups on a pull request are not reviewed, because humans are already reviewing that pull request.
    */
-  async #reviewOnce(result: CheckedWork): Promise<Review | null> {
+  async #reviewIfNeeded(result: CheckedWork): Promise<Review | null> {
     const { job, reviewer, checkpointer, notes, reportProgress } = this.#deps;
     const isFollowUp = job.task.body.source.type === 'pull';
     if (reviewer === null || isFollowUp || this.review !== null || result.type !== 'finished') return null;
@@ -295,19 +293,19 @@ export class WorkLoop {
     // With no tests and no review, publishing is next, so start its fetch now.
     if (tests.commandLine === null && reviewer === null) this.earlyFetch = workspace.refreshMirror(this.#signal);
     const snapshot = await workspace.takeSnapshot(this.#signal);
-    if (snapshot.type === 'unchanged') return this.#explainUnchanged(summary);
+    if (snapshot.type === 'unchanged') return this.#checkUnchangedWork(summary);
     if (snapshot.type === 'complaint') {
       reportProgress(describeWorkProblem(snapshot.complaint));
       return snapshot;
     }
     const { commit } = snapshot;
     await this.#excludeWorkflows(commit);
-    const verdict = await this.#runTests(await tests.planChange(commit, this.#signal));
+    const verdict = await this.#runTests(await tests.planTestsForCommit(commit, this.#signal));
     reportProgress(describeVerdict(verdict));
     return { type: 'finished', summary, commit, verdict };
   }
 
-  async #explainUnchanged(summary: string | null): Promise<CheckedWork> {
+  async #checkUnchangedWork(summary: string | null): Promise<CheckedWork> {
     const { job, workspace, reportProgress } = this.#deps;
     // Not every comment on a pull request needs a change.
     const isFollowUp = job.task.body.source.type === 'pull';
@@ -330,7 +328,7 @@ export class WorkLoop {
     if (commit !== null) return;
     // The agent changed only workflows. Save the work, so that a retry with `--allow-workflows` can publish it.
     await checkpointer.save(agentCommit, true);
-    throw onlyWorkflowsError(job.task.id);
+    throw createWorkflowsOnlyError(job.task.id);
   }
 
   /** Runs the tests. Reuses the previous verdict if the content has not changed since. */
@@ -436,8 +434,9 @@ export class WorkLoop {
     try {
       const outcome = await tests.checkout.shell.withServersResumed(() => {
         checkpointer.start();
-        // `checkpointer.stop` waits for any checkpoint in progress. `withServersResumed` suspends the background
-        // servers after this callback, and a checkpoint that ended later would resume them.
+        // Stop the checkpointer inside this callback, which waits for any checkpoint in progress. A checkpoint resumes
+        // all processes when it ends, so a late one would wake the background servers after `withServersResumed` has
+        // suspended them.
         return run().finally(() => checkpointer.stop());
       });
       this.hasAgentStarted = true;

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/exit.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { PackedWork, SaveOptions } from '../../git/workspace/workspace-context.ts';
 import type { AgentReport, Job } from '../../protocol/agent.ts';
@@ -13,7 +13,7 @@ export interface CheckpointerDeps extends Pick<SaveOptions, 'whileSuspended'> {
   /** The name of the executor's session format. Null if the executor has no sessions. */
   readonly sessionFormat: string | null;
   /** Returns the keys of the user notes that the agent has acknowledged. */
-  readonly acknowledgedKeys: () => readonly string[];
+  readonly acknowledgedNoteKeys: () => readonly string[];
   readonly files: CheckpointFiles;
   readonly report: (report: AgentReport) => void;
   readonly log: (text: string) => void;
@@ -58,7 +58,7 @@ export class Checkpointer {
     this.#timers = [
       setInterval(() => this.#saveInBackground(), intervalMs),
       setInterval(
-        () => spawn('looking for progress', () => this.#pollHead()),
+        () => spawnJob('looking for progress', () => this.#pollHead()),
         Math.min(headPollIntervalMs, intervalMs),
       ),
     ];
@@ -82,7 +82,7 @@ export class Checkpointer {
 
   #saveInBackground(): void {
     if (this.#saveInFlight === null && this.#timers.length > 0)
-      spawn('saving progress', () => this.#startSave(null, false));
+      spawnJob('saving progress', () => this.#startSave(null, false));
   }
 
   async #pollHead(): Promise<void> {
@@ -104,8 +104,8 @@ export class Checkpointer {
     const { workspace, sessionFormat, whileSuspended, log } = this.#deps;
     const saveOptions = { hasSession: sessionFormat !== null, commit, isFinished: isFinal, whileSuspended };
     try {
-      // Do not use the job's abort signal: the last checkpoint is created after the job was stopped.
-      const packedWork = await workspace.pack(
+      // Do not use the job's abort signal: a job that has been stopped may still need to save its work.
+      const packedWork = await workspace.packWork(
         saveOptions,
         AbortSignal.timeout(isFinal ? finalPackTimeoutMs : packTimeoutMs),
       );
@@ -120,7 +120,7 @@ export class Checkpointer {
   /** Stores and reports the packed work. Skips unchanged content, unless the work is finished. */
   async #store(packedWork: PackedWork, isFinal: boolean): Promise<void> {
     const { file, content, commit, hasSession, sizeWithSessionBytes, sessionSecretName } = packedWork;
-    const { job, workspace, sessionFormat, acknowledgedKeys, files, report, log } = this.#deps;
+    const { job, workspace, sessionFormat, acknowledgedNoteKeys, files, report, log } = this.#deps;
     if (content === this.#lastContentId && !isFinal) return;
     if (sizeWithSessionBytes !== null)
       log(`saved without the agent's session: with it, the checkpoint would have ${toMiB(sizeWithSessionBytes)} MiB`);
@@ -132,7 +132,7 @@ export class Checkpointer {
     this.hasFinalCheckpoint = isFinal;
     const session = hasSession ? sessionFormat : null;
     const metadata = { number: this.#checkpointCount, finished: isFinal, session, at: wallMs(Date.now()) };
-    const keys = acknowledgedKeys();
+    const keys = acknowledgedNoteKeys();
     const work = { blob, bytes, base: workspace.base.commit, commit, attempt: job.attempt };
     this.latestCheckpoint = { ...work, ...metadata, ...(keys.length > 0 && { heard: keys }) };
     report({ type: 'checkpoint', checkpoint: this.latestCheckpoint });

@@ -21,7 +21,7 @@ export interface ExecutorConfig {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Defaults to Anthropic's published prices. */
   readonly prices?: PriceList;
-  /** The names of the parts of the user's own agent setup to load, such as `skills`. Defaults to none. */
+  /** Which parts of the user's personal agent setup to load, such as `skills`. Defaults to none. */
   readonly personal?: readonly string[];
   /** The CLI command that started this peer. Error messages tell the user to pass `--command` to it. */
   readonly startCommand?: 'peer start' | 'peer run';
@@ -85,10 +85,12 @@ const autoCandidates: Readonly<Record<Exclude<ExecutorName, 'auto' | 'acp'>, Exe
  * reached their usage limits. `auto` selects no fallback, so that a subscriber is never billed unexpectedly.
  */
 export async function chooseAgents(
-  executors: readonly ExecutorName[],
+  executorNames: readonly ExecutorName[],
   config: Omit<ExecutorConfig, 'executor'>,
 ): Promise<ChosenAgents | ExecutorChoiceFailure> {
-  const results = await Promise.all(executors.map((executor) => chooseAgent({ ...config, executor }, executors)));
+  const results = await Promise.all(
+    executorNames.map((executor) => chooseAgent({ ...config, executor }, executorNames)),
+  );
   const unavailable = results.filter((result) => 'reason' in result);
   const [preferred, ...fallbacks] = results.filter((result) => 'executor' in result);
   if (preferred !== undefined) return { agents: [preferred, ...fallbacks], unavailable };
@@ -122,11 +124,11 @@ export async function chooseReviewer(
  */
 async function chooseAgent(
   config: ExecutorConfig,
-  executors: readonly ExecutorName[],
+  executorNames: readonly ExecutorName[],
 ): Promise<ChosenAgent | ExecutorChoiceFailure> {
   const { executor, env } = config;
   const isSelfHosted = selfHostedModelFromEnv(env) !== null;
-  if (executor === 'claude-code' && executors.includes('anthropic') && (env.ANTHROPIC_API_KEY || isSelfHosted)) {
+  if (executor === 'claude-code' && executorNames.includes('anthropic') && (env.ANTHROPIC_API_KEY || isSelfHosted)) {
     const token = isSelfHosted ? undefined : env.ANTHROPIC_AUTH_TOKEN;
     const subscriptionEnv = {
       ...env,
@@ -136,8 +138,8 @@ async function chooseAgent(
       ANTHROPIC_AUTH_TOKEN: token,
     };
     const choice = await chooseExecutor({ ...config, env: subscriptionEnv });
-    // `subscriptionEnv` lacks ANTHROPIC_BASE_URL. If the user had set that variable, accept only a subscription login.
-    // Otherwise an API key from the user's settings.json would go to Anthropic instead of the user's server.
+    // `subscriptionEnv` lacks ANTHROPIC_BASE_URL. If the user had set that variable, accept only a subscription login:
+    // an API key from the user's settings.json would go to Anthropic instead of the user's server.
     if ('executor' in choice && (!env.ANTHROPIC_BASE_URL || choice.executor.isPrepaid === true))
       return { ...choice, env: subscriptionEnv };
   }

@@ -5,9 +5,9 @@ import { writeFreshFile } from '../../base/files/fresh-file.ts';
 import { clip, TailBuffer } from '../../base/lines.ts';
 import { resultBranchOf } from '../../protocol/record.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
-import { describeTimeout, type LimitedExit, runWithTimeLimits } from '../../sandbox/limits/time-limits.ts';
+import { describeTimeout, runWithTimeLimits, type TimedCommandExit } from '../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
-import { explainHiddenHomeFile, explainHiddenSiblings } from '../../sandbox/sharing.ts';
+import { explainHiddenSiblings, explainUnsharedHomePath } from '../../sandbox/sharing.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usability } from './executor.ts';
 
 const maxTailLines = 10;
@@ -52,7 +52,7 @@ export class CommandExecutor implements Executor {
     if (missingExecutableOutcome !== null) return missingExecutableOutcome;
     const outcome = outcomeOf(exit, limits, tail.lines);
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
-    const hiddenHomeHint = await explainHiddenHomeFile(tail.lines, confined.visiblePaths ?? []);
+    const hiddenHomeHint = await explainUnsharedHomePath(tail.lines, confined.visiblePaths ?? []);
     const hint = hiddenHomeHint ?? (await explainHiddenSiblings(readable, confined.visiblePaths ?? []));
     if (hint !== null) onEvent({ type: 'output', line: `[mesh] ${hint}`, stream: 'stderr' });
     return hiddenHomeHint === null ? outcome : { ...outcome, reason: `${hiddenHomeHint}; ${outcome.reason}` };
@@ -80,20 +80,20 @@ export async function prepareShellCommand(commandLine: string, context: Executor
 }
 
 /** A shell exits with 126 if it cannot execute a command, and with 127 if it cannot find it. */
-const isMissingCommandCode = (code: number | null): boolean => code === 126 || code === 127;
+const isExecFailureExitCode = (code: number | null): boolean => code === 126 || code === 127;
 /**
- * Exit codes 126 and 127 indicate a missing executable only within this time. A later exit means that the agent did
- * run, and failed.
+ * Exit codes 126 and 127 indicate a missing executable only if the command exits this soon after its start. A later
+ * exit means that the agent did run, and failed.
  */
 const maxStartupFailureMs = 10_000;
 
 /** Returns a `no-executor` outcome if an executable in the command line is missing on this PC, and null otherwise. */
 export function detectMissingExecutable(
-  exit: LimitedExit,
+  exit: TimedCommandExit,
   tail: readonly string[],
   isConfined: boolean,
 ): ExecutorOutcome | null {
-  if (exit.type !== 'exited' || !isMissingCommandCode(exit.code) || exit.ranMs >= maxStartupFailureMs) return null;
+  if (exit.type !== 'exited' || !isExecFailureExitCode(exit.code) || exit.ranMs >= maxStartupFailureMs) return null;
   const { code } = exit;
   const problem = code === 126 ? 'cannot be run' : 'is not installed';
   const lastLine = clip(tail.at(-1) ?? `exit code ${code}`, 100);
@@ -105,7 +105,7 @@ export function detectMissingExecutable(
 /** The exit code with which a command asks the user a question. The command's last output is the question. */
 export const questionExitCode = 10;
 
-function outcomeOf(exit: LimitedExit, limits: RunLimits, tail: readonly string[]): ExecutorOutcome {
+function outcomeOf(exit: TimedCommandExit, limits: RunLimits, tail: readonly string[]): ExecutorOutcome {
   const failWithTail = (problem: string): ExecutorOutcome => ({
     type: 'failed',
     reason: tail.length === 0 ? `${problem}, without any output` : `${problem}; its last output: ${tail.join(' | ')}`,

@@ -33,8 +33,8 @@ export const costLimitOf = ({ costUsd, spentUsd = 0 }: Pick<RunLimits, 'costUsd'
   costUsd ?? remainingUsd(defaultAttemptBudgetUsd, spentUsd);
 
 /**
- * The fraction of the run's idle timeout that one shell command may take. A silent command thus times out before the
- * whole run does.
+ * The timeout of one shell command, as a fraction of the run's idle timeout. A command that prints nothing then times
+ * out before the whole run does.
  */
 export const commandTimeoutFraction = 0.8;
 
@@ -61,14 +61,15 @@ export interface ExecutorContext {
   readonly confine: Confine;
   /** Whether `confine` puts commands into a sandbox. */
   readonly isConfined: boolean;
-  /** True if the sandbox mounts nothing, so that folders have the same paths inside and outside it. */
+  /** True if commands see each folder at its host path, because the sandbox mounts nothing. */
   readonly isInPlace?: boolean;
   /** The agent's working directory: the root of its clone, or the subfolder that the task names. */
   readonly cwd: string;
   /** The path of `cwd` as seen inside the sandbox. */
   readonly sandboxCwd: string;
   /**
-   * An existing scratch folder outside the clone, for the executor's own files. It is deleted when the attempt ends.
+   * An existing scratch folder for the executor's own files, outside the clone. The folder is deleted when the attempt
+   * ends.
    */
   readonly folder: string;
   /**
@@ -106,7 +107,9 @@ export type ExecutorEvent =
   | { readonly type: 'denied'; readonly tool: string; readonly detail: string }
   /** The model that the agent works with. */
   | { readonly type: 'model'; readonly name: string }
-  /** How much of a subscription plan's usage limit is used up, as reported by the agent's CLI. */
+  /**
+   * The usage of a subscription plan, as reported by the agent's CLI. `usedPercent` is relative to the plan's limit.
+   */
   | { readonly type: 'plan'; readonly usedPercent: number; readonly resetsAt: WallMs | null }
   /** The tokens and cost of this run so far. The values are totals, not increments. */
   | {

@@ -17,6 +17,6 @@ export async function registerLoginSecrets(login: LoginNeeds | undefined): Promi
   const text = await readRegularFile(await realpath(file).catch(() => file), maxLoginFileBytes);
   if (text === null) return;
   const json = parseJson(text);
-  // Pretty-print JSON, so that each value is on its own line.
+  // Pretty-print JSON, because `registerFileSecrets` expects one value per line.
   registerFileSecrets(login.credentialsFileName, json === undefined ? text : JSON.stringify(json, null, 1));
 }

@@ -62,7 +62,7 @@ const requestTimeoutMs = 10_000;
 export async function checkServerReachable(selfHosted: SelfHostedModel | null): Promise<ExecutorOutcome | null> {
   if (selfHosted === null || (await fetchText(selfHosted.url)) !== null) return null;
   const { host, protocol } = new URL(selfHosted.url);
-  // Hint at http, because an address without a scheme, such as `nas.lan:11434`, defaults to https.
+  // Suggest trying http: an address without a scheme, such as `nas.lan:11434`, defaults to https.
   const protocolHint = protocol === 'https:' ? ' by https, perhaps by http' : '';
   const fix = `start the server of your model: ${host} cannot be reached${protocolHint}`;
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [fix.slice(0, 200)] } };
@@ -87,7 +87,7 @@ const rolesSchema = z.object({ messages: z.array(z.object({ role: z.string() }))
  * The chat templates of Qwen and other models fail on such messages. Claude Code stops sending them when it gets
  * exactly this error.
  */
-export function rejectSystemMessages(body: Buffer): string | null {
+export function findSystemMessageError(body: Buffer): string | null {
   const hasSystemMessage =
     parseJsonAs(rolesSchema, body.toString('utf8'))?.messages.some(({ role }) => role === 'system') ?? false;
   return hasSystemMessage ? systemRoleError : null;

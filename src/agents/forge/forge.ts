@@ -35,7 +35,7 @@ export interface PushRequest {
 export type PushResult = { readonly type: 'pushed' } | { readonly type: 'moved' };
 
 /** The input for opening a pull request. */
-export interface PullRequestDraft {
+export interface NewPullRequest {
   /** The branch that was pushed. */
   readonly branch: string;
   /** The branches to search for an existing pull request of this task or of a duplicate task. */
@@ -69,8 +69,8 @@ export interface Forge {
    */
   assertCanPublish(): Promise<void>;
   /**
-   * Returns the forge's rules for commits. A null `base` means the default branch. Absent if the forge does not expose
-   * its rules.
+   * Returns the forge's rules for commits. A null `base` means the default branch. A forge that does not expose its
+   * rules omits this method.
    */
   fetchCommitRules?(branch: string, base: string | null): Promise<CommitRules>;
   /** Downloads an image from the text of an issue or pull request. Returns null if that fails. */
@@ -84,8 +84,7 @@ export interface Forge {
   /** Returns the branch's last commit, or null if the branch does not exist. */
   fetchTip(branch: string): Promise<BranchTip | null>;
   /**
-   * Pushes with compare-and-swap. Returns `moved` if the remote branch points to a commit other than `expectedTip` and
-   * `commit`.
+   * Pushes with compare-and-swap. Returns `moved` if the remote branch points to neither `expectedTip` nor `commit`.
    */
   push(request: PushRequest): Promise<PushResult>;
   readonly opensPullRequests: boolean;
@@ -93,7 +92,7 @@ export interface Forge {
    * Opens a pull request. If this task or a duplicate task already has a pull request, even a closed one, returns that
    * instead.
    */
-  openPullRequest(draft: PullRequestDraft): Promise<TaskResult>;
+  openPullRequest(draft: NewPullRequest): Promise<TaskResult>;
   /** Replies to the reviewers of a pull request. Skips replies that were already posted. */
   postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void>;
   /** Turns a draft into a normal pull request. Call it when the tests pass. */

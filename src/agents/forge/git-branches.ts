@@ -61,8 +61,8 @@ async function makeTempFolder(scratchDir: string): Promise<string> {
 }
 
 /**
- * Maximum number of commits to search for the mesh's last commit. Before a pull request is open, users rarely push this
- * many commits to its branch.
+ * Maximum number of commits to search for the mesh's last commit. The limit is enough, because users rarely push this
+ * many commits to a branch that has no pull request yet.
  */
 const maxSearchDepth = 20;
 
@@ -100,7 +100,7 @@ function parseLogRecord(line: string) {
 const forceWithLeaseOption = (branch: string, expectedTip: CommitId | null): string =>
   `--force-with-lease=${branchRef(branch)}:${expectedTip ?? ''}`;
 
-const pushOptions = [
+const basePushArgs = [
   ...['push', '--quiet', '--porcelain', '--no-verify', '--no-signed', '--no-follow-tags'],
   '--recurse-submodules=no',
 ];
@@ -116,7 +116,7 @@ export async function pushBranch(
 ): Promise<PushResult> {
   try {
     const args = [
-      ...pushOptions,
+      ...basePushArgs,
       forceWithLeaseOption(branch, expectedTip),
       '--',
       remote.url,
@@ -160,7 +160,7 @@ export async function removeBranch(
   const gitDir = await makeTempFolder(scratchDir);
   try {
     await initBare(gitDir, commit);
-    await git([...pushOptions, forceWithLeaseOption(branch, commit), '--', remote.url, `:${branchRef(branch)}`], {
+    await git([...basePushArgs, forceWithLeaseOption(branch, commit), '--', remote.url, `:${branchRef(branch)}`], {
       gitDir,
       remote,
     });

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { GitRemote } from '../../git/git.ts';
 import type { TaskResult } from '../../protocol/state.ts';
-import type { BranchTip, Forge, PullRequestDraft, PushRequest, PushResult } from './forge.ts';
+import type { BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from './forge.ts';
 import { pushBranch, readTip } from './git-branches.ts';
 
 /**
@@ -54,7 +54,7 @@ export class GitForge implements Forge {
 
   async markReady(): Promise<void> {}
 
-  async openPullRequest({ branch, commit }: PullRequestDraft): Promise<TaskResult> {
+  async openPullRequest({ branch, commit }: NewPullRequest): Promise<TaskResult> {
     return { branch, commit, pullRequest: null };
   }
 }

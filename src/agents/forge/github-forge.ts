@@ -19,13 +19,13 @@ import { fetchCommitRules } from '../../github/rulesets.ts';
 import { type ReviewReply, toConversationReply } from '../../github/text/replies.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
-import type { BranchTip, Forge, PullRequestDraft, PushRequest, PushResult } from './forge.ts';
+import type { BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from './forge.ts';
 import { pushBranch, readTip, removeBranch } from './git-branches.ts';
 import { RefusalError, workaroundFor } from './refusal.ts';
 
 /**
- * Maximum duration of the search for a task's existing pull requests. After that, the result is too stale to rule out a
- * duplicate.
+ * Maximum time from the start of a `RepositoryLookup` to the end of the search for a task's existing pull requests.
+ * After this time, the search result is too stale to rule out a duplicate.
  */
 const maxLookupAgeMs = 20_000;
 
@@ -40,7 +40,7 @@ interface RepositoryLookup {
  * Returns the age of a lookup. Uses the clock that has advanced more, because the monotonic clock stops while the PC is
  * suspended (see P4 in docs/protocol.md).
  */
-const elapsedMs = ({ startMonoMs, startWallMs }: RepositoryLookup): number =>
+const lookupAgeMs = ({ startMonoMs, startWallMs }: RepositoryLookup): number =>
   Math.max(performance.now() - startMonoMs, Math.abs(Date.now() - startWallMs));
 
 /**
@@ -120,11 +120,13 @@ export class GitHubForge implements Forge {
     if (!isApp && permissions?.push === false)
       throw new ForgeError('forbidden', `this login may not push to ${slug}`, 'log in with an account that may', 403);
     const { missing = [] } = isApp ? await checkPermissions(settings, { owner: owner.login, name }) : {};
-    const missingPullPermission = missing.find(({ permission }) => permission === 'pull_requests: write')?.permission;
-    const permission =
+    const missingPullPermission = missing.find(
+      ({ permission: missingPermission }) => missingPermission === 'pull_requests: write',
+    )?.permission;
+    const missingPermission =
       missingPullPermission ?? ((await canPush(settings, { owner: owner.login, name })) ? null : 'contents: write');
-    if (permission !== null)
-      throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${permission}`, 403);
+    if (missingPermission !== null)
+      throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${missingPermission}`, 403);
   }
 
   async fetchCommitRules(branch: string, base: string | null): Promise<CommitRules> {
@@ -172,12 +174,12 @@ export class GitHubForge implements Forge {
     return this.#translateGitErrors(pushBranch(remote, { ...request, branch }));
   }
 
-  async openPullRequest(draft: PullRequestDraft): Promise<TaskResult> {
-    const result = await this.#findOrCreatePull(draft);
+  async openPullRequest(pullSpec: NewPullRequest): Promise<TaskResult> {
+    const result = await this.#findOrCreatePull(pullSpec);
     const { pullRequest } = result;
     // Labels are best effort: the work counts as published even if the login may not add them.
     if (pullRequest?.state === 'open') {
-      await new IssueClient(this.#github.octokit, this.#repository).addLabels(pullRequest.number, draft.labels);
+      await new IssueClient(this.#github.octokit, this.#repository).addLabels(pullRequest.number, pullSpec.labels);
     }
     return result;
   }
@@ -193,41 +195,41 @@ export class GitHubForge implements Forge {
   #takeOrStartLookup(): RepositoryLookup {
     const lookup = this.#prefetchedLookup;
     this.#prefetchedLookup = null;
-    return lookup !== null && elapsedMs(lookup) < maxLookupAgeMs / 2 ? lookup : this.#startLookup();
+    return lookup !== null && lookupAgeMs(lookup) < maxLookupAgeMs / 2 ? lookup : this.#startLookup();
   }
 
-  async #findOrCreatePull(draft: PullRequestDraft): Promise<TaskResult> {
+  async #findOrCreatePull(pullSpec: NewPullRequest): Promise<TaskResult> {
     const lookup = this.#takeOrStartLookup();
     // The repository may have been transferred. GitHub finds pull requests only under the owner's current name.
     const { owner, name, default_branch } = await lookup.metadata;
     const currentName = { owner: owner.login, name };
-    const existing = await this.#findExistingPull(currentName, draft);
-    if (existing !== null) return this.#reuseExistingPull(existing, draft);
-    if (elapsedMs(lookup) > maxLookupAgeMs) {
+    const existing = await this.#findExistingPull(currentName, pullSpec);
+    if (existing !== null) return this.#reuseExistingPull(existing, pullSpec);
+    if (lookupAgeMs(lookup) > maxLookupAgeMs) {
       throw new ForgeError('network', 'GitHub answers too slowly', 'try again later', null);
     }
-    const { branch, base, title, body, isDraft } = draft;
+    const { branch, base, title, body, isDraft } = pullSpec;
     const pull: NewPull = { head: branch, base: base ?? default_branch, title, body, draft: isDraft };
     try {
-      return toTaskResult(await this.#createPull(currentName, pull, default_branch), draft);
+      return toTaskResult(await this.#createPull(currentName, pull, default_branch), pullSpec);
     } catch (error) {
       if (!(error instanceof ForgeError && error.status === 422)) throw error;
       // Another worker may have opened the pull request in the meantime.
-      const concurrentPull = await this.#findExistingPull(currentName, draft);
+      const concurrentPull = await this.#findExistingPull(currentName, pullSpec);
       if (concurrentPull === null) throw error;
-      return this.#reuseExistingPull(concurrentPull, draft);
+      return this.#reuseExistingPull(concurrentPull, pullSpec);
     }
   }
 
   /** Finds a pull request with this task's work. Prefers open over merged over closed, and then the newest. */
-  async #findExistingPull(name: RepositoryName, draft: PullRequestDraft): Promise<Pull | null> {
+  async #findExistingPull(name: RepositoryName, pullSpec: NewPullRequest): Promise<Pull | null> {
     const lists = await Promise.all(
-      draft.candidateBranches.map((branch) => this.#github.listPullsFromBranch(name, branch)),
+      pullSpec.candidateBranches.map((branch) => this.#github.listPullsFromBranch(name, branch)),
     );
     const pulls = lists.flat();
     for (const state of statePriority) {
       for (const pull of pulls.filter((candidate) => pullStateOf(candidate) === state)) {
-        if (await this.#containsTaskWork(name, pull, draft)) return pull;
+        if (await this.#containsTaskWork(name, pull, pullSpec)) return pull;
       }
     }
     return null;
@@ -237,10 +239,11 @@ export class GitHubForge implements Forge {
    * Checks by its commits whether a pull request contains this task's work. The branch name is not enough, because a
    * user or another mesh may have used it before. An open pull request on the pushed branch always counts.
    */
-  async #containsTaskWork(name: RepositoryName, pull: Pull, draft: PullRequestDraft): Promise<boolean> {
-    if (pull.head.sha === draft.commit || (pullStateOf(pull) === 'open' && pull.head.ref === draft.branch)) return true;
+  async #containsTaskWork(name: RepositoryName, pull: Pull, pullSpec: NewPullRequest): Promise<boolean> {
+    if (pull.head.sha === pullSpec.commit || (pullStateOf(pull) === 'open' && pull.head.ref === pullSpec.branch))
+      return true;
     const messages = await this.#github.listCommitMessages(name, pull.number);
-    return messages.some((message) => isCommitMessageOfTask(draft, message));
+    return messages.some((message) => isCommitMessageOfTask(pullSpec, message));
   }
 
   async postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void> {
@@ -311,18 +314,17 @@ export class GitHubForge implements Forge {
   }
 
   /**
-   * Uses an existing pull request as the result, and never reopens it. If the pull request is closed, merged or on
-   * another branch, deletes the branch that this attempt pushed. Keeps that branch if the pushed commit is the pull
-   * request's head.
+   * Uses an existing pull request as the result, and never reopens it. Deletes the branch that this attempt pushed,
+   * except in two cases: the pull request is open on that branch, or the pushed commit is the pull request's head.
    */
-  async #reuseExistingPull(pull: Pull, draft: PullRequestDraft): Promise<TaskResult> {
+  async #reuseExistingPull(pull: Pull, pullSpec: NewPullRequest): Promise<TaskResult> {
     const { ref: branch, sha: commit } = pull.head;
-    if (pullStateOf(pull) === 'open' && branch === draft.branch) return toTaskResult(pull, draft);
-    if (commit !== draft.commit) await this.#removeUnneededBranch(draft);
+    if (pullStateOf(pull) === 'open' && branch === pullSpec.branch) return toTaskResult(pull, pullSpec);
+    if (commit !== pullSpec.commit) await this.#removeUnneededBranch(pullSpec);
     return toTaskResult(pull, { branch, commit });
   }
 
-  async #removeUnneededBranch({ branch, commit }: PullRequestDraft): Promise<void> {
+  async #removeUnneededBranch({ branch, commit }: NewPullRequest): Promise<void> {
     try {
       await removeBranch(await this.remote(), branch, commit, this.#scratchDir);
     } catch (error) {
@@ -364,7 +366,7 @@ export class GitHubForge implements Forge {
 
 const statePriority = ['open', 'merged', 'closed'] as const;
 
-const toTaskResult = (pull: Pull, { branch, commit }: Pick<PullRequestDraft, 'branch' | 'commit'>): TaskResult => ({
+const toTaskResult = (pull: Pull, { branch, commit }: Pick<NewPullRequest, 'branch' | 'commit'>): TaskResult => ({
   branch,
   commit,
   pullRequest: { number: pull.number, url: pull.html_url, state: pullStateOf(pull) },

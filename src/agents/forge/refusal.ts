@@ -58,6 +58,7 @@ const pushRules: readonly RefusalRule[] = [
   [
     /refusing to allow .* workflow/i,
     // Without the permission to write workflows, GitHub accepts only workflow files that already exist on some branch.
+    // Merging the base branch brings outdated workflow files up to date.
     { by: 'peer', workaround: 'merge-base', fix: 'let the GitHub login write workflows' },
   ],
   [/Commit message (?:must|does not|cannot)/i, { by: 'agent', fix: 'Change the message with `git commit --amend`.' }],
@@ -106,7 +107,8 @@ export function workaroundFor(error: unknown): Extract<Remedy, { by: 'peer' }>['
 }
 
 /**
- * Maximum length of the quoted error message. It leaves room for the instructions that follow it in a failure reason.
+ * Maximum length of the quoted error message. The limit leaves room in a failure reason for the instructions after the
+ * quote.
  */
 const maxMessageLength = 1_600;
 

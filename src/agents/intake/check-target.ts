@@ -21,7 +21,7 @@ export interface TaskTarget {
  *
  * - `there`: the target exists.
  * - `hidden`: the server reports no such repository. It may be private, and another PC may have access.
- * - `unasked`: the check could not be completed, for example because of a timeout.
+ * - `unasked`: the check was inconclusive, for example because a request timed out.
  */
 export type TargetCheckResult =
   | { readonly type: 'there' }
@@ -96,6 +96,10 @@ async function checkGitTarget(
   if (!/^(040000|120000) /.test(stdout)) throw noFolderError(url, path);
 }
 
+/**
+ * Converts a git or GitHub error to a check result. Throws RepositoryError for a WorkspaceError, and rethrows any other
+ * error.
+ */
 function classifyCheckError(
   error: unknown,
   env: Environment,

@@ -68,7 +68,7 @@ export async function parseRepository(text: string, context: InputContext): Prom
   if (hasProtocol(url)) return repositoryFromUrl(url, context);
   if (isPath(url)) return repositoryFromPath(url, context);
   const scp = scpUrlPattern.exec(url)?.groups;
-  if (scp !== undefined) return repositoryFromHost(scp.host ?? '', scp.path ?? '', url, context);
+  if (scp !== undefined) return repositoryFromServer(scp.host ?? '', scp.path ?? '', url, context);
   if (url !== '' && isFolder(resolve(context.cwd, url))) return repositoryFromPath(url, context);
   // The text is not an existing folder, so treat `owner/name/` as a GitHub name with a stray trailing slash.
   const slug = url.replace(/\/$/, '');
@@ -108,19 +108,19 @@ async function repositoryFromUrl(text: string, context: InputContext): Promise<R
   }
   // Keep the port for HTTP, where it identifies the server. Drop it for SSH, which uses another port on the same
   // server.
-  return repositoryFromHost(isHttp ? url.host : url.hostname, url.pathname, text, context);
+  return repositoryFromServer(isHttp ? url.host : url.hostname, url.pathname, text, context);
 }
 
 /** Recognizes GitHub by its host, so that its HTTP and ssh URLs yield the same repository. */
-async function repositoryFromHost(
+async function repositoryFromServer(
   host: string,
   path: string,
   text: string,
   { env }: InputContext,
 ): Promise<Repository> {
   const isHttp = /^https?:/i.test(text);
-  const isRealHostName = isHttp || isGitHubHost(host.toLowerCase(), isHttp, env);
-  const server = isRealHostName ? host.toLowerCase() : await resolveSshAlias(host);
+  const skipsAliasLookup = isHttp || isGitHubHost(host.toLowerCase(), isHttp, env);
+  const server = skipsAliasLookup ? host.toLowerCase() : await resolveSshAlias(host);
   // npm writes `github:owner/name`. Accept that shorthand unless `github` is an ssh alias for another host.
   const isNpmShorthand = server === 'github' && text.startsWith('github:');
   if (!isNpmShorthand && !isGitHubHost(server, isHttp, env)) return { type: 'git', url: text };

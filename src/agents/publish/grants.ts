@@ -13,8 +13,9 @@ export interface ClockReadings {
 const readClocks = (): ClockReadings => ({ monoMs: performance.now(), wallMs: Date.now() });
 
 /**
- * Passes a grant from the leader to the job that is waiting for it. A grant that nobody waits for is dropped. Expiry
- * checks both clocks, because the monotonic clock stops while the PC is suspended (rule P4 in docs/protocol.md).
+ * Passes a grant from the leader to the job that is waiting for it. A grant that nobody waits for is dropped. A grant's
+ * age is measured on the wall clock as well as the monotonic clock, which stops while the PC is suspended (rule P4 in
+ * docs/protocol.md).
  */
 export class Grants {
   readonly #readClocks: () => ClockReadings;

@@ -62,7 +62,7 @@ async function readUserSettings(cwd: string): Promise<ReadonlyMap<string, string
       cwd,
       loadsUserConfig: true,
     });
-    // Each entry is `<scope>`, then `<key>` and `<value>` separated by a newline. A key without a value means true.
+    // Each entry is `<scope>NUL<key>LF<value>NUL`. A key without a value means true.
     const entries = [...stdout.matchAll(/(\w+)\0([^\0\n]+)(?:\n([^\0]*))?\0/g)];
     // Skip git's `command` scope: it holds the `-c` settings that this process passes to git.
     const userEntries = entries.filter(([, scope]) => scope !== 'command');

@@ -13,7 +13,7 @@ interface AttemptWork {
 export type TipVerdict =
   /** Push, provided that the branch is still at `expectedTip` (compare-and-swap). */
   | { readonly type: 'push'; readonly expectedTip: CommitId | null }
-  /** The branch already holds a result of this task, from this worker or another. */
+  /** The work is already published: the branch holds a result of this task, from this worker or another. */
   | { readonly type: 'there'; readonly commit: CommitId }
   /**
    * The branch holds somebody else's commits. `by` is `duplicate` if they come from another task for the same event.
@@ -37,14 +37,14 @@ export function judgeTip(
       ? { type: 'push', expectedTip: tip.commit }
       : { type: 'there', commit: tip.commit };
   }
-  // Check the mesh's last commit too: a user may have pushed on top of a duplicate task's work.
-  const owningCommit =
+  // Also check the nearest ancestor that the mesh made: a user may have pushed on top of a duplicate task's work.
+  const blockingCommit =
     tip.meshAncestor?.event === work.event && tip.meshAncestor.task !== work.task ? tip.meshAncestor : tip;
   const ownerText =
-    owningCommit.task === null ? 'somebody else’s commit' : `the work of task ${shortTaskId(owningCommit.task)}`;
+    blockingCommit.task === null ? 'somebody else’s commit' : `the work of task ${shortTaskId(blockingCommit.task)}`;
   return {
     type: 'taken',
-    by: owningCommit.event === work.event ? 'duplicate' : 'others',
+    by: blockingCommit.event === work.event ? 'duplicate' : 'others',
     reason: `branch-taken: \`${branch}\` holds ${ownerText}; \`peer retry ${shortTaskId(work.task)}\` publishes on a new branch`,
   };
 }

@@ -6,10 +6,10 @@ import { toConventionalTitle } from '../../github/text/conventional-commits.ts';
 import { resultBranchOf, type Task } from '../../protocol/record.ts';
 import type { Forge } from '../forge/forge.ts';
 import { emailFix, RefusalError, signingFix } from '../forge/refusal.ts';
-import { labelsOf, titleFor } from './title.ts';
+import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 
-/** The result of the checks that run before an agent starts: what publishing its work will need. */
-export interface Preflight {
+/** The information needed to commit and publish an agent's work. `preflight` collects it before the agent starts. */
+export interface PreflightResult {
   readonly identity: GitIdentity;
   readonly remote: GitRemote;
   /** The repository's commit rules, as sentences for the agent's prompt. */
@@ -26,7 +26,11 @@ export interface Preflight {
  * Checks this PC's permissions on the forge, and checks its git identity against the repository's commit rules.
  * @throws ForgeError, or RefusalError if the rules would reject every push from this PC.
  */
-export async function preflight(forge: Forge, task: Task, pendingIdentity: Promise<GitIdentity>): Promise<Preflight> {
+export async function preflight(
+  forge: Forge,
+  task: Task,
+  pendingIdentity: Promise<GitIdentity>,
+): Promise<PreflightResult> {
   const [identity, remote, , rules = noCommitRules] = await awaitAll([
     pendingIdentity,
     forge.remote(),
@@ -53,7 +57,7 @@ export async function preflight(forge: Forge, task: Task, pendingIdentity: Promi
       ...rules.fileRestrictions.map((restriction) => `A rule of the repository: ${restriction}.`),
     ],
     createDefaultSubject: (recentSubjects) => {
-      const defaultTitle = titleFor({ title: task.body.title, labels: labelsOf(task) }, recentSubjects);
+      const defaultTitle = toRepositoryStyleTitle({ title: task.body.title, labels: labelsOf(task) }, recentSubjects);
       return [defaultTitle, toConventionalTitle(task.body.title, labelsOf(task))].find(satisfiesRules) ?? defaultTitle;
     },
     lacksSignature: rules.signatureRequirement !== null && !isSigned,

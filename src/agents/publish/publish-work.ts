@@ -1,12 +1,12 @@
 import { awaitAll } from '../../base/await-all.ts';
-import { onlyWorkflowsError } from '../../git/commit/workflows.ts';
+import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { workaroundFor } from '../forge/refusal.ts';
 import type { Review } from '../review/review.ts';
 import { describeWork } from './describe-work.ts';
-import type { Preflight } from './preflight.ts';
+import type { PreflightResult } from './preflight.ts';
 import type { Publisher, PublishOutcome } from './publisher.ts';
 import type { WorkDescription } from './pull-request-text.ts';
 import { updateFromBase } from './update-from-base.ts';
@@ -30,25 +30,25 @@ interface PublishWorkDeps {
   readonly task: Task;
   readonly workspace: Workspace;
   readonly publisher: Publisher;
-  readonly preflight: Preflight;
+  readonly preflight: PreflightResult;
   readonly signal: AbortSignal;
   readonly reportProgress: (text: string) => void;
 }
 
 /**
  * Publishes the agent's commit. Changes to GitHub workflows are excluded unless the task allows them.
- * @throws WorkspaceError if nothing else has changed.
+ * @throws WorkspaceError if excluding the workflows leaves no changes.
  */
 export async function publishWork(
   { task, workspace, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
-  { commit: work, isFreshlyFetched, summary, verdict, review }: FinishedWork,
+  { commit: agentCommit, isFreshlyFetched, summary, verdict, review }: FinishedWork,
 ): Promise<PublishOutcome> {
   const isFollowUp = task.body.source.type === 'pull';
-  const [{ commit, excludedChanges }, isNewBranch] = await awaitAll([
-    workspace.prepareToPublish(work, signal),
+  const [{ commit, excludedChanges }, wasBranchMissing] = await awaitAll([
+    workspace.prepareToPublish(agentCommit, signal),
     isFreshlyFetched && !isFollowUp && workspace.isBranchMissing(publisher.branch, signal),
   ]);
-  if (commit === null) throw onlyWorkflowsError(task.id);
+  if (commit === null) throw createWorkflowsOnlyError(task.id);
   reportProgress(`publishing ${commit.slice(0, 10)}`);
   const { publishDir, base } = workspace;
   // Do not await the description here: only the pull request needs it, so the push can start first.
@@ -61,18 +61,22 @@ export async function publishWork(
     ...details,
   }));
   const baseBranch = isFollowUp ? task.body.base : base.branch;
-  const publish = async (work: CommitId, mergeCount: number): Promise<PublishOutcome> => {
+  const publish = async (agentCommit: CommitId, mergeCount: number): Promise<PublishOutcome> => {
     const description =
       mergeCount === 0
         ? pendingDescription
         : Promise.resolve({ ...(await pendingDescription), mergedBaseBranch: baseBranch });
     try {
       return await (isFollowUp
-        ? publisher.pushToPullRequest(work, base.commit, publishDir, description)
-        : publisher.publish(work, publishDir, description, isNewBranch));
+        ? publisher.pushToPullRequest(agentCommit, base.commit, publishDir, description)
+        : publisher.publish(agentCommit, publishDir, description, wasBranchMissing));
     } catch (error) {
       if (workaroundFor(error) !== 'merge-base' || baseBranch === null || mergeCount >= maxMerges) throw error;
-      const mergedCommit = await updateFromBase({ workspace, identity: preflight.identity, signal }, work, baseBranch);
+      const mergedCommit = await updateFromBase(
+        { workspace, identity: preflight.identity, signal },
+        agentCommit,
+        baseBranch,
+      );
       if (mergedCommit === null) throw error;
       reportProgress(
         `GitHub takes the work only with the newest workflows of ${baseBranch}: publishing ${mergedCommit.slice(0, 10)}`,

@@ -1,7 +1,7 @@
 import { waitBeforeRetry, withRetries } from '../../base/retry.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
 import { buildReplies, type ChangeSummary, splitReplies } from '../../github/text/replies.ts';
-import { isVerified, verdictFromTrailer } from '../../project/testing/verdict.ts';
+import { toVerifiedFlag, verdictFromTrailer } from '../../project/testing/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import { candidateBranchesOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
@@ -15,7 +15,7 @@ import { formatPullRequest, type WorkDescription } from './pull-request-text.ts'
 
 export interface PublisherDeps {
   readonly job: Job;
-  /** Identifies the event that the task responds to, as in the `Mesh-Event` commit trailer. */
+  /** The id of the event that the task responds to, as in the `Mesh-Event` commit trailer. */
   readonly event: string;
   readonly forge: Forge;
   readonly grants: Grants;
@@ -65,7 +65,7 @@ export class Publisher {
 
   /**
    * Finishes publishing a commit that an earlier attempt has pushed. Returns null if there is no such commit. A
-   * follow-up task also accepts another task's commit that responds to the same event.
+   * follow-up task accepts any branch tip that responds to its event, even if another task pushed it.
    */
   async resumeEarlierPublish(): Promise<PublishOutcome | null> {
     const { job, event } = this.#deps;
@@ -90,19 +90,19 @@ export class Publisher {
    * Pushes the commit and opens the pull request. If the connection fails or the branch has moved, reads the branch
    * again and retries with a new grant.
    *
-   * Set `isNewBranch` to skip the first read if the branch was missing a moment ago. This is safe: if the branch exists
-   * by now, the server rejects the push.
+   * Set `wasBranchMissing` to skip the first read if the branch was missing a moment ago. This is safe: if the branch
+   * exists by now, the server rejects the push.
    */
   async publish(
     commit: CommitId,
     gitDir: string,
     pendingDescription: Promise<WorkDescription>,
-    isNewBranch = false,
+    wasBranchMissing = false,
   ): Promise<PublishOutcome> {
     const { job, event, forge, backoffMs, signal } = this.#deps;
     const ourWork = { task: job.task.id, attempt: job.attempt, event, commit };
-    let shouldSkipRead = isNewBranch;
-    for (let lostRaces = 0, failures = 0; lostRaces < maxLostRaces; ) {
+    let shouldSkipRead = wasBranchMissing;
+    for (let lostRaces = 0, pushErrorCount = 0; lostRaces < maxLostRaces; ) {
       const tip = shouldSkipRead ? null : await this.#readTip();
       shouldSkipRead = false;
       const verdict = judgeTip(tip, ourWork, this.#branch);
@@ -127,9 +127,9 @@ export class Publisher {
         if (pushResult.type === 'pushed') return this.#openPullRequestOrReply(commit, await pendingDescription);
         lostRaces += 1;
       } catch (error) {
-        const delayMs = backoffMs[failures];
+        const delayMs = backoffMs[pushErrorCount];
         if (delayMs === undefined) throw error;
-        failures += 1;
+        pushErrorCount += 1;
         await waitBeforeRetry(error, delayMs, signal);
       }
     }
@@ -169,7 +169,7 @@ export class Publisher {
     if (failure !== null) return failure;
     const description = await pendingDescription;
     if (tipCommit === commit) return this.#openPullRequestOrReply(tipCommit, description);
-    // Another task has responded to the same event with its own commit, so our file list does not apply.
+    // The tip is another task's commit for the same event, so our file list does not describe it.
     const { files: _, ...descriptionWithoutFiles } = description;
     return this.#openPullRequestOrReply(tipCommit, descriptionWithoutFiles);
   }
@@ -179,7 +179,7 @@ export class Publisher {
     const { job, event, forge, backoffMs, signal } = this.#deps;
     const { source } = job.task.body;
     if (source.type !== 'pull') throw new Error('bug: a reply without a pull request');
-    const verified = isVerified(description.verdict);
+    const verified = toVerifiedFlag(description.verdict);
     const changes = { commit, files: description.files ?? null };
     const comments = [...(source.comments ?? []), ...this.#deps.getNewCommentIds()];
     const replies = buildReplies({ ...source, comments }, splitReplies(description.summary), event, changes);
@@ -201,13 +201,16 @@ export class Publisher {
   async #openPullRequestOrReply(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
     const { job, event, forge, getCostUsd, backoffMs, signal } = this.#deps;
     if (this.#isFollowUp) return this.replyToReviewers(commit, description);
-    const verified = isVerified(description.verdict);
+    const verified = toVerifiedFlag(description.verdict);
     const { review } = description;
-    const checks = {
+    const testAndReviewFields = {
       ...(verified !== null && { verified }),
       ...(review && { secondLook: { by: review.by, remarks: review.remarks } }),
     };
-    const toOutcome = (result: TaskResult): PublishOutcome => ({ type: 'done', result: { ...result, ...checks } });
+    const toOutcome = (result: TaskResult): PublishOutcome => ({
+      type: 'done',
+      result: { ...result, ...testAndReviewFields },
+    });
     if (!forge.opensPullRequests) return toOutcome({ branch: this.#branch, commit, pullRequest: null });
     const totalCostUsd = addUsd(job.earlierCostUsd, getCostUsd() ?? 0);
     const agentText = splitReplies(description.summary);

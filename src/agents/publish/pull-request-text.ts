@@ -51,7 +51,7 @@ export function formatPullRequest(
   const {
     summary,
     verdict,
-    leftOut = null,
+    leftOut: excludedWorkflows = null,
     rebasedOntoBranch = null,
     lacksSignOff = false,
     weakenedTests,
@@ -69,8 +69,8 @@ export function formatPullRequest(
     ...(description.lacksSignature ? [missingSignatureText] : []),
     ...(lacksSignOff ? [missingSignOffText] : []),
     ...(weakenedTests === undefined ? [] : formatWeakenedTests(weakenedTests)),
-    ...(strayPaths.length === 0 ? [] : [formatStrayPaths(strayPaths)]),
-    ...(leftOut === null ? [] : [formatExcludedWorkflows(leftOut, shortTaskId(task.id))]),
+    ...(strayPaths.length === 0 ? [] : [formatUnpublishedPaths(strayPaths)]),
+    ...(excludedWorkflows === null ? [] : [formatExcludedWorkflows(excludedWorkflows, shortTaskId(task.id))]),
     ...(summarySection === '' ? [] : [`### Summary by the agent\n\n${summarySection}`]),
     '---',
     `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
@@ -89,7 +89,7 @@ const missingSignatureText = [
   'or let git sign on your PCs: set `commit.gpgsign` and a `user.signingkey` that needs no password.',
 ].join(' ');
 
-const formatStrayPaths = (paths: readonly string[]): string =>
+const formatUnpublishedPaths = (paths: readonly string[]): string =>
   `**Not included:** files that a tool wrote, or that the agent did not commit.\n\n${toCodeBlock(paths.join('\n'), 2_000)}`;
 
 const missingSignOffText = [

@@ -15,8 +15,8 @@ export interface PublishedResult {
  * Checks that the task can push to at least one of its candidate branches. Call this with an up-to-date mirror before
  * the agent starts, so that no agent works on a change that cannot be published.
  *
- * Returns the result that the task has already pushed, or null. The mesh normally knows about a pushed result, unless
- * the PCs that store the task were restored from an older backup.
+ * Returns the result that the task has already pushed, or null. The mesh can be unaware of a pushed result if the PCs
+ * that store the task were restored from an older backup.
  * @throws WorkspaceError `branch-taken`.
  */
 export async function requireFreeBranch(

@@ -14,7 +14,7 @@ export interface TitleInput {
  * commits. If most of them follow Conventional Commits, converts the title to that format. Otherwise returns the title
  * unchanged.
  */
-export function titleFor({ title, labels }: TitleInput, recentSubjects: readonly string[]): string {
+export function toRepositoryStyleTitle({ title, labels }: TitleInput, recentSubjects: readonly string[]): string {
   const nonMergeSubjects = recentSubjects.filter((subject) => !/^(?:Merge|Revert) /.test(subject));
   const usesConventionalCommits = nonMergeSubjects.filter(isConventional).length * 2 > nonMergeSubjects.length;
   return usesConventionalCommits ? toConventionalTitle(title, labels) : title;

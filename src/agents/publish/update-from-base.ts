@@ -1,7 +1,7 @@
 import { mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { commitTree, type GitIdentity, readCommitMessage } from '../../git/commit/commit.ts';
-import { applyChanges } from '../../git/commit/rewritten.ts';
+import { replayChangesOnto } from '../../git/commit/rewritten.ts';
 import { removeFolder } from '../../git/folders.ts';
 import { gitOutput, gitOutputOrNull } from '../../git/git-queries.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -36,7 +36,7 @@ export async function updateFromBase(
   const scratchDir = await mkdtemp(join(dirname(publishDir), 'merge-'));
   const from = commitIdSchema.parse(mergeBase);
   const to = commitIdSchema.parse(baseTip);
-  const tree = await applyChanges({ publishDir, scratch: scratchDir, signal }, commit, from, to).finally(() =>
+  const tree = await replayChangesOnto({ publishDir, scratch: scratchDir, signal }, commit, from, to).finally(() =>
     removeFolder(scratchDir),
   );
   if (tree === null) {
@@ -49,7 +49,8 @@ export async function updateFromBase(
   const readCommitField = (format: string): Promise<string> =>
     gitOutput(['log', '-1', `--format=${format}`, commit], options);
   const isSingleCommit = (await readCommitField('%P')) === mergeBase;
-  // Copy the trailers to the merge commit: the tip's trailers identify the task that owns the branch.
+  // Copy the trailers to the merge commit: the trailers of a branch's last commit identify the task that owns the
+  // branch.
   const message = isSingleCommit
     ? await readCommitMessage(commit, options)
     : `Merge branch '${baseBranch}'\n\n${await readCommitField('%(trailers)')}`;

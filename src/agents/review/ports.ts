@@ -3,7 +3,7 @@ import type { PeerId } from '../../protocol/values/ids.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/review.ts';
 
 /**
- * Asks the idle PCs that have the requested agent for a review. Resolves to the final update, or to null if no PC
+ * Requests a review from the idle PCs that have the requested agent. Resolves to the final update, or to null if no PC
  * reviewed the work.
  */
 export type AskForReview = (

@@ -15,8 +15,8 @@ const reviewTimeoutMs = 15 * 60_000;
 export interface ReviewChangeDeps {
   readonly reviewer: Reviewer;
   /**
-   * Opens a fresh sandbox for the reviewer. The sandbox of the agent that made the change still has that agent's files
-   * in its home folder.
+   * Opens a fresh sandbox for the reviewer. The first agent's sandbox is not reused, because its home folder still has
+   * that agent's files.
    */
   readonly openSandbox: () => Sandbox;
   readonly workspace: Workspace;

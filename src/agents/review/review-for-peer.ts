@@ -57,9 +57,9 @@ async function runReview(
   const forge = forgeFor(repository, source.type === 'pull' ? source.fork : undefined);
   if ('noAccess' in forge) return { type: 'failed', reason: 'cannot read the repository there' };
   // Use the `work` folder, because the peer cleans it up at startup. A killed review then leaves nothing behind.
-  const folder = join(home, 'work');
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const root = await mkdtemp(join(folder, 'review-'));
+  const workDir = join(home, 'work');
+  await mkdir(workDir, { recursive: true, mode: 0o700 });
+  const reviewDir = await mkdtemp(join(workDir, 'review-'));
   const sandbox = sandboxes.open(() => {});
   let releaseMirror = (): void => {};
   try {
@@ -68,14 +68,23 @@ async function runReview(
     releaseMirror = mirror.release;
     const mirrorDir = mirror.dir;
     const { blob, base, commit } = request.work;
-    const file = await files.fetch(task.id, blob, [requester], signal);
+    const checkpointFile = await files.fetch(task.id, blob, [requester], signal);
     await fetchCommit(mirrorDir, remote, base, signal);
-    const gitDir = join(root, 'saved.git');
-    const scratch = join(root, 'scratch');
+    const gitDir = join(reviewDir, 'saved.git');
+    const scratch = join(reviewDir, 'scratch');
     await mkdir(scratch);
-    await unpackCheckpoint({ file, gitDir, mirrorDir, base, commit, sessionDir: null, scratch, signal });
+    await unpackCheckpoint({
+      file: checkpointFile,
+      gitDir,
+      mirrorDir,
+      base,
+      commit,
+      sessionDir: null,
+      scratch,
+      signal,
+    });
     const clone = await createDisposableClone({
-      root,
+      root: reviewDir,
       repositoryName: cloneFolderName(repository),
       mirrorDir,
       sourceGitDir: gitDir,
@@ -103,7 +112,7 @@ async function runReview(
     return await runs.run(executor, { ...clone, specialist, prompt: request.prompt, followUp: null });
   } finally {
     await sandbox.close();
-    await removeFolder(root);
+    await removeFolder(reviewDir);
     releaseMirror();
   }
 }

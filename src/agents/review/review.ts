@@ -9,7 +9,7 @@ export interface Review extends ReviewTrailer {
    * attempt.
    */
   readonly details?: string;
-  /** Whether the agent that made the change has finished another run to address the remarks. Absent if unknown. */
+  /** Whether the authoring agent has addressed the remarks in a further, finished run. Absent if unknown. */
   readonly isAnswered?: boolean;
 }
 

@@ -30,13 +30,13 @@ export type SpecialistCatalogue = SpecialistReadResult;
 
 /** Reads this PC's specialists. `home` is the peer's state folder, which need not exist. */
 export async function readCatalogue(home: string): Promise<SpecialistCatalogue> {
-  return mergeSpecialistFolders(await readBuiltInSpecialists(), await readUserSpecialists(home));
+  return mergeSpecialistResults(await readBuiltInSpecialists(), await readUserSpecialists(home));
 }
 
-export const mergeSpecialistFolders = (...folders: readonly SpecialistReadResult[]): SpecialistReadResult => ({
-  specialists: folders.flatMap(({ specialists }) => specialists),
-  problems: folders.flatMap(({ problems }) => problems),
-  skippedFiles: folders.flatMap(({ skippedFiles }) => skippedFiles),
+export const mergeSpecialistResults = (...results: readonly SpecialistReadResult[]): SpecialistReadResult => ({
+  specialists: results.flatMap(({ specialists }) => specialists),
+  problems: results.flatMap(({ problems }) => problems),
+  skippedFiles: results.flatMap(({ skippedFiles }) => skippedFiles),
 });
 
 /**
@@ -75,7 +75,7 @@ export async function chooseSpecialist(
     ...noSpecialists,
     specialists: [...parseEmbeddedSpecialist(task), ...catalogue.specialists],
   };
-  const allSpecialists = mergeSpecialistFolders(localSpecialists, await readRepositorySpecialists(repositoryDir));
+  const allSpecialists = mergeSpecialistResults(localSpecialists, await readRepositorySpecialists(repositoryDir));
   const specialist = findSpecialist(specialties, allSpecialists.specialists);
   const lacksRequestedSpecialist = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
   const choiceText =
@@ -98,7 +98,7 @@ export async function chooseSpecialist(
 
 /**
  * Parses the specialist file that the submitter embedded in the task, if any. If this PC's user has a specialist of the
- * same name, that one wins, because it comes later in the list.
+ * same name, the user's file wins, because `chooseSpecialist` lists it later.
  */
 function parseEmbeddedSpecialist({ body: { requires } }: Task): readonly LoadedSpecialist[] {
   const parsed = requires.specialist && parseSpecialist(requires.specialist.file, requires.specialist.name);

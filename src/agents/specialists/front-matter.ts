@@ -25,20 +25,22 @@ export function readFrontMatter(fileText: string): FrontMatter | ParseProblem | 
   const yamlLineCount = lines.slice(start + 1).findIndex((line) => line.trimEnd() === '---');
   if (yamlLineCount < 0) return { line: start + 1, message: 'the front matter is not closed: a line --- must end it' };
   const end = start + 1 + yamlLineCount;
-  // Replace tabs in the indentation: YAML forbids them, but users cannot see the difference.
-  const yaml = lines.slice(start + 1, end).map((line) => line.replace(/^\s+/, (space) => space.replaceAll('\t', ' ')));
-  if (yaml.join('\n').length > maxFrontMatterLength)
+  // Replace tabs in the indentation: YAML forbids them, but users cannot tell tabs from spaces.
+  const yamlLines = lines
+    .slice(start + 1, end)
+    .map((line) => line.replace(/^\s+/, (space) => space.replaceAll('\t', ' ')));
+  if (yamlLines.join('\n').length > maxFrontMatterLength)
     return { line: start + 1, message: `the front matter is longer than ${maxFrontMatterLength} characters` };
-  return { ...parseFields(yaml, start + 2), body: lines.slice(end + 1).join('\n') };
+  return { ...parseFields(yamlLines, start + 2), body: lines.slice(end + 1).join('\n') };
 }
 
 type Fields = Omit<FrontMatter, 'body'>;
 
 /** Parses the YAML as a whole. If that fails, falls back to parsing each known field separately. */
-function parseFields(yaml: readonly string[], firstLine: number): Fields {
-  const strictFields = toFields(parseYaml(yaml.join('\n'), firstLine));
+function parseFields(yamlLines: readonly string[], firstLine: number): Fields {
+  const strictFields = toFields(parseYaml(yamlLines.join('\n'), firstLine));
   if (strictFields !== null) return strictFields;
-  const parsedBlocks = splitFieldBlocks(yaml, firstLine).map(parseFieldBlock);
+  const parsedBlocks = splitFieldBlocks(yamlLines, firstLine).map(parseFieldBlock);
   return {
     values: Object.fromEntries(parsedBlocks.flatMap(({ values }) => Object.entries(values))),
     lineOf: (field) => parsedBlocks.map(({ lineOf }) => lineOf(field)).find((line) => line !== null) ?? null,
@@ -63,9 +65,12 @@ interface FieldBlock {
   readonly lines: readonly string[];
 }
 
-function splitFieldBlocks(yaml: readonly string[], firstLine: number): readonly FieldBlock[] {
-  const starts = yaml.flatMap((line, index) => (fieldStartPattern.test(line) ? [index] : []));
-  return starts.map((start, index) => ({ startLine: firstLine + start, lines: yaml.slice(start, starts[index + 1]) }));
+function splitFieldBlocks(yamlLines: readonly string[], firstLine: number): readonly FieldBlock[] {
+  const starts = yamlLines.flatMap((line, index) => (fieldStartPattern.test(line) ? [index] : []));
+  return starts.map((start, index) => ({
+    startLine: firstLine + start,
+    lines: yamlLines.slice(start, starts[index + 1]),
+  }));
 }
 
 /**

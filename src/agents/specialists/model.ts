@@ -15,8 +15,8 @@ const smallModelPattern = /haiku|-(?:luna|mini|nano)\b/i;
 
 /**
  * Selects the model. Precedence, highest first: the task, a specialist from the user or repository, config.json, a
- * built-in specialist. After a failure, the configured or default model replaces a specialist's small model. Any other
- * model was chosen deliberately, so it stays.
+ * built-in specialist. After a failure, the configured or default model replaces a specialist's small model. A task's
+ * model or a specialist's larger model was chosen deliberately, so it stays.
  */
 export function chooseModel(
   { body }: Task,

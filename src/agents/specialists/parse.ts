@@ -19,7 +19,7 @@ const denyOnlyToolMapSchema = z.object({ '*': z.literal(true).optional() }).catc
  * The front matter fields that are used. Claude Code's other fields (color, hooks, permissionMode, …) are allowed but
  * ignored.
  */
-export const fieldsSchema = z.object({
+export const specialistFieldsSchema = z.object({
   name: z.coerce.string().nullish(),
   description: z.coerce.string().nullish(),
   tools: toolsSchema,
@@ -93,7 +93,9 @@ export function parseSpecialist(
 const findMisspelledKeys = ({ values }: FrontMatter): readonly (readonly [string, string])[] =>
   Object.keys(values).flatMap((key) => {
     const normalizedKey = key.toLowerCase().replaceAll(/[^a-z]|^allowed/g, '');
-    const field = Object.keys(fieldsSchema.shape).find((fieldName) => fieldName.toLowerCase() === normalizedKey);
+    const field = Object.keys(specialistFieldsSchema.shape).find(
+      (fieldName) => fieldName.toLowerCase() === normalizedKey,
+    );
     return field === undefined || field in values ? [] : [[key, field]];
   });
 
@@ -106,7 +108,7 @@ const nameFormatHint = 'names have up to 40 lower-case letters, digits and dashe
  * specialists by specialty. Falls back to the file name. Returns null if neither is usable.
  */
 function parseName({ values }: FrontMatter, fileName: string, warn: Warn): string | null {
-  const rawValue = fieldsSchema.shape.name.safeParse(values.name).data ?? '';
+  const rawValue = specialistFieldsSchema.shape.name.safeParse(values.name).data ?? '';
   if (specialtySchema.safeParse(rawValue).success) return rawValue;
   const [name = ''] = [rawValue, fileName].map(toSpecialty).filter((candidate) => candidate !== '');
   if (name === '') return null;
@@ -128,11 +130,11 @@ const toSpecialty = (text: string): string =>
     .replace(/-$/, '');
 
 /**
- * Returns the description, or the first line of the prompt if there is none. Unescapes newlines, which generated files
- * often escape.
+ * Returns the description, or the first line of the prompt if there is none. Converts escaped newlines, which are
+ * common in generated files, to real newlines.
  */
 function parseDescription({ values }: FrontMatter, prompt: string, warn: Warn): string {
-  const rawValue = fieldsSchema.shape.description.safeParse(values.description).data ?? '';
+  const rawValue = specialistFieldsSchema.shape.description.safeParse(values.description).data ?? '';
   const text = rawValue.replaceAll(String.raw`\n`, '\n').trim();
   if (text !== '') return clip(text, maxDescriptionLength);
   warn('description', 'missing');
@@ -140,11 +142,11 @@ function parseDescription({ values }: FrontMatter, prompt: string, warn: Warn): 
 }
 
 /**
- * Parses a tool list. Returns null if there is no restriction. Returns undefined if the value is invalid. The caller
- * must then reject the file, because ignoring a restriction would allow too many tools.
+ * Parses a tool list. Returns null if there is no restriction, and undefined if the value is invalid. The caller must
+ * reject a file with an invalid value, because ignoring a restriction would allow too many tools.
  */
 function parseTools({ values }: FrontMatter, field: 'tools' | 'disallowedTools', warn: Warn) {
-  const parsed = fieldsSchema.shape[field].safeParse(values[field]);
+  const parsed = specialistFieldsSchema.shape[field].safeParse(values[field]);
   if (!parsed.success) return undefined;
   const rules = toToolRules(parsed.data ?? '');
   // Accept `All tools` too: Claude Code displays that text for an unrestricted agent.

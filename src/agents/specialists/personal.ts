@@ -89,7 +89,7 @@ export async function readPersonalConfig(
     parseJson(await readFile(join(env.CLAUDE_CONFIG_DIR || home, '.claude.json'), 'utf8').catch(() => '')),
     await readToml(join(codexDir, 'config.toml')),
   ).flatMap((config) => configSchema.safeParse(config).data ?? []);
-  const serverEntries = requestedItems.flatMap((item) => {
+  const namedServers = requestedItems.flatMap((item) => {
     const name = item.startsWith('mcp:') ? item.slice('mcp:'.length) : null;
     const candidates =
       name === null
@@ -101,17 +101,17 @@ export async function readPersonalConfig(
   const availableItems = [
     instructions !== '' && 'instructions',
     skillDirs.length > 0 && 'skills',
-    ...serverEntries.map(([name]) => `mcp:${name}`),
+    ...namedServers.map(([name]) => `mcp:${name}`),
   ];
-  const commandLineArgs = serverEntries.flatMap(([, entry]) =>
+  const commandLineArgs = namedServers.flatMap(([, entry]) =>
     'command' in entry ? [entry.command, ...entry.args] : [],
   );
   return {
     instructions,
     skillDirs,
-    mcpServers: Object.fromEntries(serverEntries),
+    mcpServers: Object.fromEntries(namedServers),
     readablePaths: await findCommandLinePaths(commandLineArgs.map((arg) => `'${arg}'`).join(' '), home),
-    hosts: serverEntries.flatMap(([, entry]) => ('url' in entry ? [new URL(entry.url).host] : [])),
+    hosts: namedServers.flatMap(([, entry]) => ('url' in entry ? [new URL(entry.url).host] : [])),
     missingItems: requestedItems.filter((item) => !availableItems.includes(item)),
   };
 }

@@ -9,8 +9,8 @@ export interface Specialist {
   /** `sonnet`, `opus`, `haiku`, or a model's id; null for the executor's default. */
   readonly model: string | null;
   /**
-   * The model to switch to after a failure. Null means the executor's default. Absent unless `model` is a small model,
-   * such as Haiku.
+   * The model to switch to after a failure, or null to switch to the executor's default. The field is set only if
+   * `model` is a small model, such as Haiku.
    */
   readonly modelAfterFailure?: string | null;
   /**
@@ -52,7 +52,7 @@ export const formatSpecialistProblem = ({ path, line, message }: SpecialistProbl
 /** The result of reading one or more folders of specialist files. */
 export interface SpecialistReadResult {
   readonly specialists: readonly LoadedSpecialist[];
-  /** Errors in files that the user must fix. */
+  /** Errors that the user must fix. Warnings are in each specialist's `warnings` instead. */
   readonly problems: readonly SpecialistProblem[];
   /** Files that define no specialist, such as a README, each with the reason. */
   readonly skippedFiles: readonly SpecialistProblem[];

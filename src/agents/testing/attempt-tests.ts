@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import { type IndexFile, listTreeFiles } from '../../git/commit/staging/index-files.ts';
+import { type GitFileEntry, listTreeFiles } from '../../git/commit/staging/index-files.ts';
 import { DiskSpaceMonitor } from '../../git/disk-space.ts';
 import { Checkout, type CheckoutOptions, type SuiteResult } from '../../project/checkout.ts';
 import { type CommandFailure, createSetupDeadline, type Deadline } from '../../project/shell/shell.ts';
@@ -89,8 +89,8 @@ export class AttemptTests {
     if (!this.checkout.needsSetup) return;
     const diskMonitor = new DiskSpaceMonitor(workspace.executorDir, freeBytes);
     const deadline = createSetupDeadline(task.body.limits, AbortSignal.any([signal, diskMonitor.signal]));
-    // Trust the setup commands only if neither a pull request nor an agent could have changed them. A base branch named
-    // `peer/…` holds an agent's work.
+    // Distrust the setup commands if a pull request or an agent could have changed them. A base branch named `peer/…`
+    // holds an agent's work.
     const isTrusted =
       task.body.source.type !== 'pull' && !workspace.hasEarlierWork && !workspace.base.branch.startsWith('peer/');
     try {
@@ -113,7 +113,7 @@ export class AttemptTests {
   /**
    * Finds the paths that `commit` changes and plans their tests. The clone must currently contain the commit's files.
    */
-  async planChange(commit: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
+  async planTestsForCommit(commit: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
     const { workspace } = this.#context;
     const tree = Tree.of(workspace.clone, await listTreeFiles(commit, { gitDir: workspace.publishDir, signal }));
     const paths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
@@ -167,7 +167,7 @@ export class AttemptTests {
       uncachedIds.length === 0
         ? []
         : await this.checkout.withFreePorts(() => this.#testBase(changedPaths, uncachedIds, deadline), deadline);
-    // A timeout on the base commit counts as a failure only if the attempt's own deadline did not cause it.
+    // If the attempt has run out of time, a timeout on the base commit does not count as a failure.
     const hadTimeLeft = deadline.remainingLimits().wallMs > 1;
     const failures = new Map<string, CommandFailure>();
     for (const { id } of resultsToCompare) {
@@ -247,7 +247,7 @@ export class AttemptTests {
 
 function toCheckoutOptions(
   context: TestContext,
-  overrides: Pick<CheckoutOptions, 'sandbox' | 'paths'> & { readonly files: readonly IndexFile[] },
+  overrides: Pick<CheckoutOptions, 'sandbox' | 'paths'> & { readonly files: readonly GitFileEntry[] },
 ): CheckoutOptions {
   const { task, workspace, warmCache, processTagPrefix } = context;
   const { repository, verify } = task.body;

@@ -40,8 +40,8 @@ export const createShellLogger =
   };
 
 /**
- * Returns log lines for setup results that produce no shell event: missing "lent" files (local files such as `.env`
- * that are copied into the clone), steps restored from the cache, and skipped steps.
+ * Returns log lines for setup results that produce no shell event: missing lent files, steps restored from the cache,
+ * and skipped steps. Lent files are local files, such as `.env`, that are copied into the clone.
  */
 export const formatSetupLogLines = ({ missing }: LendResult, steps: readonly SetupStep[]): readonly string[] => [
   ...missing.map(({ path, why }) => `\`${path}\` is not lent: ${why}`),

@@ -6,8 +6,8 @@ import { testProblemText } from '../../view/test-problem-text.ts';
 type FailedVerdict = Extract<Verdict, { type: 'failed' }>;
 
 /**
- * Builds the verdict for a test command that passes only with the git-ignored files in `paths`, which are not
- * published. `verdictWithoutFiles` is the result of the run without those files.
+ * Builds the verdict for a test command that passes only with the files in `paths`. git ignores these files, so they
+ * are not published. `verdictWithoutFiles` is the result of the run without them.
  */
 export function unpublishedFilesVerdict(
   command: string | null,
@@ -20,12 +20,12 @@ export function unpublishedFilesVerdict(
     type: 'failed',
     command,
     exitDescription: failureText,
-    tail: verdictWithoutFiles.tail ?? reasonOf(verdictWithoutFiles) ?? '',
+    tail: verdictWithoutFiles.tail ?? unverifiedReasonOf(verdictWithoutFiles) ?? '',
   };
 }
 
 /** Returns why the change is not verified, or null if the reason is unknown. */
-function reasonOf(verdict: Exclude<Verdict, { type: 'passed' }>): string | null {
+function unverifiedReasonOf(verdict: Exclude<Verdict, { type: 'passed' }>): string | null {
   const problem = toTestProblem(verdict);
   if (problem !== null) return testProblemText(problem);
   return verdict.type === 'failed' ? `${commandLabel(verdict)} ${verdict.exitDescription}` : verdict.reason;
@@ -35,7 +35,7 @@ function reasonOf(verdict: Exclude<Verdict, { type: 'passed' }>): string | null 
 export const describeVerdict = (verdict: Verdict): string =>
   verdict.type === 'passed'
     ? `verified: ${commandLabel(verdict)} passed`
-    : `not verified: ${reasonOf(verdict) ?? 'the reason is unknown'}`;
+    : `not verified: ${unverifiedReasonOf(verdict) ?? 'the reason is unknown'}`;
 
 /**
  * Formats the test verdict for a pull request. Command output goes into a code block, so that it cannot mention users
@@ -44,7 +44,7 @@ export const describeVerdict = (verdict: Verdict): string =>
 export function formatVerdictSection(verdict: Verdict): string | null {
   const suiteList = formatSuiteList(verdict.suites ?? []);
   if (verdict.type === 'passed') return [`Verified: ${commandLabel(verdict)} passes.`, ...suiteList].join('\n\n');
-  const reason = reasonOf(verdict);
+  const reason = unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const isCausedByChange = verdict.type === 'failed' && verdict.baseComparison === undefined;
   const output = verdict.tail ? [toCodeBlock(verdict.tail)] : [];

@@ -38,7 +38,7 @@ export const redactTokenFormats = (text: string, mask: string, keepExamples = fa
  * Returns the tokens found in a text. A private key is represented by its first line of data, because source code often
  * contains the header without a key.
  */
-export const findTokens = (text: string): readonly string[] =>
+export const findSecretTokens = (text: string): readonly string[] =>
   [...text.matchAll(anyTokenPattern)].flatMap(([match]) =>
     match.startsWith('-----') ? (/[\w+/]{40,}/.exec(match)?.[0] ?? []) : match,
   );

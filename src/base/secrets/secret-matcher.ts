@@ -16,7 +16,10 @@ export interface MatchRange {
 const affixLength = minSecretLength;
 /** Length of the substrings (n-grams) that the search hashes to filter out non-matching text. */
 const gramLength = 4;
-/** Distance between two sampled n-grams. Every affix then contains a whole sample. */
+/**
+ * Distance between the n-grams that the search samples. This is the largest distance at which every affix in the text
+ * still contains one whole sampled n-gram.
+ */
 const stride = affixLength - gramLength + 1;
 const gramHashBits = 16;
 

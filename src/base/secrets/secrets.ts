@@ -119,7 +119,7 @@ export class Secrets {
   }
 
   /** Returns the registered secrets found in a chunk of a file, each with the matched text. */
-  findIn(text: string): readonly SecretVariant[] {
+  findInFileChunk(text: string): readonly SecretVariant[] {
     return [...this.#getMatcher().findAll(text, minPartialLengthInFile)].map(({ from, to, name }) => ({
       name,
       text: text.slice(from, to),

@@ -44,7 +44,7 @@ export function splitSecret(text: string): readonly string[] {
   const secretLines =
     lines.length === 1 ? lines : lines.filter((line) => /^[\w+/=-]+$/.test(line) && !isOrdinaryText(line));
   const randomTokens = lines.flatMap((line) => line.split(/[\s"',;=&]+/).filter(looksRandom));
-  return uniqueWithMinLength([...secretLines, ...randomTokens]);
+  return dropShortAndDuplicateParts([...secretLines, ...randomTokens]);
 }
 
 /**
@@ -54,13 +54,13 @@ export function splitSecret(text: string): readonly string[] {
 function secretsInUrl(text: string): readonly string[] {
   const [, password = ''] = /:\/\/[^/@\s]*?:([^/@\s]+)@/.exec(text) ?? [];
   const randomSegments = text.split(/[/?&=#:@]+/).filter(looksRandom);
-  return uniqueWithMinLength([
+  return dropShortAndDuplicateParts([
     ...(isOrdinaryText(password) ? [] : [password, tryDecodeUri(password)]),
     ...randomSegments,
   ]);
 }
 
-const uniqueWithMinLength = (parts: readonly string[]): readonly string[] => [
+const dropShortAndDuplicateParts = (parts: readonly string[]): readonly string[] => [
   ...new Set(parts.filter((part) => part.length >= minSecretLength)),
 ];
 

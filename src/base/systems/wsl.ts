@@ -38,8 +38,8 @@ export function createWindowsPathPredicate(
 }
 
 /**
- * Returns the mount point of drive C:, or null outside WSL. Check free disk space there: WSL's virtual disk is a file
- * on C: and always claims a size of 1 TB.
+ * Returns the mount point of drive C:, or null outside WSL. Callers measure free disk space on C:, because WSL's
+ * virtual disk is a file on that drive and always claims a size of 1 TB.
  */
 export function systemDrive(env: Environment = process.env, mounts = readFileOrEmpty('/proc/mounts')): string | null {
   return isWsl(env, mounts) ? (mountedDrives(mounts).find(({ isDriveC }) => isDriveC)?.path ?? '/mnt/c') : null;

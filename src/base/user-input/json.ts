@@ -51,17 +51,17 @@ const keyPattern = /^\s*(?:"[^"]*"|'[^']*'|\w+)\s*:/;
 function repairLineEnds(originalLines: readonly string[]) {
   const lineEndProblems: ParseProblem[] = [];
   const lines = [...originalLines];
-  let nextLine = '';
+  let nextNonBlankLine = '';
   for (const [index, line] of [...originalLines.entries()].reverse()) {
     const hasOpenQuote = line.replaceAll(stringPattern, '').includes('"');
-    const isCommaMissing = /["'\w\]}]\s*$/.test(line) && keyPattern.test(nextLine);
+    const isCommaMissing = /["'\w\]}]\s*$/.test(line) && keyPattern.test(nextNonBlankLine);
     const message = hasOpenQuote ? 'the closing " is missing' : 'a comma is missing at the end of the line';
     if (hasOpenQuote || isCommaMissing) {
       lineEndProblems.unshift({ line: index + 1, message });
       const lineWithoutComma = line.trimEnd().replace(/,$/, '');
-      lines[index] = `${lineWithoutComma}${hasOpenQuote ? '"' : ''}${keyPattern.test(nextLine) ? ',' : ''}`;
+      lines[index] = `${lineWithoutComma}${hasOpenQuote ? '"' : ''}${keyPattern.test(nextNonBlankLine) ? ',' : ''}`;
     }
-    if (line.trim() !== '') nextLine = line;
+    if (line.trim() !== '') nextNonBlankLine = line;
   }
   return { lines, lineEndProblems };
 }

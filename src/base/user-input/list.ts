@@ -8,7 +8,7 @@ const paddingPattern = /^["'`“”„‘’«»\u200B-\u200F\u2060]+|["'`“”
 
 /**
  * Parses a hand-typed list: `backend, testing`, `"bug"; "ui"`, `["a", "b"]`, or one item per line. A comma inside
- * parentheses is part of its item. With `spaces`, whitespace separates items too.
+ * parentheses is part of its item. If the option `spaces` is true, whitespace also separates items.
  */
 export function parseList(text: string, { spaces = false }: { readonly spaces?: boolean } = {}): readonly string[] {
   // Strip enclosing brackets, unless they belong to an IPv6 address such as `[::1]:4001`.

@@ -8,8 +8,8 @@ export interface Reference {
   readonly number: number | null;
   readonly isPull: boolean;
   /**
-   * The path after `/tree/` or `/blob/` in a URL, as `<branch>/<folder>`. Not split, because branch names can contain
-   * slashes.
+   * The `<branch>/<folder>` path after `/tree/` or `/blob/` in a URL. The path is not split, because branch names can
+   * contain slashes.
    */
   readonly tree: string | null;
 }

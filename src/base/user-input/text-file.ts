@@ -8,7 +8,8 @@ import { lstat, open, readlink, stat } from 'node:fs/promises';
 export class TextError extends Error {
   override readonly name = 'TextError';
   /**
-   * The system error code, such as `ENOENT`. Null for other problems, such as unusable content or a dangling symlink.
+   * The system error code, such as `ENOENT`. Null if the content is unusable, or the path is a dangling symlink or not
+   * a regular file.
    */
   readonly code: string | null;
   /** 1-based line number. Null if the error concerns the whole file. */

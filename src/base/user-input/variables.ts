@@ -32,9 +32,9 @@ const pathVariables: readonly string[] = ['GITHUB_APP_PRIVATE_KEY_FILE', 'CLAUDE
 const maxSecretBytes = 16 * 1024;
 
 /**
- * Returns the environment with issue-mesh's variables cleaned up. Removes the quotes, newlines, comments and `export
- * NAME=` that `.env` files and pasted shell lines leave in a value. A secret variable may hold a file path, as with
- * Docker and systemd secrets. The path is then replaced by the file's content.
+ * Returns the environment with issue-mesh's variables cleaned up. Values from `.env` files or pasted shell lines may
+ * contain leftovers, which are removed: quotes, newlines, comments and `export NAME=`. A secret variable may hold a
+ * file path, as with Docker and systemd secrets. The path is then replaced by the file's content.
  */
 export function normalizeEnv(env: Environment): Environment {
   const mapVariables = (names: readonly string[], transform: (value: string, name: string) => string): Environment =>

@@ -21,7 +21,10 @@ export interface ParsedYaml {
   readonly firstUnreliableLine: number;
 }
 
-/** Parses YAML, which also covers lenient JSON. `firstLine` is the line of the file on which the YAML begins. */
+/**
+ * Parses YAML. Also serves as a lenient JSON parser, because JSON is valid YAML. `firstLine` is the line of the file on
+ * which the YAML begins.
+ */
 export function parseYaml(yaml: string, firstLine = 1): ParsedYaml {
   const lineCounter = new LineCounter();
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line + firstLine - 1;

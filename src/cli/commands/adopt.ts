@@ -30,7 +30,7 @@ export function addAdoptCommand(program: Command, context: Context): void {
       const shortId = task.id.slice(0, 8);
       if (isEnded(task)) throw alreadyEndedError(shortId);
       const warning = adoptionWarning(task);
-      if (warning === null) throw hasQuorumError(shortId);
+      if (warning === null) throw adoptionNotNeededError(shortId);
       if (flags.yes !== true) await confirmOrThrow(context, warning);
       const reply = await withProgress(context, 'waiting for the PCs that store the task', client.adopt(task.id));
       switch (reply.type) {
@@ -42,7 +42,7 @@ export function addAdoptCommand(program: Command, context: Context): void {
         case 'refused':
           throw new CliError(ExitCodes.failed, `${shortId} could not be adopted: ${reply.reason}`);
         case 'has-quorum':
-          throw hasQuorumError(shortId);
+          throw adoptionNotNeededError(shortId);
         case 'ended':
         case 'unknown-task':
           throw alreadyEndedError(shortId);
@@ -77,7 +77,7 @@ async function confirmOrThrow(context: Context, warning: string): Promise<void> 
 
 const alreadyEndedError = (shortId: string): CliError =>
   new CliError(ExitCodes.failed, `${shortId} has ended already: see \`peer task ${shortId}\``);
-const hasQuorumError = (shortId: string): CliError =>
+const adoptionNotNeededError = (shortId: string): CliError =>
   new CliError(
     ExitCodes.failed,
     `${shortId} does not need to be adopted: most of the PCs that store it are reachable, and it continues by itself`,

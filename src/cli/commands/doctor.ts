@@ -34,6 +34,9 @@ export function addDoctorCommand(program: Command, context: Context): void {
     });
 }
 
+/**
+ * Checks this PC, or dry-runs `repo` if given. `settings` holds the lines that the user should add to the config file.
+ */
 async function runChecks(context: Context, repo: string | undefined) {
   const flags = await loadSavedStartFlags(context);
   if (repo === undefined) {
@@ -42,12 +45,12 @@ async function runChecks(context: Context, repo: string | undefined) {
     return { checks, settings: null, advice: '' };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
-  const { checks, settings, config } = await dryRunRepository(context, repo, flags);
+  const { checks, settings, config: configPath } = await dryRunRepository(context, repo, flags);
   const settingsText = settings.map((line) => `\n  ${line}`).join(',');
   return {
     checks,
     settings,
-    advice: settingsText && `\n\nTo fix this, add to ${config}, then restart the peer:${settingsText}`,
+    advice: settingsText && `\n\nTo fix this, add to ${configPath}, then restart the peer:${settingsText}`,
   };
 }
 

@@ -137,10 +137,10 @@ code from them, leave it out, and paste it when asked.`,
     )
     .action(async (codeArgument: string | undefined, { address, json }: JoinFlags) => {
       const { join } = await import('../../peer/join.ts');
-      const { defaultName, readSavedName } = await import('../../peer/home/name.ts');
+      const { defaultPeerName, readSavedName } = await import('../../peer/home/name.ts');
       const code = codeArgument ?? (await askForCode(context));
       const home = await openHome(context.env);
-      const { mesh, wasMember } = await join(home, code, (await readSavedName(home)) ?? defaultName(), address);
+      const { mesh, wasMember } = await join(home, code, (await readSavedName(home)) ?? defaultPeerName(), address);
       const name = sanitizeName(mesh.name);
       const joinedText = `joined the mesh ${name}; start the peer with \`peer start\``;
       const text = wasMember ? `this PC is already in the mesh ${name}` : joinedText;

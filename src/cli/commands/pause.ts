@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { formatLocalTime } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import { remainingTasksText } from '../../view/task-text.ts';
+import { tasksWaitingAfterStopText } from '../../view/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { parseDurationOption } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
@@ -52,7 +52,7 @@ export function addStopCommand(program: Command, context: Context): void {
     .action(async ({ json }: { readonly json?: boolean }) => {
       const client = clientOf(context);
       // Ignore a failed status request, so that a peer of another version can still be stopped.
-      const remainingWorkNote = await client.status().then(remainingTasksText, () => null);
+      const remainingWorkNote = await client.status().then(tasksWaitingAfterStopText, () => null);
       const { pid } = await client.stop();
       const pendingStop = waitUntil(async () => !(await client.isPeerRunning()), stopTimeoutMs);
       if (!(await withProgress(context, 'handing over the work of this PC', pendingStop))) {

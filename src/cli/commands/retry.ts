@@ -92,15 +92,15 @@ Example:
 }
 
 /**
- * Joins the arguments into one text, or reads stdin if the only argument is `-`. `errorSubject` names the text in error
+ * Joins the arguments into one text, or reads stdin if the only argument is `-`. `subjectAndVerb` goes into error
  * messages: `answer is` gives "the answer is empty".
  */
-async function readTextArgument(context: Context, args: readonly string[], errorSubject: string): Promise<string> {
+async function readTextArgument(context: Context, args: readonly string[], subjectAndVerb: string): Promise<string> {
   const isStdin = args.length === 1 && args[0] === '-';
   const text = (isStdin ? await (await import('../submit-flags.ts')).readPrompt(context, '-') : args.join(' ')).trim();
-  if (text === '') throw usageError(`the ${errorSubject} empty`);
+  if (text === '') throw usageError(`the ${subjectAndVerb} empty`);
   if (text.length > Limits.answer)
-    throw usageError(`the ${errorSubject} longer than ${Limits.answer} characters: shorten it`);
+    throw usageError(`the ${subjectAndVerb} longer than ${Limits.answer} characters: shorten it`);
   return text;
 }
 
@@ -143,7 +143,8 @@ function explainRefusedAnswer(task: TaskJson, tasks: readonly TaskJson[]): strin
 }
 
 /**
- * If the task's question was already answered, describes when, and how the work has continued. Otherwise returns null.
+ * Describes when the task's question was answered and how the work has continued. Returns null if there was no earlier
+ * answer.
  */
 function describeEarlierAnswer(task: TaskJson, tasks: readonly TaskJson[]): string | null {
   if (task.question !== null) return null;

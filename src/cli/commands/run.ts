@@ -5,7 +5,7 @@ import type { Context } from '../context.ts';
 import { createChoiceParser, createTextParser, executorsHelp, parseExecutorList } from '../option-parsers.ts';
 import type { RunFlags } from '../run.ts';
 import { collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
-import { addTaskOptions, mergeIssueArguments } from './submit.ts';
+import { addTaskOptions, mergePositionalArguments } from './submit.ts';
 
 export function addRunCommand(program: Command, context: Context): void {
   const command = addTaskOptions(
@@ -38,6 +38,6 @@ same command continues the work on an issue. A prompt is cancelled.`,
   command.action(async (issues: readonly string[], flags: RunFlags) => {
     const { run } = await import('../run.ts');
     const loadStartFlags = () => mergeWithSavedOptions(locateHome(context.env), command, explicitOptions);
-    await run(context, { ...flags, ...mergeIssueArguments(issues, flags) }, loadStartFlags);
+    await run(context, { ...flags, ...mergePositionalArguments(issues, flags) }, loadStartFlags);
   });
 }

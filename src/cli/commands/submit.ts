@@ -76,14 +76,14 @@ GITHUB_TOKEN or GH_TOKEN when it starts, or \`gh auth login\`.`,
     )
     .action(async (issues: readonly string[], flags: SubmitFlags) => {
       const { submit } = await import('../submit.ts');
-      await submit(context, mergeIssueArguments(issues, flags));
+      await submit(context, mergePositionalArguments(issues, flags));
     });
 }
 
 /**
  * Merges the positional arguments into the flags. `-` becomes `--prompt -`, and any other argument becomes `--issue`.
  */
-export function mergeIssueArguments(issues: readonly string[], flags: SubmitFlags): SubmitFlags {
+export function mergePositionalArguments(issues: readonly string[], flags: SubmitFlags): SubmitFlags {
   const { issue = [], prompt = [] } = flags;
   const allIssues = [...issue, ...issues.filter((argument) => argument !== '-')];
   const allPrompts = [...prompt, ...issues.filter((argument) => argument === '-')];

@@ -86,8 +86,8 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
 }
 
 /**
- * Starts watching a repository, or updates its watch settings. Requires a running peer on this PC, because a temporary
- * client exits with the command.
+ * Starts watching a repository, or updates its watch settings. Requires a running peer on this PC. Other commands can
+ * fall back to a temporary mesh client, but that client exits with the command and so cannot keep polling.
  */
 async function saveWatch(
   context: Context,

@@ -3,7 +3,8 @@ export type ShellName = (typeof Shells)[number];
 
 /**
  * The completion script for each shell. A script asks `peer __complete` for candidates on every Tab press, so it never
- * needs updating.
+ * needs updating. The first output line says which paths the shell should complete itself: `files`, `folders` or
+ * `none`.
  */
 export const completionScripts: Readonly<Record<ShellName, string>> = {
   // bash 3.2, which ships with macOS, has no `compopt`. There, bash offers file names whenever there are no candidates.

@@ -11,7 +11,7 @@ export type TaskCandidate = Readonly<Record<(typeof stringFields)[number], strin
 
 const stringFields = ['id', 'key', 'title', 'repository', 'state'] as const;
 
-/** Validates by hand: loading the zod schemas would double the completion latency. */
+/** Validates without zod, because loading the schemas would double the completion latency. */
 function isTaskCandidate(value: unknown): value is TaskCandidate {
   if (typeof value !== 'object' || value === null) return false;
   const fields = new Map<string, unknown>(Object.entries(value));

@@ -17,7 +17,9 @@ export function summarizeDryRun(
   const { lendResult, setupSteps, suiteResults, suspectedObstacle } = dryRunResult;
   const outcomes = [...setupSteps, ...(suiteResults ?? [])];
   const failures = [...new Set(outcomes.flatMap((outcome) => (outcome.type === 'failed' ? [outcome.failure] : [])))];
-  const obstacles = failures.map((failure) => obstacleOf(failure) ?? failure.suspectedObstacle ?? suspectedObstacle);
+  const obstacles = failures.map(
+    (failure) => confirmedObstacleOf(failure) ?? failure.suspectedObstacle ?? suspectedObstacle,
+  );
   const causes = new Set(obstacles.flatMap((obstacle) => (obstacle === null ? [] : [causeText(obstacle)])));
   const hasNoTests =
     suiteResults !== null && failures.length === 0 && suiteResults.every(({ type }) => type === 'no-tests');
@@ -53,7 +55,7 @@ export function summarizeDryRun(
  * Returns the obstacle that made a command fail: a problem with this PC, such as a missing executable. Null if none is
  * known.
  */
-const obstacleOf = ({ obstacle, exitCode, command }: CommandFailure): Obstacle | null =>
+const confirmedObstacleOf = ({ obstacle, exitCode, command }: CommandFailure): Obstacle | null =>
   obstacle ?? (exitCode === commandNotFoundCode ? { code: 'missing-program', subject: command } : null);
 
 const causeText = (obstacle: Obstacle): string => testProblemText(obstacle, 'this PC');

@@ -29,7 +29,9 @@ export type TaskPrinter = (task: TaskJson, nameOf: PeerNameLookup) => void;
  */
 const isFinal = (task: TaskJson): boolean => isEnded(task) && task.duplicateOf === null;
 
-/** Returns a predicate that is true only for the first occurrence of each combination of task and value. */
+/**
+ * Returns a function that records a combination of task and value. The function returns true if the combination is new.
+ */
 function createFirstSeenFilter(): (task: TaskJson, value: unknown) => boolean {
   const seen = new Set<string>();
   return ({ id }, value) => {
@@ -39,12 +41,12 @@ function createFirstSeenFilter(): (task: TaskJson, value: unknown) => boolean {
 }
 
 export function createJsonPrinter({ out }: Context): TaskPrinter {
-  const isNew = createFirstSeenFilter();
+  const recordIfNew = createFirstSeenFilter();
   return (task) => {
     const { id, history, progress } = task;
     const progressEvents = progress === null ? [] : [{ event: 'progress', ...progress }];
     for (const event of [...history, ...progressEvents])
-      if (isNew(task, event)) out(JSON.stringify({ id, ...event } satisfies JsonOutput['submit --follow']));
+      if (recordIfNew(task, event)) out(JSON.stringify({ id, ...event } satisfies JsonOutput['submit --follow']));
     if (isFinal(task)) out(JSON.stringify(task));
   };
 }
@@ -60,7 +62,7 @@ interface TimedLine {
 const byTime = (a: TimedLine, b: TimedLine): number => Date.parse(a.at) - Date.parse(b.at);
 
 export function createTextPrinter(context: Context): TaskPrinter {
-  const isNew = createFirstSeenFilter();
+  const recordIfNew = createFirstSeenFilter();
   let followedId = '';
   let lastStatusText = '';
   let lastPrintedMs = 0;
@@ -69,7 +71,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
    * Returns a status line with the agent's progress or the reason why the task is waiting. Returns no line if the
    * status is unchanged.
    */
-  const statusLines = (task: TaskJson, nameOf: PeerNameLookup): readonly TimedLine[] => {
+  const takeNewStatusLines = (task: TaskJson, nameOf: PeerNameLookup): readonly TimedLine[] => {
     const { progress, worker } = task;
     const waitReason = explainWait(task);
     const statusText = waitReason ?? (progress === null ? '' : `${nameOf(worker)}: ${progress.text}`);
@@ -90,12 +92,13 @@ export function createTextPrinter(context: Context): TaskPrinter {
       lastPrintedMs = 0;
     }
     const newEventLines = task.history.flatMap((entry): readonly TimedLine[] => {
-      const text = isNew(task, entry) && !isCurrentStall(entry, task) ? formatTaskEvent(entry, task, nameOf) : null;
+      const text =
+        recordIfNew(task, entry) && !isCurrentStall(entry, task) ? formatTaskEvent(entry, task, nameOf) : null;
       // Skip repeated texts: a task saves a checkpoint every minute, but one line is enough.
-      const isRepeat = text !== null && !isNew(task, text);
+      const isRepeat = text !== null && !recordIfNew(task, text);
       return text === null || isRepeat ? [] : [{ at: entry.at, text: truncateWithHint(text, task) }];
     });
-    for (const { at, text } of [...newEventLines, ...statusLines(task, nameOf)].sort(byTime)) {
+    for (const { at, text } of [...newEventLines, ...takeNewStatusLines(task, nameOf)].sort(byTime)) {
       // Keep the printed times monotonic, despite clock skew and late events.
       lastPrintedMs = Math.max(lastPrintedMs, Math.min(Date.parse(at), Date.now()));
       const time = new Date(lastPrintedMs).toTimeString().slice(0, 8);

@@ -6,14 +6,14 @@ import { createNameLookup, isEnded, type PeerNameLookup } from '../../view/task-
 import type { Context } from '../context.ts';
 import { exitCodeOf } from '../output/print-submission.ts';
 import { createJsonPrinter, createTextPrinter, type TaskPrinter } from './follow-printers.ts';
-import { untilInterrupted } from './interrupt.ts';
+import { rejectOnInterrupt } from './interrupt.ts';
 
 /** How long to wait for a restarting peer, which first spends up to 10 s handing over its work. */
 const reconnectTimeoutMs = 12_000;
 const retryIntervalMs = 200;
 
 /** Called on each update of the followed task. Throws to stop following. */
-export type AbortCheck = (task: TaskJson) => Promise<void>;
+export type FollowGuard = (task: TaskJson) => Promise<void>;
 
 /**
  * Prints a task's events until it ends, and sets the exit code. If the task ends as a duplicate, follows the original
@@ -24,12 +24,12 @@ export async function follow(
   client: ControlClient,
   id: string,
   json: boolean,
-  abortCheck: AbortCheck = async () => {},
+  guard: FollowGuard = async () => {},
 ): Promise<void> {
   const print = json ? createJsonPrinter(context) : createTextPrinter(context);
   let followedId = id;
   const followToEnd = (): Promise<TaskJson> =>
-    untilInterrupted(printUntilEnded(client, followedId, print, abortCheck), () => followInterruptedError(followedId));
+    rejectOnInterrupt(printUntilEnded(client, followedId, print, guard), () => followInterruptedError(followedId));
   let task = await followToEnd();
   while (task.duplicateOf !== null) {
     followedId = task.duplicateOf;
@@ -42,7 +42,7 @@ async function printUntilEnded(
   client: ControlClient,
   id: string,
   print: TaskPrinter,
-  abortCheck: AbortCheck,
+  guard: FollowGuard,
 ): Promise<TaskJson> {
   let disconnectedAt: number | null = null;
   let isOnlyPeer = false;
@@ -52,7 +52,7 @@ async function printUntilEnded(
       for await (const { task, nameOf, peerCount } of watchTask(client, id)) {
         disconnectedAt = null;
         isOnlyPeer = peerCount === 1;
-        await abortCheck(task);
+        await guard(task);
         print(task, nameOf);
         if (isEnded(task)) return task;
       }
@@ -68,8 +68,8 @@ async function printUntilEnded(
 }
 
 /**
- * Events after which the task is fetched again, because its view shows which peers are reachable. `hello` is the first
- * event of every stream.
+ * Events after which the task is fetched again, because the task's JSON depends on which peers are reachable. `hello`
+ * is the first event of every stream.
  */
 const reachabilityEvents: readonly string[] = ['hello', 'peer-up', 'peer-down'];
 

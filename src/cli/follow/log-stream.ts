@@ -60,7 +60,7 @@ export class LogStream {
         this.#hasReceivedLog = true;
         this.#failedRequestCount = 0;
         if (chunk.text !== '') yield chunk;
-        const isLast = chunk.end && !(await this.#advanceToNextAttempt(chunk.attempt));
+        const isLast = chunk.end && !(await this.#onAttemptLogEnd(chunk.attempt));
         if (isLast || (chunk.text === '' && !follow)) return;
         // More output is ready, so do not wait.
         if (chunk.text !== '' && !chunk.end) continue;
@@ -113,7 +113,7 @@ export class LogStream {
    * Called at the end of an attempt's log. Switches to the next attempt if there is one, and returns whether to keep
    * polling.
    */
-  async #advanceToNextAttempt(attempt: number): Promise<boolean> {
+  async #onAttemptLogEnd(attempt: number): Promise<boolean> {
     const { id, follow, attempt: requestedAttempt } = this.#request;
     if (!follow || requestedAttempt !== null) return false;
     const task = await this.#client.task(id);

@@ -16,7 +16,7 @@ export const issueSchema = z.object({
   title: z.string(),
   text: z.string(),
   truncated: z.boolean(),
-  /** The number of comments omitted because their authors lack write access. */
+  /** The number of omitted comments by strangers (users without write access). */
   strangers: z.int(),
   labels: z.array(z.string()),
   url: z.string(),
@@ -92,7 +92,7 @@ export function createSubmissionLookups(client: ControlClient, env: Environment)
       // For repositories outside GitHub, git uses the user's own keys, so the peer is not needed.
       if (repository.type !== 'github') return lookUpLocally();
       const peerResult = await requestWithFallback<TargetCheckResult>(
-        gitHubRoutePaths.place,
+        gitHubRoutePaths.checkLocation,
         targetCheckSchema,
         { repository, base, path },
         lookUpLocally,
@@ -116,7 +116,7 @@ const hasCode = (error: unknown, code: ControlErrorCode): boolean =>
   error instanceof ControlError && error.code === code;
 
 const hasShellLogin = async (env: Environment): Promise<boolean> =>
-  (await import('../../github/api/access.ts')).hasLogin(env);
+  (await import('../../github/api/access.ts')).hasGitHubCredentials(env);
 
 /** Fetches the running peer's GitHub login. Returns null if the peer does not respond. */
 export async function fetchPeerLogin(client: ControlClient): Promise<GitHubLoginView | null> {

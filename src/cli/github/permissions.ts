@@ -75,19 +75,22 @@ export async function findCurrentRepository(cwd: string, env: Environment): Prom
 }
 
 async function fetchPermissions(
-  body: { readonly owner: string; readonly name: string },
+  repository: { readonly owner: string; readonly name: string },
   env: Environment,
   client: ControlClient,
 ): Promise<PermissionReport | null> {
   try {
-    return await client.requestJson(gitHubRoutePaths.rights, permissionReportSchema, { method: 'POST', body });
+    return await client.requestJson(gitHubRoutePaths.rights, permissionReportSchema, {
+      method: 'POST',
+      body: repository,
+    });
   } catch (error) {
     if (!(error instanceof ControlError) || error.code === 'forge') throw error;
-    const [{ hasLogin }, { checkPermissions }] = await Promise.all([
+    const [{ hasGitHubCredentials }, { checkPermissions }] = await Promise.all([
       import('../../github/api/access.ts'),
       import('../../github/api/permissions.ts'),
     ]);
-    return (await hasLogin(env)) ? checkPermissions(gitHubSettings(env), body) : null;
+    return (await hasGitHubCredentials(env)) ? checkPermissions(gitHubSettings(env), repository) : null;
   }
 }
 

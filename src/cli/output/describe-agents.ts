@@ -30,7 +30,7 @@ const findOverridingPath = (
 ): string | null => (effectiveSpecialist.origin === specialist.origin ? null : effectiveSpecialist.path);
 
 /** Formats the output of `peer agents`. Pure. */
-export const describeAgents = (catalogue: SpecialistReadResult, columns: number | null = null): string =>
+export const describeAgents = (catalogue: SpecialistReadResult, terminalWidth: number | null = null): string =>
   formatTable(
     ['NAME', 'MODEL', 'TOOLS', 'FROM', 'DESCRIPTION'],
     sortWithOverrides(catalogue).map((specialist) => [
@@ -40,7 +40,7 @@ export const describeAgents = (catalogue: SpecialistReadResult, columns: number 
       formatSpecialistOrigin(specialist),
       specialist.overriddenBy === null ? specialist.description : `overridden by ${specialist.overriddenBy}`,
     ]),
-    { terminalWidth: columns, optionalColumns: ['TOOLS', 'MODEL'] },
+    { terminalWidth: terminalWidth, optionalColumns: ['TOOLS', 'MODEL'] },
   );
 
 const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>

@@ -43,10 +43,10 @@ export function describeGroups(
   ]);
   // Lay out all rows as one table, so that the columns align across groups.
   const [, ...lines] = formatTable(['', '', ''], rows, { terminalWidth }).split('\n');
-  const sections = groups.map(({ name, tasks: groupTasks }, index) => [
+  const sections = groups.map(({ name, tasks: tasksInGroup }, index) => [
     ...(name === 'person'
-      ? [`${groupHeadings[name]} ${groupTasks.length + alerts.length}`, ...alertLines]
-      : [`${groupHeadings[name]} ${groupTasks.length}`]),
+      ? [`${groupHeadings[name]} ${tasksInGroup.length + alerts.length}`, ...alertLines]
+      : [`${groupHeadings[name]} ${tasksInGroup.length}`]),
     ...lines.splice(0, rowsPerGroup[index]),
   ]);
   const blockedTasks = visibleTasks.flatMap(({ group, task }) => (isBlockedGroup(group) ? [task] : []));

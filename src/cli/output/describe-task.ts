@@ -83,10 +83,10 @@ const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[
 
 /** Returns a row that tells the user how to view or check out the task's saved work. */
 function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
-  const isSaved = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
+  const isWorkingWithCheckpoint = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
   const shortId = id.slice(0, 8);
   const hint = `\`peer diff ${shortId}\` shows it; \`peer checkout ${shortId}\` brings it into your clone`;
-  return ['work', isSaved || keptWork !== null || status === 'in-review' ? hint : null];
+  return ['work', isWorkingWithCheckpoint || keptWork !== null || status === 'in-review' ? hint : null];
 }
 
 /** Returns the rows about the submission and the PCs that store the task. */

@@ -10,7 +10,7 @@ import {
   triggerText,
 } from '../../view/task-text.ts';
 import { createTitleFormatter } from '../../view/titles.ts';
-import { explainWait, waitText } from '../../view/wait-reason.ts';
+import { explainWait, formatWaitReason } from '../../view/wait-reason.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** Formats the output of `peer tasks`. Pure. */
@@ -18,7 +18,7 @@ export function describeTasks(
   tasks: readonly TaskJson[],
   nameOf: PeerNameLookup,
   nowMs: number,
-  columns: number | null = null,
+  terminalWidth: number | null = null,
 ): string {
   if (tasks.length === 0) return 'no tasks yet: submit one with `peer submit`';
   const titleOf = createTitleFormatter(tasks);
@@ -45,12 +45,12 @@ export function describeTasks(
   ];
   const optionalColumns = ['STARTED BY', 'ATTEMPT', 'AGE', 'WORKER'];
   const table = formatTable(headings, rows, {
-    terminalWidth: columns,
+    terminalWidth: terminalWidth,
     flexibleColumn: 'TITLE',
     optionalColumns,
     ownLineColumn: 'RESULT',
   });
-  return wrapLines(joinSections([table], taskFootnotes(tasks)), columns);
+  return wrapLines(joinSections([table], taskFootnotes(tasks)), terminalWidth);
 }
 
 /**
@@ -87,7 +87,10 @@ export const taskFootnotes = (tasks: readonly TaskJson[]): readonly string[] => 
 
 /** Returns one line for each distinct wait reason, with the tasks that share it. */
 function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
-  const tasksByReason = Map.groupBy(tasks, (task) => task.waiting && `${statusWord(task)}: ${waitText(task.waiting)}`);
+  const tasksByReason = Map.groupBy(
+    tasks,
+    (task) => task.waiting && `${statusWord(task)}: ${formatWaitReason(task.waiting)}`,
+  );
   tasksByReason.delete(null);
   return [...tasksByReason].map(([reason, waitingTasks]) => {
     const [first] = waitingTasks;

@@ -4,7 +4,7 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** Maximum number of refused GitHub events to list. */
-const maxRefusals = 10;
+const maxListedRefusals = 10;
 
 /** Formats the output of `peer watch`. A watch's `here` field holds this PC's polling status for that repository. */
 export function describeWatches(
@@ -71,7 +71,7 @@ function refusedEventLines(watches: readonly WatchJson[], nowMs: number): readon
   const refusals = watches
     .flatMap(({ repository, here }) => (here?.refused ?? []).map((refusal) => ({ ...refusal, repository })))
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
-    .slice(0, maxRefusals);
+    .slice(0, maxListedRefusals);
   return refusals.map(
     ({ repository, issue, event, at, reason }) =>
       `refused ${repository}#${issue} (${event}, ${formatElapsed(nowMs - Date.parse(at))} ago): ${sanitizeLine(reason)}`,

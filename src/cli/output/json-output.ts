@@ -103,7 +103,7 @@ export const jsonOutputSchemas = {
    */
   diff: z.object({ id: z.string(), base: z.string().nullable(), commit: z.string(), at: z.string(), diff: z.string() }),
   /**
-   * `branch` is null if the user took the task over before it saved any work. `resume` is the shell command that
+   * `branch` is null if the task had no saved work when the user took it over. `resume` is the shell command that
    * continues the agent's conversation.
    */
   checkout: z.object({
@@ -129,7 +129,7 @@ export const jsonOutputSchemas = {
     id: z.string(),
     title: z.string(),
     result: z.literal('adopted'),
-    /** Ids of the unreachable electors that the task continues without. */
+    /** Ids of the unreachable electors that were given up on. The task continues without them. */
     givenUp: z.array(z.string()).readonly(),
   }),
   doctor: z.object({

@@ -1,5 +1,5 @@
 import { CliError, type ExitCode, ExitCodes } from '../../base/exit.ts';
-import type { Submitted } from '../../peer/control/client.ts';
+import type { SubmitReplyJson } from '../../peer/control/client.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { resultText } from '../../view/task-text.ts';
@@ -20,7 +20,7 @@ interface OutputFlags {
  */
 export function printSubmission(
   context: Context,
-  reply: Submitted,
+  reply: SubmitReplyJson,
   flags: OutputFlags,
   actionText = 'submitted',
 ): TaskJson | null {
@@ -100,7 +100,7 @@ export function exitCodeOf({ state, resolution }: TaskJson): ExitCode {
 
 function submissionJson(
   { id, key, state, stalled, electors }: TaskJson,
-  reply: Exclude<Submitted, { type: 'refused' }>,
+  reply: Exclude<SubmitReplyJson, { type: 'refused' }>,
 ): string {
   const pending = reply.type === 'pending' ? { pending: { stored: reply.stored, electors: reply.electors } } : {};
   return JSON.stringify({

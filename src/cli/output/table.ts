@@ -24,7 +24,7 @@ const columnGap = 2;
 const preferredFlexibleWidth = 24;
 /** Regular (non-flexible) columns are truncated to this width before any optional column is dropped. */
 const preferredRegularWidth = 16;
-/** Regular columns shrink to their minimum before the flexible column shrinks below this width. */
+/** The flexible column shrinks below this width only after the regular columns have reached `minRegularWidth`. */
 const minFlexibleWidth = 10;
 const minRegularWidth = 6;
 

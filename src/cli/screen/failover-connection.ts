@@ -6,7 +6,7 @@ import { type Context, clientOf } from '../context.ts';
 /** How often to check whether the local peer is running. */
 const pollIntervalMs = 5_000;
 /** Fall back to a temporary client after this many consecutive failed checks. A normal peer restart takes less time. */
-const maxFailedChecks = 3;
+const failedChecksBeforeFailover = 3;
 
 /**
  * Keeps the live status screen connected to the mesh. Uses the local peer while it runs, and a temporary mesh client
@@ -33,7 +33,9 @@ export class FailoverConnection implements AsyncDisposable {
       await delay(pollIntervalMs);
       const isPeerRunning = await localClient.isPeerRunning().catch(() => false);
       failedChecks = isPeerRunning ? 0 : failedChecks + 1;
-      const shouldKeepConnection = this.#connection.isTemporaryClient ? !isPeerRunning : failedChecks < maxFailedChecks;
+      const shouldKeepConnection = this.#connection.isTemporaryClient
+        ? !isPeerRunning
+        : failedChecks < failedChecksBeforeFailover;
       const newConnection = shouldKeepConnection
         ? null
         : await connectToMesh(this.#context, { needsTasks: true }).catch(() => null);

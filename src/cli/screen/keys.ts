@@ -99,8 +99,8 @@ const isPrintableKey = (key: string): boolean => [...key].length === 1;
 
 function applyListKey(state: ScreenState, key: string): ScreenState {
   if (key === 'tab' || key === 'backtab') return { ...state, focusedPane: otherPane[state.focusedPane] };
-  const isFollowing = state.isFollowing && state.focusedPane !== 'tasks';
-  if (key === '/') return { ...state, isEditingFilter: true, isFollowing };
+  const staysInFollowMode = state.isFollowing && state.focusedPane !== 'tasks';
+  if (key === '/') return { ...state, isEditingFilter: true, isFollowing: staysInFollowMode };
   const rows = state.focusedPane === 'tasks' ? state.taskRows : state.peerRows;
   const { peersHeight, tasksHeight } = layoutOf(state);
   const height = state.focusedPane === 'tasks' ? tasksHeight : peersHeight;
@@ -110,7 +110,7 @@ function applyListKey(state: ScreenState, key: string): ScreenState {
   const cursor =
     (isLeavingFollowMode && cursorAfterFollowMode(state, delta, height)) ||
     moveCursor(state.cursors[state.focusedPane], rows, delta, height);
-  return { ...state, isFollowing, cursors: { ...state.cursors, [state.focusedPane]: cursor } };
+  return { ...state, isFollowing: staysInFollowMode, cursors: { ...state.cursors, [state.focusedPane]: cursor } };
 }
 
 /**

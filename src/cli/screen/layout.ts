@@ -18,7 +18,7 @@ export interface OverviewLayout {
   readonly detailsHeight: number;
 }
 
-const minWideColumns = 130;
+const minColumnsForWideLayout = 130;
 /** Wide enough for a task's title and its status note. */
 const minListWidth = 80;
 /** Rows that are always in use: the header, the PC table's headings, the line below that table, and the footer. */
@@ -39,7 +39,7 @@ export function layoutOf({ columns, rows, focusedPane, peerRows, taskRows, mesh 
   const maxPeersHeight = Math.max(1, Math.floor(availableRows * (focusedPane === 'peers' ? 1 / 2 : 1 / 3)));
   const peersHeight = Math.min(Math.max(1, peerRows.length), maxPeersHeight);
   const rowsBelowPeers = Math.max(1, availableRows - peersHeight);
-  if (columns >= minWideColumns) {
+  if (columns >= minColumnsForWideLayout) {
     const listWidth = Math.max(minListWidth, Math.floor(columns / 2));
     const detailsWidth = columns - listWidth - 3;
     return {

@@ -36,5 +36,5 @@ export function appendToLog(log: LogBuffer, text: string): LogBuffer {
 }
 
 /** Returns the line number just past the last line. Does not count the empty line after a trailing newline. */
-export const endLineOf = ({ firstLineNumber, lines }: LogBuffer): number =>
+export const endLineNumberOf = ({ firstLineNumber, lines }: LogBuffer): number =>
   firstLineNumber + lines.length - (lines.at(-1) === '' ? 1 : 0);

@@ -6,7 +6,7 @@ import { applyKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
 import { initialCursor, reconcileCursor } from './list.ts';
 import { appendToLog, emptyLog, type LogBuffer } from './log-buffer.ts';
-import { filterTaskGroups, followedTaskId, peerRows, taskRows } from './rows.ts';
+import { autoSelectedTaskId, filterTaskGroups, peerRows, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 
 /**
@@ -163,7 +163,7 @@ function withUpdatedCursors(state: ScreenState): ScreenState {
     ...state,
     cursors: {
       tasks: reconcileCursor(
-        shouldAutoSelect ? { ...tasks, id: followedTaskId(state.groups) } : tasks,
+        shouldAutoSelect ? { ...tasks, id: autoSelectedTaskId(state.groups) } : tasks,
         state.taskRows,
         tasksHeight,
       ),

@@ -20,8 +20,8 @@ export function filterTaskGroups(
   const words = splitFilterWords(filter);
   const groups = groupTasks(tasks, nowMs);
   if (words.length === 0) return groups;
-  return groups.flatMap(({ name, tasks: groupTasks }) => {
-    const matchingTasks = groupTasks.filter(({ id, title, key, repository, state, worker }) =>
+  return groups.flatMap(({ name, tasks: tasksInGroup }) => {
+    const matchingTasks = tasksInGroup.filter(({ id, title, key, repository, state, worker }) =>
       matchesAllWords(words, [id, title, key, repository, state, nameOf(worker)]),
     );
     return matchingTasks.length === 0 ? [] : [{ name, tasks: matchingTasks }];
@@ -43,7 +43,7 @@ export function taskRows(groups: readonly Group[], maxRows = Number.POSITIVE_INF
  * Returns the id of the task that the screen selects automatically: the task that has been running the longest. Falls
  * back to the first listed task.
  */
-export const followedTaskId = (groups: readonly Group[]): string | null =>
+export const autoSelectedTaskId = (groups: readonly Group[]): string | null =>
   (groups.find(({ name }) => name === 'working') ?? groups[0])?.tasks[0]?.id ?? null;
 
 export const splitFilterWords = (filter: string): readonly string[] =>

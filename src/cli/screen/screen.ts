@@ -1,4 +1,4 @@
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import type { StatusJson } from '../../peer/control/schemas.ts';
 import { openInBrowser } from '../browser.ts';
 import type { MeshConnection } from '../connection.ts';
@@ -88,7 +88,7 @@ async function runScreenLoop(
     const effect = effectOf(state, key);
     if (effect === null) dispatch({ type: 'key', key });
     else if (effect.type === 'open')
-      spawn('opening a page', () => openUrl(effect.url, env, (text) => dispatch({ type: 'notice', text })));
+      spawnJob('opening a page', () => openUrl(effect.url, env, (text) => dispatch({ type: 'notice', text })));
     else effectHandlers[effect.type]();
     paint();
   });

@@ -4,17 +4,20 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded, type PeerNameLookup } from '../../view/task-text.ts';
 import type { TitleFormatter } from '../../view/titles.ts';
 import type { Cursor } from './list.ts';
-import { endLineOf, type LogBuffer } from './log-buffer.ts';
+import { endLineNumberOf, type LogBuffer } from './log-buffer.ts';
 import type { PeerRow, TaskRow } from './rows.ts';
 
 export type Pane = 'tasks' | 'peers';
-/** `story` is the details view of the selected task or PC. */
+/** The view that the screen shows. `story` shows the details of the selected task or PC. */
 export type ScreenView = 'overview' | 'story' | 'log' | 'diff' | 'help';
 
 export interface ScreenState {
   readonly columns: number;
   readonly rows: number;
-  /** The time at which the displayed data was current. Stops advancing while the data is stale. */
+  /**
+   * The "now" of the displayed data: the last time at which the data was current. Unlike `clockMs`, stops advancing
+   * while the data is stale.
+   */
   readonly nowMs: number;
   /** The current time. Keeps advancing while the data is stale. */
   readonly clockMs: number;
@@ -83,7 +86,7 @@ export function visibleLog(state: ScreenState): LogBuffer | null {
 
 export const logEndLine = (state: ScreenState): number => {
   const log = visibleLog(state);
-  return log === null ? 0 : endLineOf(log);
+  return log === null ? 0 : endLineNumberOf(log);
 };
 
 export const selectedPeer = ({ cursors, peerRows }: ScreenState): PeerRow | null =>

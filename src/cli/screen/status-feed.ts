@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import { type ControlClient, ControlError, type ControlEvent } from '../../peer/control/client.ts';
 import type { PeersJson } from '../../peer/control/schemas.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -109,8 +109,8 @@ export class StatusFeed {
   }
 
   /**
-   * Dispatches the batched task updates. Does nothing while a status request is in flight, because the status response
-   * could overwrite newer updates. `#fetchStatus` flushes afterwards.
+   * Dispatches the batched task updates. Does nothing while a status request is in flight, because its response may be
+   * older than these updates and would overwrite them. `#fetchStatus` flushes afterwards.
    */
   #flush(): void {
     this.#batchTimer = null;
@@ -172,7 +172,7 @@ export class StatusFeed {
   selectLog(log: LogSelection | null): void {
     if (log?.task === this.#selectedLog?.task && log?.attempt === this.#selectedLog?.attempt) return;
     this.#selectedLog = log;
-    if (log !== null) spawn('following a log', () => this.#followLog(log));
+    if (log !== null) spawnJob('following a log', () => this.#followLog(log));
   }
 
   async #followLog(log: LogSelection): Promise<void> {

@@ -14,24 +14,24 @@ import {
   selectedTask,
   visibleLog,
 } from './state.ts';
-import { fitLine, highlightLine, type Line, plainText, span } from './terminal/text.ts';
+import { highlightLine, type Line, plainText, span, truncateLine } from './terminal/text.ts';
 
 /** Renders the whole screen: exactly `rows` lines, none wider than `columns`. */
 export function renderScreen(state: ScreenState): readonly Line[] {
   const { columns, rows } = state;
-  const body = state.view === 'overview' ? renderOverview(state) : renderPage(state, rows - 2);
+  const body = state.view === 'overview' ? renderOverview(state) : renderFullScreenView(state, rows - 2);
   const footer = renderFooter(state);
   const headerAndBody = [renderHeader(state), ...padToHeight(body, rows - 2)].slice(
     0,
     Math.max(1, rows - footer.length),
   );
-  return [...headerAndBody, ...footer].slice(0, rows).map((line) => fitLine(line, columns));
+  return [...headerAndBody, ...footer].slice(0, rows).map((line) => truncateLine(line, columns));
 }
 
 const padToHeight = (lines: readonly Line[], height: number): readonly Line[] =>
   height < 1 ? [] : [...lines, ...Array<Line>(Math.max(0, height - lines.length)).fill([])].slice(0, height);
 
-function renderPage(state: ScreenState, height: number): readonly Line[] {
+function renderFullScreenView(state: ScreenState, height: number): readonly Line[] {
   if (state.view === 'log') return renderLog(state, state.columns, height);
   return renderPageLines(state).slice(state.scrollPosition ?? 0);
 }
@@ -137,7 +137,7 @@ function renderOverview(state: ScreenState): readonly Line[] {
     return detailsHeight === 0 || title === '' ? lists : [...lists, renderDivider(title, listWidth), ...details];
   const rightLines = padToHeight([[span(title, 'bold')], ...details], detailsHeight + 1);
   return padToHeight(lists, rightLines.length).map((line, index) => {
-    const leftLine = fitLine(line, listWidth);
+    const leftLine = truncateLine(line, listWidth);
     const gap = span(' '.repeat(listWidth - widthOf(plainText(leftLine))));
     return [...leftLine, gap, span(' │ ', 'dim'), ...(rightLines[index] ?? [])];
   });
@@ -164,13 +164,15 @@ function detailsTitle(state: ScreenState): string {
 function renderDetailsPane(state: ScreenState, width: number, height: number): readonly Line[] {
   if (state.focusedPane === 'peers') {
     const row = selectedPeer(state);
-    return row === null ? [] : renderToFit(height, (maxLines) => peerDetailLines(state, row, width, maxLines));
+    return row === null
+      ? []
+      : renderToFit(height, (maxLinesPerField) => peerDetailLines(state, row, width, maxLinesPerField));
   }
   const task = selectedTask(state);
   if (task === null) return [];
   const hasLog = visibleLog(state) !== null;
-  const details = renderToFit(hasLog ? Math.ceil(height / 2) : height, (maxLines) =>
-    taskDetailLines(state, task, width, maxLines),
+  const details = renderToFit(hasLog ? Math.ceil(height / 2) : height, (maxLinesPerField) =>
+    taskDetailLines(state, task, width, maxLinesPerField),
   );
   const visibleDetails = details.slice(0, height);
   const logHeight = height - visibleDetails.length - 1;
@@ -182,7 +184,7 @@ function renderDetailsPane(state: ScreenState, width: number, height: number): r
  * Calls `render` with the largest per-field line limit (5, 3 or 2) whose result fits in `height`. Falls back to one
  * line per field.
  */
-function renderToFit(height: number, render: (maxLines: number) => readonly Line[]): readonly Line[] {
+function renderToFit(height: number, render: (maxLinesPerField: number) => readonly Line[]): readonly Line[] {
   const bestFit = [5, 3, 2].map(render).find(({ length }) => length <= height);
   return bestFit ?? render(1);
 }

@@ -86,7 +86,7 @@ async function writeServiceFiles(context: Context, home: Home, startArgs: readon
   const files = {
     [ServiceFiles.script]: generateStartScript({
       ...launchOptions,
-      isOnPath: await isOnPath(env),
+      isOnPath: await isThisCliOnPath(env),
       startArgs,
     }),
     [ServiceFiles.environment]: environment,
@@ -110,7 +110,7 @@ async function writeServiceFiles(context: Context, home: Home, startArgs: readon
 }
 
 /** Whether `peer` on the PATH resolves to this CLI. */
-async function isOnPath(env: Context['env']): Promise<boolean> {
+async function isThisCliOnPath(env: Context['env']): Promise<boolean> {
   const executable = await findExecutable((env.PATH ?? '').split(delimiter), 'peer');
   return executable !== null && (await realpath(executable)) === cliPath;
 }

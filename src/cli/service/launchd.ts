@@ -85,7 +85,7 @@ async function waitUntil(condition: () => Promise<boolean>, timeoutMs: number): 
 /**
  * Returns the launch agent's plist.
  * Without `ProcessType`, macOS would throttle the peer and all its child processes.
- * `ExitTimeOut` gives the peer the 10 s that it may need to save work in progress.
+ * `ExitTimeOut` must exceed the 10 s that the peer may need to save work in progress.
  */
 export const generatePlist = (script: string, logPath: string): string => `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">

@@ -15,7 +15,7 @@ export interface ServiceManager {
    */
   scriptPath(): string | null;
   isActive(): Promise<boolean>;
-  /** Returns whether the service starts at boot or at login. */
+  /** Returns the event that starts the service automatically. */
   autoStartTrigger(): Promise<'boot' | 'login'>;
   /** Shell command that makes the service start at boot instead of at login. Null if unsupported. */
   readonly enableAtBootCommand: string | null;

@@ -12,7 +12,7 @@ export interface StartScriptOptions {
   readonly nodePath: string;
   /** Absolute path of the CLI entry point. */
   readonly cliEntryPath: string;
-  /** Whether `peer` on the PATH resolves to `cliEntryPath`. */
+  /** Whether the `peer` command on the PATH resolves to `cliEntryPath`. */
   readonly isOnPath: boolean;
   /** The options for `peer start`. */
   readonly startArgs: readonly string[];

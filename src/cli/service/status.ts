@@ -24,6 +24,6 @@ export function describeService(status: ServiceStatus, manager: ServiceManager):
     return `the service is installed, but its peer does not answer: \`${logCommand}\` says why, \`${startCommand}\` starts it`;
   }
   const hint = enableAtBootCommand === null ? '' : `; to start it with this PC, run \`${enableAtBootCommand}\``;
-  const startTrigger = status.startsAt === 'boot' ? 'with this PC' : `when you log in${hint}`;
-  return `the peer runs as a service (process ${status.pid}) and starts ${startTrigger}\nits log: ${logCommand}`;
+  const startTimeText = status.startsAt === 'boot' ? 'with this PC' : `when you log in${hint}`;
+  return `the peer runs as a service (process ${status.pid}) and starts ${startTimeText}\nits log: ${logCommand}`;
 }

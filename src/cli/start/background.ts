@@ -14,16 +14,16 @@ import { findInstalledService } from '../service/install.ts';
 const pollIntervalMs = 100;
 
 /**
- * Starts a detached peer that survives this terminal, and waits until it is ready. `options` are passed to `peer
+ * Starts a detached peer that survives this terminal, and waits until it is ready. `startArgs` are passed to `peer
  * start`.
  * @throws CliError with the peer's error message if it does not start.
  */
-export async function startInBackground(context: Context, options: readonly string[]): Promise<void> {
+export async function startInBackground(context: Context, startArgs: readonly string[]): Promise<void> {
   const home = await openHome(context.env);
   await assertNoOtherPeer(context, home);
   await using logFile = await openLog(home);
   const { size: logOffset } = await logFile.stat();
-  const child = spawn(process.execPath, [...process.execArgv, cliPath, 'start', ...options], {
+  const child = spawn(process.execPath, [...process.execArgv, cliPath, 'start', ...startArgs], {
     cwd: context.cwd,
     env: { ...context.env, PEER_WATCHDOG: 'background' },
     detached: true,

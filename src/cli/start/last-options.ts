@@ -13,7 +13,7 @@ export type RawOption = readonly [flag: string] | readonly [flag: string, value:
  * Flags that apply to one start only and are not saved with the other options. `--name` is saved in a separate file,
  * because the peer may have to rename itself.
  */
-const unsavedFlags = ['--name', '--log-format', '--check', '--background', '--defaults'];
+const oneTimeFlags = ['--name', '--log-format', '--check', '--background', '--defaults'];
 
 /**
  * Returns an initially empty array, to which each option is appended when Commander parses it. A repeated option
@@ -49,7 +49,7 @@ export async function mergeWithSavedOptions(
     savedOptions.length === 0 ? {} : await loadConfig(home).catch(() => ({})),
   );
   const reusedOptions = savedOptions.filter(([flag]) => !isOverridden(flag));
-  const optionsToSave = [...reusedOptions, ...rawOptions.filter(([flag]) => !unsavedFlags.includes(flag))];
+  const optionsToSave = [...reusedOptions, ...rawOptions.filter(([flag]) => !oneTimeFlags.includes(flag))];
   return {
     ...parseOptions(startCommand, [...reusedOptions, ...rawOptions]),
     savedOptions: {

@@ -33,13 +33,13 @@ version that you install with npm later replaces both.`,
       const { installPackage, activateVersion } = await import('./update-local.ts');
       if (all === true) {
         const { confirmUpdate, countPcs, formatRolloutResult, updateAll } = await import('./update-all.ts');
-        const pcCountText = pluralize(await countPcs(context), 'PC');
+        const pcCountPhrase = pluralize(await countPcs(context), 'PC');
         const installedPackage = await installPackage(context, source, async (packageInfo) => {
           if (yes === true) return;
           if (packageInfo === null)
             return confirmUpdate(context, 'packing this folder runs its scripts on this PC: go on?');
           context.err(`version ${sanitizeLine(packageInfo.version)}, SHA-256 ${packageInfo.hash}`);
-          await confirmUpdate(context, `run it on ${pcCountText} of the mesh?`);
+          await confirmUpdate(context, `run it on ${pcCountPhrase} of the mesh?`);
         });
         const result = await updateAll(context, installedPackage);
         return print<'update --all'>(

@@ -31,7 +31,7 @@ export async function installPackage(
 ): Promise<PackageVersion> {
   if (cliPath.endsWith('.ts')) throw usageError('this program runs from its sources: update them instead');
   const home = await openHome(context.env);
-  // Use the system's temp folder. Nothing would clean up files that an interrupted update left in the state folder.
+  // Use the system's temp folder: in the state folder, the leftovers of an interrupted update would never be deleted.
   const tempFolder = await mkdtemp(join(tmpdir(), 'peer-update-'));
   try {
     if (statSync(resolve(context.cwd, source), { throwIfNoEntry: false })?.isDirectory()) await confirm(null);

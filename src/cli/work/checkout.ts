@@ -7,7 +7,7 @@ import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { type TakeOverReply, takeOverReplySchema, type WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { defaultName, readSavedName } from '../../peer/home/name.ts';
+import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
 import type { MeshConnection } from '../connection.ts';
@@ -54,15 +54,15 @@ export async function checkout(
     throw wrongFolderError('this is a clone of another repository');
   if (flags.take === true && task.retriedAs !== null) throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
   const fetchContext: FetchContext = { context, repository, cloneRemote: remote, gitOptions: clone.options };
-  await fetchMissing(work?.base ? [work.base] : [], fetchContext);
+  await fetchMissingCommits(work?.base ? [work.base] : [], fetchContext);
   const requestTakeOver = createTakeOverRequester(context, connection, task);
   let takeOverResult = flags.take === true ? await requestTakeOver(false) : null;
   if (takeOverResult !== null) ({ work } = await fetchWork());
   if (work === null && takeOverResult !== 'taken' && takeOverResult !== 'idle')
     throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
   const checkoutResult = work && (await importAndCheckOut(context, clone, task, work, fetchContext));
-  // An idle task has no running agent. Taking such a task cancels it, which deletes its saved work. So cancel only
-  // after the work is in the clone.
+  // Taking over an idle task (no running agent) cancels the task and deletes its saved work. So allow the cancellation
+  // only now that the work is in the clone.
   if (takeOverResult === 'idle') takeOverResult = await requestTakeOver(true);
   const branch = checkoutResult?.branch ?? null;
   const jsonOutput = {
@@ -99,17 +99,17 @@ export async function checkout(
 }
 
 /**
- * Returns a function that asks the mesh to stop the task's agent and leave the task to the user (`--take`). Its
- * `cancel` argument allows the mesh to cancel a task that has no running agent.
+ * Returns a function that asks the mesh to stop the task's agent and leave the task to the user (`--take`). A task is
+ * idle if it has no running agent.
  */
 function createTakeOverRequester(context: Context, { client, isTemporaryClient }: MeshConnection, { id }: TaskJson) {
-  return async (cancel: boolean): Promise<TakeOverReply['type']> => {
+  return async (mayCancelIdleTask: boolean): Promise<TakeOverReply['type']> => {
     const by = isTemporaryClient
-      ? ((await readSavedName(locateHome(context.env))) ?? defaultName())
+      ? ((await readSavedName(locateHome(context.env))) ?? defaultPeerName())
       : (await client.peers()).name;
     const request = client.requestJson(`/api/tasks/${id}/take`, takeOverReplySchema, {
       method: 'POST',
-      body: { by, cancel },
+      body: { by, cancel: mayCancelIdleTask },
       timeoutMs: 90_000,
     });
     return (await withProgress(context, 'waiting for the agent to save its work and stop', request)).type;
@@ -126,7 +126,7 @@ function formatTakeOverResult(task: TaskJson, takeOverResult: TakeOverReply['typ
     : [];
 }
 
-async function fetchMissing(commits: readonly Work['commit'][], fetchContext: FetchContext): Promise<void> {
+async function fetchMissingCommits(commits: readonly Work['commit'][], fetchContext: FetchContext): Promise<void> {
   const missing: Work['commit'][] = [];
   for (const commit of new Set(commits)) if (!(await hasCommit(commit, fetchContext.gitOptions))) missing.push(commit);
   if (missing.length > 0) await fetchCommits(missing, fetchContext);
@@ -142,7 +142,7 @@ async function importAndCheckOut(
   const { options } = clone;
   await using scratch = await createScratchFolder(context);
   const pack = await extractPack(work, scratch.path);
-  await fetchMissing(
+  await fetchMissingCommits(
     [
       ...(work.base === null ? [] : [work.base]),
       ...(pack?.prerequisites ?? []),
@@ -160,7 +160,7 @@ async function importAndCheckOut(
   if (executor == null || session == null) return { ...checkedOut, resume: null };
   const paths = splitNul((await git(['ls-tree', '-r', '-z', '--name-only', session], options)).stdout);
   const read = async (path: string) => (await git(['cat-file', 'blob', `${session}:${path}`], options)).stdout;
-  return { ...checkedOut, resume: await importConversation(context, { executor, paths, readFileAt: read }) };
+  return { ...checkedOut, resume: await importConversation(context, { executor, paths, readSavedFile: read }) };
 }
 
 /**

@@ -42,13 +42,13 @@ export function addDiffCommand(program: Command, context: Context): void {
  * Connects to the mesh and computes the task's diff. The connection closes on return, so it is not held open while the
  * pager runs.
  */
-async function fetchDiff(context: Context, id: string, stat: boolean, isInteractive: boolean) {
+async function fetchDiff(context: Context, id: string, isStatOnly: boolean, isInteractive: boolean) {
   await using connection = await connectToMesh(context, { needsTasks: true });
   const { client } = connection;
   const task = await client.task(await resolveTaskArgument(context, client, id));
   const { computeDiff } = await import('./diff.ts');
   const { env, columns } = context;
-  const style = { stat, columns, colours: isInteractive && !env.NO_COLOR && env.TERM !== 'dumb' };
+  const style = { stat: isStatOnly, columns, colours: isInteractive && !env.NO_COLOR && env.TERM !== 'dumb' };
   return {
     task,
     ...(await withProgress(context, 'fetching the saved work', computeDiff(context, client, task, style))),

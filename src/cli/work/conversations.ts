@@ -21,7 +21,7 @@ interface AgentCli {
    * strict because the id is used in a command line.
    */
   readonly transcriptPattern: RegExp;
-  /** The environment variable in which the CLI passes the conversation id to the commands that it runs. */
+  /** The environment variable that holds the conversation id. The CLI sets it for the commands that it runs. */
   readonly sessionIdVariable: string;
   /** Returns the relative path at which the CLI expects the transcript `path` when it runs in `cwd`. */
   readonly transcriptPathFor: (path: string, cwd: string) => string;
@@ -157,7 +157,7 @@ const stripModelProvider = (transcript: string): string =>
 export interface SavedSession {
   readonly executor: string;
   readonly paths: readonly string[];
-  readonly readFileAt: (path: string) => Promise<string>;
+  readonly readSavedFile: (path: string) => Promise<string>;
 }
 
 /**
@@ -168,13 +168,13 @@ export interface SavedSession {
  */
 export async function importConversation(
   shell: ShellContext,
-  { executor, paths, readFileAt }: SavedSession,
+  { executor, paths, readSavedFile }: SavedSession,
 ): Promise<string | null> {
   const agentCli = Object.hasOwn(agentClis, executor) ? agentClis[executor] : undefined;
   if (agentCli === undefined) return null;
   const folder = agentCli.conversationFolderOf(shell);
   const prefix = `${basename(folder)}/`;
-  const currentId = paths.includes('id') ? (await readFileAt('id')).trim() : '';
+  const currentId = paths.includes('id') ? (await readSavedFile('id')).trim() : '';
   // If several transcripts match, take the earliest: Codex names files by start time, and subagents start after the
   // main conversation.
   const [path] = paths
@@ -183,7 +183,7 @@ export async function importConversation(
     .toSorted();
   const savedId = path === undefined ? undefined : agentCli.transcriptPattern.exec(path)?.[1];
   if (path === undefined || savedId === undefined) return null;
-  const transcript = `${await readFileAt(prefix + path)}\n`;
+  const transcript = `${await readSavedFile(prefix + path)}\n`;
   const localConversations = await listConversations(shell);
   // If the user already has a conversation with this id, import under a new id. Deriving the new id from the content
   // keeps the import idempotent.

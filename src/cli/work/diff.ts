@@ -53,8 +53,8 @@ export async function computeDiff(
   const options = await createScratchRepository(context, repository, work, scratch.path);
   const statArgs = stat ? [columns === null ? '--stat' : `--stat=${columns}`] : [];
   const args = ['diff', '--no-ext-diff', '--no-textconv', ...statArgs, work.base ?? `${work.commit}^`, work.commit];
-  const runDiff = async (colour: string) =>
-    (await git([...args, `--color=${colour}`], { ...options, loadsUserConfig: true })).stdout;
+  const runDiff = async (colourMode: string) =>
+    (await git([...args, `--color=${colourMode}`], { ...options, loadsUserConfig: true })).stdout;
   const plainDiff = await runDiff('never');
   const hasColours = colours && !/[^\P{Cc}\t\n]|[\u202a-\u202e\u2066-\u2069]/u.test(plainDiff.replaceAll('\r\n', '\n'));
   const ageText = `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}`;

@@ -11,7 +11,7 @@ import type { Context } from '../context.ts';
 /** The git remote that points from a clone to a task's repository. */
 export interface RepositoryRemote {
   /** The remote's name, such as `origin`. Null if the clone is itself the repository. */
-  readonly remote: string | null;
+  readonly name: string | null;
   readonly url: string;
 }
 
@@ -25,7 +25,7 @@ export async function findRemoteFor(
     repository.type === 'path' &&
     (await findLocalClone(await realpath(repository.path).catch(() => '/')))?.commonDir === clone.commonDir
   )
-    return { remote: null, url: repository.path };
+    return { name: null, url: repository.path };
   const parseContext = { cwd: clone.root, env, host: '' as HostId };
   for (const { name, url } of await listRemotes(clone)) {
     const candidate = await parseRepository(
@@ -33,7 +33,7 @@ export async function findRemoteFor(
       parseContext,
     ).catch(() => null);
     if (candidate !== null && normalizeAddress(candidate) === normalizeAddress(repository))
-      return { remote: name, url: candidate.type === 'path' ? candidate.path : url };
+      return { name: name, url: candidate.type === 'path' ? candidate.path : url };
   }
   return null;
 }

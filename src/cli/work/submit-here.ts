@@ -15,7 +15,7 @@ import {
 import { findLocalClone, type LocalClone, resolveCommit } from '../../git/local/clone.ts';
 import { packHandover } from '../../git/local/handover.ts';
 import { readDefaultBase } from '../../git/mirror.ts';
-import type { ControlClient, Submitted } from '../../peer/control/client.ts';
+import type { ControlClient, SubmitReplyJson } from '../../peer/control/client.ts';
 import { handoverReplySchema } from '../../peer/control/work-schemas.ts';
 import { registerFileSecrets } from '../../project/setup/register-file-secrets.ts';
 import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts';
@@ -35,7 +35,7 @@ export async function submitHere(
   client: ControlClient,
   draft: Draft,
   flags: SubmitFlags,
-): Promise<Submitted> {
+): Promise<SubmitReplyJson> {
   const again = flags.again === true;
   const clone = await findLocalClone(context.cwd);
   const remote = clone && (await findRemoteFor(draft.repository, clone, context));
@@ -60,7 +60,7 @@ export async function submitHere(
     base,
     message: draft.title,
     sessionDir,
-    scratch: scratch.path,
+    scratchDir: scratch.path,
   });
   const packed = await withProgress(context, 'packing your work', packPromise);
   if (changes.excludedPaths.length > 0)
@@ -91,12 +91,12 @@ export async function submitHere(
       : `end that with \`peer cancel ${reply.task.slice(0, 8)}\`, and add --again`;
     throw new CliError(ExitCodes.failed, `your work was not sent, because the issue has a task already: ${hint}`);
   }
-  if (reply.type !== 'refused') reportCopyLocations(context, holders, draft.repository);
+  if (reply.type !== 'refused') reportCopiesAndSetExitCode(context, holders, draft.repository);
   return reply;
 }
 
 /** Tells the user which other PCs have a copy of the work. Sets a failure exit code if no other PC has one. */
-function reportCopyLocations(context: Context, holders: readonly string[], { type }: Repository): void {
+function reportCopiesAndSetExitCode(context: Context, holders: readonly string[], { type }: Repository): void {
   if (holders.length === 0) {
     context.err('no other PC has your work: keep this PC on, or the task waits until it is back');
     return context.setExitCode(ExitCodes.failed);
@@ -118,7 +118,7 @@ async function findMergeBase(
 ): Promise<{ readonly head: CommitId; readonly base: CommitId; readonly branch: string }> {
   const head = await resolveCommit('HEAD', options);
   if (head === null) throw usageError('this clone has no commit yet: check out a branch');
-  const prefix = cloneRemote.remote === null ? 'refs/heads/' : `refs/remotes/${cloneRemote.remote}/`;
+  const prefix = cloneRemote.name === null ? 'refs/heads/' : `refs/remotes/${cloneRemote.name}/`;
   const remoteDefault = await withRemote(context, repository, cloneRemote, (remote) =>
     readDefaultBase(remote, AbortSignal.timeout(20_000)),
   ).catch(() => null);
@@ -135,7 +135,7 @@ async function findMergeBase(
   const base = tip && (await gitOutputOrNull(['merge-base', head, tip], options));
   if (base === null) {
     const isShallow = (await gitOutput(['rev-parse', '--is-shallow-repository'], options)) === 'true';
-    const fetchCommand = `git fetch ${isShallow ? '--unshallow ' : ''}${cloneRemote.remote ?? 'origin'} ${branch}:${prefix}${branch}`;
+    const fetchCommand = `git fetch ${isShallow ? '--unshallow ' : ''}${cloneRemote.name ?? 'origin'} ${branch}:${prefix}${branch}`;
     throw usageError(
       sanitizeLine(
         `this clone has no commit in common with ${branch}: run \`${fetchCommand}\`, or name another branch with --base`,
@@ -163,8 +163,8 @@ async function createCheckpoint(
 }
 
 /**
- * Maximum number of issue labels in a task source with handed-over work. Older peers do not recognize such a source,
- * and store an unrecognized source only if it is small.
+ * Maximum number of issue labels to send with handed-over work. The limit keeps the task's `source` small: older peers
+ * do not recognize a source with a handover, and store it only if it is small.
  */
 const maxLabels = 10;
 
@@ -205,7 +205,7 @@ export async function warnAboutLocalWork(context: Context, repository: Repositor
   const clone = await findLocalClone(context.cwd);
   const remote = clone && (await findRemoteFor(repository, clone, context));
   if (clone === null || remote === null) return;
-  const commitCount = remote.remote === null ? 0 : await countUnpushedCommits(clone, remote.remote);
+  const commitCount = remote.name === null ? 0 : await countUnpushedCommits(clone, remote.name);
   const fileCount = countChangedFiles(await readUncommittedChanges(clone));
   const counts = [
     ...(commitCount === 0 ? [] : [pluralize(commitCount, 'unpushed commit')]),

@@ -6,6 +6,7 @@ export interface Finding {
   readonly detail: string;
 }
 
+/** A finding with the name of the check that produced it. */
 export interface Check extends Finding {
   readonly name: string;
 }

@@ -29,7 +29,7 @@ export function createLog(format: LogFormat, level: Level, write: (text: string)
     formatters: { level: (label: string) => ({ level: label }) },
   };
   const logger = pino(options, { write: isJson ? write : createPrettyWriter(write) });
-  return (lineLevel, event, { type: _sameAsEvent, ...facts }) =>
+  return (lineLevel, event, { type: _redundantType, ...facts }) =>
     logger[lineLevel](isJson ? { ...facts, event } : { event, facts });
 }
 

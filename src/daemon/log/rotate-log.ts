@@ -7,8 +7,8 @@ export const maxLogBytes = 10 * 1024 ** 2;
 const checkIntervalMs = 60_000;
 
 /**
- * Checks the log's size periodically and rotates it, because a background peer runs for months. Also recreates a
- * deleted log. Returns a function that stops the checks.
+ * Periodically rotates the log if it is too large: a background peer logs for months. Also recreates a deleted log.
+ * Returns a function that stops the checks.
  *
  * Rotates only `path` and launchd's log, never a file that the user redirected the output to.
  */

@@ -9,7 +9,7 @@ const pollIntervalMs = 1_000;
 /**
  * Polls the peer's problems and logs each new one. Returns a function that stops polling.
  *
- * Calls `onFatal` if another process started earlier with this peer's identity, because that identity would then vote
+ * Calls `onFatal` if an older process is running with this peer's identity, because that identity would then vote
  * twice.
  */
 export function watchProblems(
@@ -32,7 +32,7 @@ export function watchProblems(
  * Logs failures of background jobs. If a job keeps failing, only failures 1, 2, 4, 8, … are warnings. The rest are
  * debug lines.
  */
-export const logFailures = (log: Log): (() => void) =>
+export const startLoggingFailures = (log: Log): (() => void) =>
   onFailure(({ name, error, count }) => {
     log(Number.isInteger(Math.log2(count)) ? 'warn' : 'debug', 'failed', { reason: `${name}: ${messageOf(error)}` });
     if (error instanceof Error) log('debug', 'failed', { stack: error.stack });

@@ -1,11 +1,11 @@
 import { sanitizeName } from '../../base/console-text.ts';
 import { messageOf, usageError } from '../../base/exit.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import type { MeshState } from '../../peer/core/step/io.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { MeshCredentials } from '../../peer/home/join-code.ts';
-import { allKeysOf, saveMesh, withMembers } from '../../peer/home/mesh.ts';
+import { allKeysOf, saveMesh, withKeyAndMembers } from '../../peer/home/mesh.ts';
 import type { PeerService } from '../../peer/service.ts';
 
 /** Persists key and membership changes to mesh.json while the peer runs. */
@@ -27,21 +27,21 @@ export class MeshFileWriter {
   }
 
   save({ key, members }: MeshState): void {
-    this.#mesh = withMembers(this.#mesh, key, members);
+    this.#mesh = withKeyAndMembers(this.#mesh, key, members);
     this.#registerSecrets(this.#mesh);
     this.#retryController.abort();
     this.#retryController = new AbortController();
-    spawn('saving the members of the mesh', () => this.#write(), { retryUntil: this.#retryController.signal });
+    spawnJob('saving the members of the mesh', () => this.#write(), { retryUntil: this.#retryController.signal });
   }
 
   /** Waits for the latest write. Returns its error message, or null on success. */
-  lastSaveError(): Promise<string | null> {
+  waitForSave(): Promise<string | null> {
     return this.#pendingWrite.then(() => null, messageOf);
   }
 
   /**
-   * Stops the peer and calls `onFatal` when this PC is removed from the mesh, because the other PCs now do its work.
-   * Returns a function that unsubscribes.
+   * Stops the peer and calls `onFatal` when this PC is removed from the mesh. The other PCs take over its work. Returns
+   * a function that unsubscribes.
    */
   stopWhenRemoved(service: PeerService, onFatal: (error: unknown) => void): () => void {
     const checkMembership = (): void => {
@@ -55,7 +55,7 @@ export class MeshFileWriter {
       const text = `${sanitizeName(removedBy)} has removed this PC from the mesh ${sanitizeName(this.#mesh.name)}`;
       this.#removedBy = removedBy;
       // Stop even if the write fails: the other peers report the removal again after the next start.
-      spawn('leaving the mesh', () =>
+      spawnJob('leaving the mesh', () =>
         this.#write()
           .finally(() => service.stop())
           .finally(() => onFatal(usageError(text))),

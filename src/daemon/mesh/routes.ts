@@ -18,7 +18,7 @@ export const invitationSchema = z.object({ mesh: z.string(), code: z.string(), u
 
 export const membersSchema = z.object({
   mesh: z.string(),
-  /** Whether any PC that has the mesh key can join without an invitation. */
+  /** True if the mesh key alone is enough to join, without an invitation. */
   isOpen: z.boolean(),
   members: z.array(
     z.object({
@@ -51,11 +51,11 @@ export const removalResultSchema = z.object({
    * or nobody did.
    */
   members: z.array(z.object({ name: z.string(), by: z.string().nullable() })),
-  /** The error message if this PC could not save the change, otherwise null. */
+  /** The error message from saving the change on this PC, or null if the change was saved. */
   unsaved: z.string().nullable(),
   /** Watched repositories that the removed PC added or last configured. The mesh keeps watching them. */
   watches: z.array(z.string()).default([]),
-  /** The issue-mesh version that this PC runs, if the removed PC rolled that version out. Otherwise null. */
+  /** A version string: the issue-mesh version that this PC runs. Null unless the removed PC rolled that version out. */
   program: z.string().nullable().default(null),
 });
 
@@ -107,7 +107,7 @@ export const memberRoutes =
       const reply = await service.sendCommand({ type: 'remove-member', peer: member?.peer ?? null, key });
       if (reply.type === 'is-self')
         return errorResponse(c, 'bad-request', 'this PC cannot remove itself: run `peer remove` on another one');
-      const saveError = await meshFile.lastSaveError();
+      const saveError = await meshFile.waitForSave();
       const names = new Map(service.view().names());
       const outdated = reply.type === 'member-removed' ? reply.outdated.map((peer) => names.get(peer) ?? peer) : [];
       const members = service

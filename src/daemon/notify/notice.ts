@@ -59,8 +59,8 @@ function eventOf({ status, result, waiting }: TaskJson): NoticeEvent | null {
       return 'finished';
     case 'merged':
     case 'closed':
-      // Without a pull request, the user merged or deleted the branch by hand. Do not notify the user of their own
-      // action.
+      // Without a pull request, the user merged or deleted the branch by hand. Return the earlier event `finished`, so
+      // that the user is not notified of their own action.
       return result?.pullRequest ? status : 'finished';
     case 'failed':
     case 'needs-answer':

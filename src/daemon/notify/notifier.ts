@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/exit.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import { foundTaskJson } from '../../peer/control/json.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -29,7 +29,7 @@ interface NotifierOptions {
   readonly channels: Channels;
   readonly log: Log;
   /** How long a task must wait for a PC before it triggers a notification. */
-  readonly waitingMs?: number;
+  readonly waitNoticeDelayMs?: number;
   readonly retryAfterMs?: number;
 }
 
@@ -65,12 +65,12 @@ export async function startNotifier(
     };
     const retryUntil = AbortSignal.any([shutdown.signal, AbortSignal.timeout(maxRetryDurationMs)]);
     setTimeout(
-      () => retryUntil.aborted || spawn('"notify" in config.json', retry, { retryUntil }),
+      () => retryUntil.aborted || spawnJob('"notify" in config.json', retry, { retryUntil }),
       options.retryAfterMs ?? defaultRetryAfterMs,
     ).unref();
   };
 
-  const checkTask = (id: TaskId, hasWaited = false): void => {
+  const notifyIfDue = (id: TaskId, hasWaited = false): void => {
     const view = service.view();
     const taskView = view.task(id);
     if (taskView === null) return;
@@ -80,23 +80,23 @@ export async function startNotifier(
     if (notice === null) return;
     if (notice.event === 'waiting' && !hasWaited) {
       if (!waitTimers.has(id))
-        waitTimers.set(id, setTimeout(onWaitElapsed, options.waitingMs ?? defaultWaitNoticeDelayMs, id));
+        waitTimers.set(id, setTimeout(onWaitElapsed, options.waitNoticeDelayMs ?? defaultWaitNoticeDelayMs, id));
       return;
     }
     sentNotifications.record(id, notice.event);
     const delivery = sendQueue.then(() => send(notice, body.submitter === service.self));
-    spawn('sending a notification', () => delivery);
+    spawnJob('sending a notification', () => delivery);
     sendQueue = delivery.catch(() => {});
   };
   const onWaitElapsed = (id: TaskId): void => {
     waitTimers.delete(id);
-    spawn('sending a notification', () => checkTask(id, true));
+    spawnJob('sending a notification', () => notifyIfDue(id, true));
   };
 
   const unsubscribe = service.subscribe((event) => {
-    if (event.type === 'task') checkTask(event.task);
+    if (event.type === 'task') notifyIfDue(event.task);
   });
-  for (const { task } of service.view().tasks()) checkTask(task.id);
+  for (const { task } of service.view().tasks()) notifyIfDue(task.id);
   return () => {
     unsubscribe();
     for (const timer of waitTimers.values()) clearTimeout(timer);

@@ -9,7 +9,7 @@ import { type NoticeEvent, NoticeEvents } from './notice.ts';
 const fileSchema = z.object({ since: z.number(), told: z.record(z.string(), z.enum(NoticeEvents)) });
 
 /**
- * Maximum time since a task ended for it to trigger a first notification. A PC that was off for days thus sends no
+ * A task that ended longer ago than this triggers no first notification. A PC that was off for days thus sends no
  * backlog.
  */
 const maxAgeMs = 24 * 3_600_000;

@@ -54,7 +54,7 @@ export interface TaskOptions {
 type RequestContext = Pick<ProcessContext, 'env' | 'cwd'>;
 
 /** The request's context, plus a callback for warnings. */
-export interface RequestOrigin extends RequestContext {
+export interface SubmissionContext extends RequestContext {
   /** Shows the user a warning that does not block the submission. */
   readonly warn: (text: OptionText) => void;
 }
@@ -62,7 +62,7 @@ export interface RequestOrigin extends RequestContext {
 export const defaultTaskTimeoutMs = 60 * 60_000;
 export const defaultIdleTimeoutMs = 10 * 60_000;
 const maxTitleLength = 100;
-/** Maximum number of branch and folder candidates to try for a URL. Each costs two GitHub requests. */
+/** Maximum number of (branch, folder) pairs to try for one `…/tree/…` URL. Each pair costs two GitHub requests. */
 const maxTargetCandidates = 5;
 
 /** The work that a user requests: a prompt, or an issue that has not been fetched yet. */
@@ -159,7 +159,7 @@ export interface SubmissionLookups {
  * @throws CliError, RepositoryError or ForgeError
  */
 export async function buildCheckedDraft(
-  context: RequestOrigin,
+  context: SubmissionContext,
   flags: TaskOptions,
   request: SubmitRequest,
   lookups: SubmissionLookups,
@@ -167,7 +167,7 @@ export async function buildCheckedDraft(
   const content =
     request.type === 'prompt'
       ? contentFromPrompt(request)
-      : contentFromIssue(context, await fetchOpenIssue(context, flags, request, lookups));
+      : contentFromIssue(context, await fetchSubmittableIssue(context, flags, request, lookups));
   const draft = await buildDraft(context, flags, content);
   const [firstDraft = draft, ...fallbacks] = (request.targetCandidates ?? []).map((target) => ({
     ...draft,
@@ -189,7 +189,7 @@ const isTargetMissingError = (error: unknown): boolean =>
  * @throws the first draft's error if none exists.
  */
 async function findDraftWithExistingTarget(
-  context: RequestOrigin,
+  context: SubmissionContext,
   draft: Draft,
   fallbacks: readonly Draft[],
   lookups: SubmissionLookups,
@@ -208,8 +208,8 @@ async function findDraftWithExistingTarget(
  * Fetches the issue, and throws if it is closed. A closed issue is accepted in two cases: the `again` option is set, or
  * the issue already has a task whose outcome the submission can report.
  */
-async function fetchOpenIssue(
-  { warn }: RequestOrigin,
+async function fetchSubmittableIssue(
+  { warn }: SubmissionContext,
   { again, allComments }: TaskOptions,
   { repository, number }: Extract<SubmitRequest, { type: 'issue' }>,
   lookups: SubmissionLookups,
@@ -236,7 +236,7 @@ async function fetchOpenIssue(
  * Fails early on a missing repository, branch or folder, which would fail every attempt. If the check is inconclusive,
  * warns and lets the submission continue.
  */
-async function checkDraftTarget({ warn }: RequestOrigin, draft: Draft, lookups: SubmissionLookups): Promise<void> {
+async function checkDraftTarget({ warn }: SubmissionContext, draft: Draft, lookups: SubmissionLookups): Promise<void> {
   // The issue was just fetched, so its repository exists.
   if (draft.source.type === 'issue' && draft.base === null && draft.path === null) return;
   const result = await lookups.checkTarget(draft);
@@ -249,7 +249,7 @@ async function checkDraftTarget({ warn }: RequestOrigin, draft: Draft, lookups: 
 
 /** Combines the task's content with the flags and config.json into a draft. */
 export async function buildDraft(
-  { env, warn }: RequestOrigin,
+  { env, warn }: SubmissionContext,
   flags: TaskOptions,
   { labels, ...content }: TaskContent,
 ): Promise<Draft> {
@@ -258,10 +258,10 @@ export async function buildDraft(
     flags.requires === undefined
       ? inferRequirements({ title: content.title, text: content.prompt, labels })
       : explicitRequirements(flags.requires);
-  const pullLabels = flags.label ?? config.labels ?? [];
+  const pullRequestLabels = flags.label ?? config.labels ?? [];
   return {
     ...content,
-    ...(pullLabels.length > 0 && { labels: [...pullLabels] }),
+    ...(pullRequestLabels.length > 0 && { labels: [...pullRequestLabels] }),
     ...(flags.model !== undefined && { model: flags.model }),
     base: flags.base ?? null,
     path: flags.path ?? null,
@@ -282,7 +282,7 @@ type TaskContent = Pick<Draft, 'key' | 'title' | 'prompt' | 'source' | 'reposito
 };
 
 /** Builds a task's content from an issue. Embeds the issue's text, so all workers see the same version. */
-export function contentFromIssue({ warn }: RequestOrigin, issue: IssueSnapshot): TaskContent {
+export function contentFromIssue({ warn }: SubmissionContext, issue: IssueSnapshot): TaskContent {
   if (issue.truncated) warn(() => `issue #${issue.number} is too long, so a part of it is omitted`);
   if (issue.strangers > 0) warn(omittedCommentsWarning(issue));
   const { key, title, number, url, author, labels, branch } = issue;
@@ -317,8 +317,8 @@ const slugOf = ({ owner, name }: GitHubRepository): string => `${owner}/${name}`
 const unassignedHost = 'unassigned' as HostId;
 
 /**
- * Resolves the repository from `repo`, or else from the `origin` remote of the clone in `cwd`. If that remote cannot be
- * read, `errorTexts` replaces the error's message, by error code.
+ * Resolves the repository from `repo`, or else from the `origin` remote of the clone in `cwd`. `errorTexts` maps error
+ * codes to the messages to use if that remote cannot be read.
  */
 export async function resolveRepository(
   { cwd, env }: RequestContext,

@@ -2,7 +2,7 @@
 export const gitHubRoutePaths = {
   issue: '/api/github/issue',
   /** Checks that a repository, branch and folder exist. */
-  place: '/api/github/place',
+  checkLocation: '/api/github/place',
   login: '/api/github/login',
   /** Checks the GitHub login's permissions on a repository. */
   rights: '/api/github/rights',

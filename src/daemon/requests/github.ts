@@ -2,7 +2,7 @@ import type { Context } from 'hono';
 import { z } from 'zod';
 import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
-import { checkToken, hasLogin } from '../../github/api/access.ts';
+import { checkToken, hasGitHubCredentials } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { checkPermissions } from '../../github/api/permissions.ts';
 import { type Environment, gitHubSettings } from '../../github/api/settings.ts';
@@ -11,7 +11,7 @@ import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import { knownRepositorySchema } from '../../protocol/record.ts';
 import { gitHubRoutePaths } from './github-paths.ts';
 
-export const fetchIssueRequestSchema = z.strictObject({
+export const issueRequestSchema = z.strictObject({
   owner: z.string(),
   name: z.string(),
   number: z.int().positive(),
@@ -34,16 +34,16 @@ export const gitHubRoutes =
       return c.json(tokenCheck.type === 'refused' ? { type: 'refused', reason: tokenCheck.error.message } : tokenCheck);
     });
     app.post(gitHubRoutePaths.issue, (c) =>
-      handleRequest(c, fetchIssueRequestSchema, ({ number, allComments, ...repository }) =>
+      handleRequest(c, issueRequestSchema, ({ number, allComments, ...repository }) =>
         fetchIssueWithBlockers(env, repository, number, { allComments }),
       ),
     );
     app.post(gitHubRoutePaths.rights, (c) =>
       handleRequest(c, repositoryNameSchema, async (repository) =>
-        (await hasLogin(env)) ? checkPermissions(gitHubSettings(env), repository) : null,
+        (await hasGitHubCredentials(env)) ? checkPermissions(gitHubSettings(env), repository) : null,
       ),
     );
-    app.post(gitHubRoutePaths.place, (c) =>
+    app.post(gitHubRoutePaths.checkLocation, (c) =>
       handleRequest(c, targetRequestSchema, (target) => checkTarget(env, target, { formatError })),
     );
   };

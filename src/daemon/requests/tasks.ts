@@ -17,7 +17,7 @@ import {
   buildCheckedDraft,
   createIssueRequest,
   createPromptRequest,
-  type RequestOrigin,
+  type SubmissionContext,
   type SubmissionLookups,
   type SubmitRequest,
   type TaskOptions,
@@ -29,7 +29,7 @@ export function createDraftBuilder(context: ProcessContext, service: PeerService
   return async (request) => {
     const warnings: string[] = [];
     // Resolve relative paths against `/`: the caller does not know this peer's working directory.
-    const origin: RequestOrigin = { env: context.env, cwd: '/', warn: (text) => void warnings.push(text(asField)) };
+    const origin: SubmissionContext = { env: context.env, cwd: '/', warn: (text) => void warnings.push(text(asField)) };
     try {
       const taskOptions = toTaskOptions(request);
       return {
@@ -74,7 +74,7 @@ function parseFolder(path: string): string {
 }
 
 function toSubmitRequest(
-  context: RequestOrigin,
+  context: SubmissionContext,
   { issue, prompt = '', repo }: TaskRequest,
   taskOptions: TaskOptions,
 ): Promise<SubmitRequest> {

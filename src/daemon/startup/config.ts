@@ -7,7 +7,7 @@ import type { Home } from '../../peer/home/home.ts';
 const perRepositorySettings = ['verify', 'setup', 'lend', 'allowWorkflows', 'signOff'] as const;
 
 /** Matches `owner/name`, an absolute path, or anything with a colon, such as a URL. */
-const isRepository = (name: string): boolean => /^(?:[\w-]+\/[\w.-]+$|\/|[^:]+:)/.test(name);
+const looksLikeRepository = (name: string): boolean => /^(?:[\w-]+\/[\w.-]+$|\/|[^:]+:)/.test(name);
 
 /**
  * Loads config.json and normalizes its repository keys (web URL, clone URL or folder) to the names that tasks use.
@@ -28,7 +28,7 @@ export async function loadNormalizedConfig(
   });
   for (const setting of warn === undefined ? [] : perRepositorySettings) {
     const invalidKeys = Object.keys(config[setting] ?? {}).filter(
-      (key) => !isRepository(normalizeRepositoryName(key, env)),
+      (key) => !looksLikeRepository(normalizeRepositoryName(key, env)),
     );
     for (const key of invalidKeys) {
       const location = `${await locateSetting(home, [setting, key])}: "${setting}", ${JSON.stringify(key)}`;

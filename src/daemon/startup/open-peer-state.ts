@@ -2,7 +2,13 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
-import { createVerify, type Identity, loadIdentity, readIdentity, removeIdentity } from '../../peer/home/identity.ts';
+import {
+  createSignatureVerifier,
+  type Identity,
+  loadIdentity,
+  readIdentity,
+  removeIdentity,
+} from '../../peer/home/identity.ts';
 import { type RestoredState, restoreState } from '../../peer/restore.ts';
 import { createLevelStore } from '../../peer/store/level-store.ts';
 import type { DataLoss, Store, UnreadableRecord } from '../../peer/store/store.ts';
@@ -25,7 +31,7 @@ const maxReasonLength = 100;
  */
 export async function openPeerState(home: Home, log: Log): Promise<LocalPeerState> {
   const store = createLevelStore(home.store);
-  const verify = createVerify();
+  const verify = createSignatureVerifier();
   const restoredState = await restoreState(store, verify, async (loss) => {
     const oldIdentity = await readIdentity(home);
     if (oldIdentity === null || loss === null) return oldIdentity !== null;

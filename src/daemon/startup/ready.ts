@@ -7,7 +7,7 @@ import type { PeerService } from '../../peer/service.ts';
 /** The URL of the HTTP API and the location of its token. */
 export interface HttpApiInfo {
   readonly url: string;
-  /** Where the token is stored: a file path or the name of an environment variable. */
+  /** The token's location: a file path or the name of an environment variable. */
   readonly tokenIn: string;
 }
 
@@ -18,8 +18,8 @@ export interface StartupOverview {
   readonly github: TokenCheckResult | null;
   readonly api: HttpApiInfo | null;
   /**
-   * Null unless this is the PC's first start. `joinCode` is null if the output is unsafe for secrets, such as a log
-   * file.
+   * Null unless this is the PC's first start. `joinCode` is a secret. It is set only for a new mesh, and only if the
+   * output is a terminal.
    */
   readonly firstStart: { readonly joinCode: string | null } | null;
 }
@@ -62,7 +62,7 @@ export function overviewText({ agents, github, api, firstStart }: StartupOvervie
     ...(firstStart === null || 'reason' in agents
       ? []
       : [['next', `in another terminal: ${exampleCommand(github)}`] as const]),
-    ...(firstStart === null ? [] : [addPcsHintRow(firstStart.joinCode)]),
+    ...(firstStart === null ? [] : [morePcsRow(firstStart.joinCode)]),
   ];
   const lines = rows.flatMap(([label, text]) =>
     wrap(sanitizeLine(text), Math.max(20, (columns ?? defaultColumns) - labelWidth - 2)).map(
@@ -80,7 +80,7 @@ const exampleCommand = (gitHubLogin: TokenCheckResult | null): string =>
     ? "peer submit --prompt 'What to do' --repo ./my-repository"
     : 'peer submit 7 --repo OWNER/NAME';
 
-const addPcsHintRow = (joinCode: string | null): Row => [
+const morePcsRow = (joinCode: string | null): Row => [
   'more PCs',
   joinCode === null
     ? '`peer invite` here prints the code for `peer join CODE` there'

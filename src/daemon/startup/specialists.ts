@@ -2,8 +2,8 @@ import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/speci
 import { findClosestWord } from '../../peer/home/closest-word.ts';
 
 /**
- * Returns a warning about specialties that have no matching specialist, or null if all match. It is only a warning,
- * because a repository may define the specialist.
+ * Returns a warning about specialties that have no matching specialist, or null if all match. A missing specialist is
+ * not an error, because a repository may define it.
  */
 export function missingSpecialistWarning(
   specialties: readonly string[],

@@ -3,7 +3,7 @@ import { usageError } from '../../base/exit.ts';
 import { type HttpAddress, parseHttpAddress, toMultiaddr } from '../../peer/home/address.ts';
 import type { ExecutorSetting, LogFormat, SandboxModes } from '../../peer/home/choices.ts';
 import type { Config } from '../../peer/home/config.ts';
-import { defaultName } from '../../peer/home/name.ts';
+import { defaultPeerName } from '../../peer/home/name.ts';
 import { defaultVerify } from '../../project/settings.ts';
 import { defaultMaxThreads } from '../../sandbox/limits/limits.ts';
 
@@ -34,11 +34,11 @@ export interface StartFlags {
   readonly logFormat: LogFormat;
   /** Only run the startup checks, then exit. */
   readonly check?: boolean;
-  /** The options saved by the previous start. Absent if this command does not save options. */
-  readonly savedOptions?: SavedStartOptions;
+  /** Describes the reused options and saves the new ones. Absent if this command does not save options. */
+  readonly savedOptions?: StartOptionsStore;
 }
 
-export interface SavedStartOptions {
+export interface StartOptionsStore {
   /** The options that are reused from the previous start, as command-line text. Empty if there are none. */
   readonly reusedText: string;
   /** Saves this start's options for the next start. */
@@ -49,7 +49,7 @@ const defaultCheckpointIntervalMs = 60_000;
 const gib = 1024 ** 3;
 
 /** Whether any of the executors can use the `--command` option. */
-export const mayRunCommand = (executors: readonly string[]): boolean =>
+export const acceptsCommandOption = (executors: readonly string[]): boolean =>
   executors.some((name) => ['command', 'acp', 'auto'].includes(name));
 
 /** The resolved options that a peer starts with. */
@@ -65,7 +65,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
   if (commandExecutor !== undefined && command === null) {
     throw usageError(`--executor ${commandExecutor} needs --command CMD, the command line that runs your agent`);
   }
-  if (flags.command !== undefined && !mayRunCommand(executors)) {
+  if (flags.command !== undefined && !acceptsCommandOption(executors)) {
     const subject = flags.executor === undefined ? 'config.json asks' : 'you ask';
     throw usageError(
       `--command needs the command executor, but ${subject} for ${executors.join(', ')}: omit one of the two`,
@@ -73,7 +73,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
   }
   const { memoryGiB = null, processes = defaultMaxThreads, freeDiskGiB = 0 } = config.agentLimits ?? {};
   return {
-    name: flags.name ?? config.name ?? savedName ?? defaultName(),
+    name: flags.name ?? config.name ?? savedName ?? defaultPeerName(),
     specialties: flags.specialties ?? config.specialties ?? ['general'],
     capacity: flags.capacity ?? config.capacity ?? 1,
     /** The executors to use, in order of preference. */
@@ -86,7 +86,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
       meshDailyUsd: config.meshDailyBudgetUsd ?? null,
     },
     model: config.model ?? null,
-    /** The parts of the user's own Claude Code or Codex configuration that agents may use. */
+    /** The parts of the user's personal Claude Code or Codex configuration that agents may use. */
     personal: config.personal ?? [],
     planReservePercent: config.planReservePercent ?? 0,
     modelPrices: config.modelPrices ?? {},

@@ -35,7 +35,10 @@ export interface StartedService {
   readonly rollout: Rollout | null;
 }
 
-/** Opens the state folder, and starts the peer service with its network, agents and rollout. */
+/**
+ * Opens the state folder, and starts the peer service with its network, agents and rollout. With `isAlone` (`peer
+ * run`), the peer connects to no other PC.
+ */
 export async function startService(
   { env, version }: ProcessContext,
   home: Home,

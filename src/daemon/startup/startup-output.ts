@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ChosenAgents, ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import { checkToken, type TokenCheckResult } from '../../github/api/access.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { LogFormat } from '../../peer/home/choices.ts';
@@ -12,12 +12,12 @@ import { createInvitation } from '../mesh/routes.ts';
 import type { RunningPeer } from '../running-peer.ts';
 import { defaultColumns, type HttpApiInfo, overviewText, readyJson, readyText, type StartupOverview } from './ready.ts';
 
-/** How long the startup overview waits for GitHub's token check. */
+/** How long the startup overview waits for the check of the GitHub token. */
 const gitHubWaitMs = 3_000;
 
 /**
- * Prints the startup overview asynchronously, because it waits for the GitHub login check. With JSON logs, only warns
- * if the login is missing or invalid.
+ * Prints the startup overview asynchronously, because the overview waits for the check of the GitHub token. With JSON
+ * logs, only warns if the token is missing or invalid.
  */
 export function announceStart(peer: RunningPeer, api: HttpApiInfo | null, isNewMesh: boolean): void {
   const { context, service, options, offer, isFirstStart, isAlone, log } = peer;
@@ -31,8 +31,8 @@ export function announceStart(peer: RunningPeer, api: HttpApiInfo | null, isNewM
     firstStart: isFirstStart ? { joinCode } : null,
   };
   if (options.logFormat === 'json')
-    spawn('checking the login', async () => warnIfNoLogin(await tokenCheckPromise, log));
-  else spawn('printing the overview', () => printOverview(context, overview, log));
+    spawnJob('checking the login', async () => warnIfNoLogin(await tokenCheckPromise, log));
+  else spawnJob('printing the overview', () => printOverview(context, overview, log));
 }
 
 /**
@@ -89,8 +89,8 @@ export function printReady(
 }
 
 /**
- * Prints the startup overview below the ready line. If the login check takes longer than `gitHubWaitMs`, prints without
- * its result and logs any login problem later.
+ * Prints the startup overview below the ready line. If the token check takes longer than `gitHubWaitMs`, prints without
+ * its result and logs any token problem later.
  */
 async function printOverview(
   context: ProcessContext,

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { basename, normalize, resolve } from 'node:path';
 import { run } from '../../base/run.ts';
 import { git } from '../../git/git.ts';
-import { mayRunCommand } from './start-options.ts';
+import { acceptsCommandOption } from './start-options.ts';
 
 /**
  * Matches a shell word without an assignment, quotes or globs. Such a word needs no expansion, apart from a leading
@@ -25,7 +25,7 @@ export async function findCommandProblem(
   { executors = ['auto'], command }: AgentFlags,
   cwd: string,
 ): Promise<string | null> {
-  if (!mayRunCommand(executors)) return null;
+  if (!acceptsCommandOption(executors)) return null;
   const [firstCommand = ''] = (command ?? '').trim().split(/[;&|<>()\n]/, 1);
   const [commandName = '', ...args] = firstCommand.split(/\s+/);
   if (!literalWordPattern.test(commandName)) return null;

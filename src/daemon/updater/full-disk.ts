@@ -13,6 +13,7 @@ const minFreeBytes = 64 * 2 ** 20;
 const transientErrorCodes = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'];
 
 interface DiskProbe {
+  /** Whether the folder has at least `minFreeBytes` free and a test write succeeds. */
   readonly hasFreeSpace: (folder: string) => Promise<boolean>;
   readonly intervalMs: number;
 }

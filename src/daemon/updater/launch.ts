@@ -26,7 +26,7 @@ export async function selectVersion(installedUrl: string, args: readonly string[
   if (isUnpackedCli(cliPath) || home === null) return null;
   const versionChoice =
     cliPath.endsWith('.js') && existsSync(home.programs) ? readVersionChoice(home, buildIdOf(cliPath)) : null;
-  if (!isPeerStartCommand(args)) return importUrlOf(home, hashIfUnpacked(home, versionChoice?.current ?? null));
+  if (!isForegroundStart(args)) return importUrlOf(home, hashIfUnpacked(home, versionChoice?.current ?? null));
   const packageHash = versionChoice && selectVersionToStart(home, versionChoice);
   const watchdog = watchdogOf(process.env);
   if (watchdog !== null) {
@@ -34,7 +34,7 @@ export async function selectVersion(installedUrl: string, args: readonly string[
     // The selected version has changed since the watchdog spawned this process. Exit, so the watchdog starts the right
     // version.
     if (watchdog.program !== packageHash) process.exit(ChildExitCodes.switchVersion);
-    // Exit when the watchdog dies, which closes stdin. This way `kill -9` on the watchdog also ends the peer.
+    // Stdin closes when the watchdog dies. Exit then, so that `kill -9` on the watchdog also ends the peer.
     process.stdin.on('close', () => process.kill(process.pid, 'SIGKILL')).on('error', () => {});
     process.stdin.resume().unref?.();
     return importUrlOf(home, packageHash);
@@ -65,7 +65,7 @@ function tryLocateHome(): Home | null {
   }
 }
 
-export const isPeerStartCommand = ([command, ...options]: readonly string[]): boolean =>
+export const isForegroundStart = ([command, ...options]: readonly string[]): boolean =>
   command === 'start' && !['--background', '--check', '--help', '-h'].some((flag) => options.includes(flag));
 
 const importUrlOf = (home: Home, packageHash: string | null): string | null =>

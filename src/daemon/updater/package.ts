@@ -50,8 +50,8 @@ export async function inspectPackage(tarball: string): Promise<PackageVersion> {
 }
 
 /**
- * Unpacks a package into the state folder, and checks that it runs with this PC's Node. Deletes unpacked versions that
- * are not active, on trial or needed for a rollback.
+ * Unpacks a package into the state folder, and checks that it runs with this PC's Node. Deletes all other unpacked
+ * versions, except the active version, the version on trial and the rollback version.
  * @throws CliError if the package is invalid or does not run.
  */
 export async function addVersion(

@@ -24,8 +24,8 @@ export const ChildExitCodes = { crashed: 70, switchVersion: 75 } as const;
 /** Makes the watchdog restart the peer after a delay. Without a watchdog, re-executes this process as the watchdog. */
 export async function restartAfterCrash(): Promise<void> {
   if (watchdogOf(process.env) !== null) process.exit(ChildExitCodes.crashed);
-  // If the variable is still `crashed`, the previous re-exec started no watchdog: the installed version is too old to
-  // have one. Wait here to avoid a tight crash loop.
+  // If `PEER_WATCHDOG` is still `crashed`, the previous re-exec started no watchdog: the installed version is too old
+  // to have one. Wait here to avoid a tight crash loop.
   if (process.env.PEER_WATCHDOG === 'crashed') await delay(60_000);
   reExec([], { ...process.env, PEER_WATCHDOG: 'crashed' });
 }

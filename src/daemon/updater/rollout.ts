@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { messageOf } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { every, spawn } from '../../base/supervisor.ts';
+import { every, spawnJob } from '../../base/supervisor.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';
@@ -38,11 +38,11 @@ const defaultTiming = {
 const maxMessageBytes = 10_000;
 
 /**
- * Names of the resources that peers put and get. `order` is the update manifest, `state` is a PC's update state, `turn`
- * requests permission to update, and `leaving` announces the restart.
+ * Names of the resources that peers put and get. `state` is a PC's update state, `turn` requests permission to update,
+ * and `leaving` announces the restart.
  */
 const resourceNames = {
-  order: 'program/order',
+  manifest: 'program/order',
   state: 'program/state',
   turn: 'program/turn',
   leaving: 'program/leaving',
@@ -81,7 +81,7 @@ export class Rollout implements FileHandler {
   #storedManifest: StoredManifest | null = null;
   #isRequestingTurn = false;
   #pendingUpdate: Promise<void> | null = null;
-  #restart = (): void => {};
+  #restartPeer = (): void => {};
   #stopLoop = (): void => {};
 
   constructor(deps: RolloutDeps) {
@@ -96,11 +96,11 @@ export class Rollout implements FileHandler {
     this.#service = service;
     this.#storedManifest = readManifest(this.#deps.home);
     this.#startDeferred.resolve();
-    this.#restart = restart;
+    this.#restartPeer = restart;
     const unsubscribe = service.subscribe(
-      (event) => event.type === 'peer-up' && this.#forwardAndRestartLoop([event.peer]),
+      (event) => event.type === 'peer-up' && this.#sendManifestAndResetLoop([event.peer]),
     );
-    this.#forwardAndRestartLoop(this.#connectedPeers());
+    this.#sendManifestAndResetLoop(this.#connectedPeers());
     return () => {
       unsubscribe();
       this.#stopLoop();
@@ -113,7 +113,7 @@ export class Rollout implements FileHandler {
     // Always supersede the previous manifest, even if its issuer's clock is ahead.
     const issuedAt = Math.max(Date.now(), (this.#manifest?.at ?? 0) + 1);
     this.#acceptManifest(signManifest({ hash, version, at: issuedAt, by: issuer }, sign));
-    this.#forwardAndRestartLoop([]);
+    this.#sendManifestAndResetLoop([]);
     // Wait for delivery: `pollProgress` would report a PC without the manifest as having updates disabled.
     await this.#sendManifest(this.#connectedPeers());
   }
@@ -128,9 +128,9 @@ export class Rollout implements FileHandler {
     return new Map([[this.#deps.identity.peer, this.#localState()], ...restartingStates, ...states]);
   }
 
-  /** Returns the running version if it came from a manifest that `peer` issued, otherwise null. */
+  /** Returns the running version if `peer` issued its manifest, otherwise null. */
   versionIssuedBy(peer: PeerId): string | null {
-    return this.#storedManifest?.by === peer && this.#readChoice().current === this.#storedManifest.hash
+    return this.#storedManifest?.by === peer && this.#readVersionChoice().current === this.#storedManifest.hash
       ? this.#storedManifest.version
       : null;
   }
@@ -138,9 +138,9 @@ export class Rollout implements FileHandler {
   async onPut(from: PeerId, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await this.#startDeferred.promise;
     const payload = await text(limitBytes(chunks, maxMessageBytes));
-    if (name === resourceNames.order) {
+    if (name === resourceNames.manifest) {
       if (this.#acceptManifest(updateManifestSchema.parse(parseJson(payload))))
-        this.#forwardAndRestartLoop(this.#connectedPeers());
+        this.#sendManifestAndResetLoop(this.#connectedPeers());
     } else if (payload !== this.#manifest?.hash) throw new Error('another program is wanted here');
     else if (name === resourceNames.leaving) this.#recordPeerState(from, 'updating');
     else if (name !== resourceNames.turn) throw new Error('not wanted here');
@@ -176,7 +176,7 @@ export class Rollout implements FileHandler {
     if (!this.#isMember(manifest.by) || !hasValidSignature(manifest, identity.verify))
       throw new Error('no member has signed this');
     if (manifest.at > Date.now() + 3_600_000) throw new Error('the clock of that PC is wrong');
-    const choice = this.#readChoice();
+    const choice = this.#readVersionChoice();
     if (choice.failed !== null) writeVersionChoice(home, { ...choice, failed: null });
     const isSettled = manifest.by !== identity.peer && isStaleManifest(manifest, home, choice.current);
     this.#saveManifest({ ...manifest, isSettled, installed: choice.installed, unfinished: [], isFirst: false });
@@ -189,8 +189,8 @@ export class Rollout implements FileHandler {
    * Forwards the manifest to `peers`, and restarts the update loop to reset its backoff. Called when a manifest arrives
    * or a peer connects.
    */
-  #forwardAndRestartLoop(peers: readonly PeerId[]): void {
-    spawn('passing on an update', () => this.#sendManifest(peers));
+  #sendManifestAndResetLoop(peers: readonly PeerId[]): void {
+    spawnJob('passing on an update', () => this.#sendManifest(peers));
     this.#stopLoop();
     this.#stopLoop = every('updating this PC', this.#deps.timing.intervalMs, () => {
       this.#pendingUpdate ??= this.#tryUpdate().finally(() => {
@@ -226,24 +226,24 @@ export class Rollout implements FileHandler {
         ...latestManifest,
         isFirst: voters.length > 0 && ![...states.values()].includes('updated'),
       });
-      writeVersionChoice(home, { ...this.#readChoice(), trial: { program: manifest.hash, starts: 0 } });
+      writeVersionChoice(home, { ...this.#readVersionChoice(), trial: { program: manifest.hash, starts: 0 } });
     } finally {
       this.#isRequestingTurn = false;
     }
     log('info', 'update', { reason: `this PC changes to version ${manifest.version}` });
-    this.#restart();
+    this.#restartPeer();
   }
 
   #localState(): UpdateState {
     const manifest = this.#manifest;
     if (manifest === null) return 'updated';
-    const { installed, current, trial, failed } = this.#readChoice();
+    const { installed, current, trial, failed } = this.#readVersionChoice();
     if (failed === manifest.hash) return 'failed';
     if (trial?.program === manifest.hash) return 'updating';
     if (manifest.isSettled || installed !== manifest.installed) return 'updated';
     const isSoaking = manifest.isFirst && performance.now() - this.#startedAt < this.#deps.timing.soakMs;
     if (current === manifest.hash) return isSoaking ? 'updating' : 'updated';
-    // The installed version may already be the requested build.
+    // If this PC runs the npm-installed version, that version may already be the requested build.
     const targetCliPath = cliPathOf(this.#deps.home, manifest.hash);
     return current === null && existsSync(targetCliPath) && buildIdOf(targetCliPath) === installed
       ? 'updated'
@@ -268,11 +268,11 @@ export class Rollout implements FileHandler {
           if (!(error instanceof RefusedError)) reason = `the package did not arrive: ${messageOf(error)}`;
         };
         if (!(await tryDownload(peer).catch(onError)) || this.#manifest?.hash !== hash) continue;
-        return await addVersion(home, file, this.#readChoice()).then(
+        return await addVersion(home, file, this.#readVersionChoice()).then(
           () => {},
           (error: unknown) => {
             log('warn', 'update', { reason: `this PC cannot change to version ${version}: ${messageOf(error)}` });
-            writeVersionChoice(home, { ...this.#readChoice(), failed: hash });
+            writeVersionChoice(home, { ...this.#readVersionChoice(), failed: hash });
           },
         );
       }
@@ -319,7 +319,7 @@ export class Rollout implements FileHandler {
 
   async #sendManifest(peers: readonly PeerId[]): Promise<void> {
     if (this.#manifest !== null)
-      await this.#putToAll(peers, resourceNames.order, JSON.stringify(updateManifestSchema.parse(this.#manifest)));
+      await this.#putToAll(peers, resourceNames.manifest, JSON.stringify(updateManifestSchema.parse(this.#manifest)));
   }
 
   #saveManifest(manifest: StoredManifest): void {
@@ -332,7 +332,7 @@ export class Rollout implements FileHandler {
     return this.#manifest?.unfinished.filter((peer) => this.#isMember(peer)) ?? [];
   }
 
-  #readChoice(): VersionChoice {
+  #readVersionChoice(): VersionChoice {
     return readVersionChoice(this.#deps.home, buildIdOf(cliPath));
   }
 

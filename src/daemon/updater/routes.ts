@@ -14,7 +14,7 @@ const updateRequestSchema = z.strictObject({ hash: z.string(), version: z.string
  */
 export const rolloutSchema = z.object({
   pcs: z.array(z.object({ peer: z.string(), name: z.string(), state: z.enum(UpdateStates).nullable() })),
-  /** Names of offline PCs that were seen in the last 30 days. */
+  /** Names of the PCs that are offline now but were seen in the last 30 days. */
   off: z.array(z.string()),
 });
 export type RolloutJson = z.infer<typeof rolloutSchema>;

@@ -46,9 +46,12 @@ const storedManifestSchema = updateManifestSchema.extend({
    * change the version locally.
    */
   isSettled: z.boolean(),
-  /** Build id of the npm-installed version at the time the manifest arrived. */
+  /** The build id that the npm-installed version had when the manifest arrived. */
   installed: z.string(),
-  /** PCs that began the update and have not reported success. They block the rollout, even while they are offline. */
+  /**
+   * Ids of the peers that began the update and have not reported success. These peers block the rollout, even while
+   * offline.
+   */
   unfinished: z.array(peerIdSchema).default([]),
   /** Whether this PC was the first to update. */
   isFirst: z.boolean().default(false),

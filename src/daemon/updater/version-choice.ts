@@ -20,15 +20,15 @@ import type { Home } from '../../peer/home/home.ts';
  */
 export interface VersionChoice {
   /**
-   * Build id of the installed version when this file was written. If the user installs a different build, that build
-   * takes precedence and this file is ignored.
+   * Build id of the version that npm had installed when this file was written. If the user installs a different build,
+   * that build takes precedence and this file is ignored.
    */
   readonly installed: string;
   /** Package hash of the active update. Null means that the installed version is active. */
   readonly current: string | null;
   /**
-   * An update that has not yet started successfully. `program` is its package hash. `starts` counts start attempts, and
-   * only older versions use it.
+   * An update that has not yet started successfully. `program` is the update's package hash. `starts` counts start
+   * attempts, and only older versions use it.
    */
   readonly trial: { readonly program: string; readonly starts: number } | null;
   /**

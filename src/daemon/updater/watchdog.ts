@@ -58,15 +58,15 @@ export async function runWatchdog(
   // Without a terminal, SIGHUP is ignored, as after `nohup`.
   process.on('SIGHUP', () => {});
   for (const signal of signals) process.on(signal, () => stopController.abort());
-  const loadChoice = (): VersionChoice => readVersionChoice(home, buildIdOf(cliPath));
-  const saveChoice = (choice: VersionChoice): void => writeVersionChoice(home, choice);
+  const loadVersionChoice = (): VersionChoice => readVersionChoice(home, buildIdOf(cliPath));
+  const saveVersionChoice = (choice: VersionChoice): void => writeVersionChoice(home, choice);
   /** The version choice before the last rollback. Restored if the older version also fails to start. */
   let choiceBeforeRollback: VersionChoice | null = null;
   if (failureCount > 0) await backOff(socket, failureCount, stopController);
   while (!stopController.signal.aborted) {
-    const packageHash = selectVersionToStart(home, loadChoice());
+    const packageHash = selectVersionToStart(home, loadVersionChoice());
     const startedAt = performance.now();
-    const currentStage = (): ReturnType<typeof stageOf> => stageOf(loadChoice(), packageHash, Date.now());
+    const currentStage = (): ReturnType<typeof stageOf> => stageOf(loadVersionChoice(), packageHash, Date.now());
     const child = spawn(findNodeExecutable(), [...process.execArgv, cliPath, ...args], {
       env: { ...process.env, PEER_WATCHDOG: `${process.pid}:${packageHash ?? ''}` },
       // The stdin pipe lets the child detect that the watchdog has died. `detached` keeps the terminal's Ctrl-C from
@@ -77,7 +77,7 @@ export async function runWatchdog(
     const forwardSignal = (signal: NodeJS.Signals): boolean => child.kill(signal);
     for (const signal of signals) process.on(signal, forwardSignal);
     const exit = await superviseChild(child, socket, currentStage() !== 'proven', () => {
-      if (currentStage() === 'trial') saveChoice(promoteTrial(loadChoice(), Date.now()));
+      if (currentStage() === 'trial') saveVersionChoice(promoteTrial(loadVersionChoice(), Date.now()));
       choiceBeforeRollback = null;
     });
     for (const signal of signals) process.off(signal, forwardSignal);
@@ -85,13 +85,13 @@ export async function runWatchdog(
     if (exit.code === ChildExitCodes.switchVersion) continue;
     if (choiceBeforeRollback !== null) {
       printMessage(`the version from before ${exit.description}: returning to the new one`);
-      saveChoice({ ...loadChoice(), current: choiceBeforeRollback.current });
+      saveVersionChoice({ ...loadVersionChoice(), current: choiceBeforeRollback.current });
       choiceBeforeRollback = null;
     } else if (currentStage() !== 'trial' && isDeliberateExit(exit, socket)) return exit.code;
     else if (currentStage() !== 'proven') {
       printMessage(`the new version ${exit.description}: going back to the one before`);
-      choiceBeforeRollback = currentStage() === 'probation' ? loadChoice() : null;
-      saveChoice(rollBack(loadChoice(), packageHash));
+      choiceBeforeRollback = currentStage() === 'probation' ? loadVersionChoice() : null;
+      saveVersionChoice(rollBack(loadVersionChoice(), packageHash));
     } else {
       // Do not retry if the very first start fails: the user should see that error immediately.
       if (failureCount === 0 && !exit.wasReady && exit.code !== ChildExitCodes.crashed) return exit.code;
@@ -134,10 +134,10 @@ async function superviseChild(
     const isResponding = pid === process.pid || pid === child.pid;
     if (isResponding && !wasReady) onReady();
     wasReady ||= isResponding;
-    // Measure how long the peer has been unresponsive. Each interval is capped, so a system suspend does not count as a
-    // hang.
-    const isHealthy = isResponding || (await isDiskFull(dirname(socket)));
-    unresponsiveMs = isHealthy
+    // Add up how long the peer has been unresponsive. The time added per probe is capped, so a system suspend does not
+    // count as a hang.
+    const isHangRuledOut = isResponding || (await isDiskFull(dirname(socket)));
+    unresponsiveMs = isHangRuledOut
       ? 0
       : unresponsiveMs + Math.min(performance.now() - probeStartedAt, waitMs + probeTimingMs.timeout);
     if (unresponsiveMs >= hangTimeoutMs && (wasReady || isNewVersion)) child.kill('SIGKILL');

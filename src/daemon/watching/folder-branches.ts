@@ -43,10 +43,11 @@ async function readBranchState(
     const refInfo = await git(['for-each-ref', '--format=%(objectname) %(HEAD)', `refs/heads/${branch}`], gitOptions);
     const [tip = '', isCheckedOut] = refInfo.stdout.trim().split(' ');
     if (isCheckedOut) return 'open';
-    // If the branch is gone, check the task's result commit: users often delete a branch right after merging it.
+    // If the branch is gone, use the task's result commit instead: users often delete a branch right after merging it.
     const workCommit = tip || commit;
     if (workCommit === null) return 'closed';
-    // `git cherry` compares patches rather than commit ids, so it also detects a squashed or rebased merge.
+    // `git cherry` compares patches rather than commit ids, so it also detects a rebased merge, or a squash merge of a
+    // single commit.
     const { stdout } = await git(['cherry', base, workCommit], gitOptions);
     if (!/^\+/m.test(stdout)) return 'merged';
     return tip === '' ? 'closed' : 'open';

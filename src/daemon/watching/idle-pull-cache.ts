@@ -5,8 +5,8 @@ import { writeAtomically } from '../../peer/home/files.ts';
 import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watch.ts';
 
 /**
- * Caches the open pull requests that needed no action at the last poll. After a restart, the poller then reads only
- * those that have changed. Losing the cache only costs GitHub requests.
+ * Caches the open pull requests that needed no action at the last poll, so that the poller can skip the unchanged ones
+ * after a restart. Losing the cache only costs GitHub requests.
  */
 export class IdlePullCache {
   readonly #path: string;

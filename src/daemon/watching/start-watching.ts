@@ -1,6 +1,6 @@
 import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { every, spawn } from '../../base/supervisor.ts';
+import { every, spawnJob } from '../../base/supervisor.ts';
 import { checkToken } from '../../github/api/access.ts';
 import { ForgeError } from '../../github/api/errors.ts';
 import { createOctokit } from '../../github/api/github-http.ts';
@@ -30,7 +30,7 @@ import { type SubmitOutcome, WatchedIssues } from './watched-issues.ts';
 export const supervisedClock = (name: string): Clock => ({
   now: () => wallMs(Date.now()),
   after: (ms, run) => {
-    const timer = setTimeout(() => spawn(name, run), ms);
+    const timer = setTimeout(() => spawnJob(name, run), ms);
     return () => clearTimeout(timer);
   },
 });
@@ -82,7 +82,7 @@ export function startWatching(
         });
       },
       updateWatch: (key, current) => updateWatchName(service, key, current),
-      warn: (repository, problem) =>
+      onProblemChange: (repository, problem) =>
         log(problem === null ? 'info' : 'warn', 'watch', {
           reason: problem === null ? `this PC can poll ${repository}` : `this PC cannot poll ${repository}: ${problem}`,
         }),
@@ -115,7 +115,7 @@ export function startWatching(
     }),
   ];
   return {
-    handleWebhook: (delivery) => spawn('handling a webhook', () => watcher.handleWebhook(delivery)),
+    handleWebhook: (delivery) => spawnJob('handling a webhook', () => watcher.handleWebhook(delivery)),
     close: () => {
       unsubscribe();
       for (const stop of stopFunctions) stop();
@@ -130,7 +130,7 @@ export function startWatching(
     prepare: ({ repo, ...watchOptions }, existing) =>
       withControlErrors(async () => {
         if (!settings.login.isAvailable) throw new ControlError('forge', noLoginMessage);
-        requireAgent(service);
+        requireAgentInMesh(service);
         const [owner = '', name = ''] = repo.split('/');
         return prepareWatch(createOctokit(settings), { owner, name, ...watchOptions }, existing);
       }),
@@ -170,7 +170,7 @@ function startPolling(name: string, intervalMs: number, poll: () => Promise<void
       // Ignore GitHub errors: the next poll retries soon.
       if (!(error instanceof ForgeError)) throw error;
     });
-  spawn(name, pollOnce);
+  spawnJob(name, pollOnce);
   return every(name, intervalMs, pollOnce);
 }
 
@@ -193,21 +193,22 @@ async function updateWatchName(service: PeerService, key: WatchKey, { owner, nam
   if (storedWatch === undefined) return true;
   const updatedWatch = { ...storedWatch, owner, name, id };
   const newKey = watchKeyOf(updatedWatch);
-  if (newKey === key) return isWatchedReply(await service.sendCommand({ type: 'watch', watch: updatedWatch }));
-  // The repository was renamed. Record the old name in `formerly` if it fits: older peers store unknown fields only up
-  // to a size limit. If the name does not fit, set `since` to now, so that past events start no work.
-  const fitsFormerName = (storedWatch.base ?? '').length + key.length <= Limits.baseBranchName;
-  const historyFields = fitsFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
+  if (newKey === key) return isWatchAccepted(await service.sendCommand({ type: 'watch', watch: updatedWatch }));
+  // The repository was renamed. Record the old name in `formerly` if there is room: `formerly` and `base` share one
+  // size limit, because older peers store only a limited amount of unknown fields. Otherwise set `since` to now, so
+  // that past events start no work.
+  const hasRoomForFormerName = (storedWatch.base ?? '').length + key.length <= Limits.baseBranchName;
+  const historyFields = hasRoomForFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
   const watch = { ...updatedWatch, ...watches.get(newKey), ...historyFields };
-  if (!isWatchedReply(await service.sendCommand({ type: 'watch', watch }))) return false;
+  if (!isWatchAccepted(await service.sendCommand({ type: 'watch', watch }))) return false;
   await service.sendCommand({ type: 'unwatch', key });
   return true;
 }
 
-const isWatchedReply = ({ type }: Reply): boolean => type === 'watched';
+const isWatchAccepted = ({ type }: Reply): boolean => type === 'watched';
 
 /** @throws ControlError if no PC can run an agent. Without an agent, every labelled issue would wait indefinitely. */
-function requireAgent(service: PeerService): void {
+function requireAgentInMesh(service: PeerService): void {
   const peers = service.view().peers();
   if (peers.some(({ advert }) => advert.executor !== null)) return;
   throw new ControlError('conflict', 'no PC of the mesh can run an agent: `peer doctor` says what is missing');

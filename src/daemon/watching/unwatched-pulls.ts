@@ -1,7 +1,7 @@
 import { ForgeError } from '../../github/api/errors.ts';
 import type { RepositoryName } from '../../github/api/github.ts';
 import { type PullClient, toPullStatus } from '../../github/follow-up/client.ts';
-import { digestOf } from '../../github/follow-up/overview.ts';
+import { pullDigestOf } from '../../github/follow-up/overview.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
@@ -30,7 +30,7 @@ export async function reportUnwatchedPulls(
     );
     for (const { number, lastStatus } of fingerprintByNumber === null ? [] : pullsOpenedByThisPc) {
       const fingerprint = fingerprintByNumber?.get(number);
-      const digest = fingerprint && digestOf(number, fingerprint, 'unwatched', now());
+      const digest = fingerprint && pullDigestOf(number, fingerprint, 'unwatched', now());
       if (digest !== undefined && lastStatus?.digest === digest) {
         updates.push({ ...lastStatus, at: now() });
         continue;
@@ -39,7 +39,7 @@ export async function reportUnwatchedPulls(
         const currentStatus = toPullStatus(
           repository,
           number,
-          await client.read(repository, number, () => false),
+          await client.fetchPull(repository, number, () => false),
           [],
           now(),
         );

@@ -1,4 +1,4 @@
-import { formatOriginTask } from '../../agents/attempt/prompt.ts';
+import { formatOriginalTask } from '../../agents/attempt/prompt.ts';
 import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isTransient } from '../../base/retry.ts';
@@ -27,7 +27,7 @@ import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
 import { extractPullKeyPrefix, issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
-import { buildDraft, contentFromIssue, contentFromPrompt, type RequestOrigin } from '../requests/draft.ts';
+import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
 import type { IdlePullCache } from './idle-pull-cache.ts';
 
 /**
@@ -38,7 +38,7 @@ export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: stri
 
 /** Turns issues of watched repositories into tasks. */
 export class WatchedIssues implements WatcherMesh {
-  readonly #requestOrigin: RequestOrigin;
+  readonly #requestOrigin: SubmissionContext;
   readonly #service: PeerService;
   readonly #log: Log;
   readonly #idlePullCache: IdlePullCache | null;
@@ -67,7 +67,7 @@ export class WatchedIssues implements WatcherMesh {
     await this.#service.sendCommand({ type: 'polls', keys });
   }
 
-  /** Returns one entry for each task (round) that has this task key. */
+  /** Returns the rounds of a task key. Each round is one task. */
   rounds(key: TaskKey): readonly (IssueRound & { readonly task: TaskId })[] {
     const view = this.#service.view();
     const rounds = view.rounds(key);
@@ -120,7 +120,7 @@ export class WatchedIssues implements WatcherMesh {
    * Handles a trigger event: answers the agent's open question, or else submits the issue. Returns the reason for a
    * refusal, or null.
    */
-  async start(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null> {
+  async startTask(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null> {
     try {
       const result = (await this.#submitAnswer(repository, trigger)) ?? (await this.submit(repository, trigger));
       return 'refused' in result ? result.refused : null;
@@ -182,8 +182,8 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   /**
-   * Forwards a GitHub comment to running tasks as a note (a user's message to the agent). `keyOrPrefix` selects the
-   * tasks: an issue's task key, or the key prefix that a pull request's follow-up tasks share.
+   * Forwards a GitHub comment to running tasks as a note (a user's message to the agent). For an issue, `keyOrPrefix`
+   * is the task key. For a pull request, it is the key prefix of the follow-up tasks.
    */
   async sendNote(keyOrPrefix: string, { by, at, comment, text }: TriggerEvent): Promise<void> {
     const message = stripPeerCommand(text);
@@ -191,7 +191,7 @@ export class WatchedIssues implements WatcherMesh {
     for (const { task, state } of this.#tasksWithPrefix(keyOrPrefix)) {
       const { key, source } = task.body;
       const isUnrelated = keyOrPrefix.endsWith(':')
-        ? source.type !== 'pull' || answeredCommentIds(source).includes(comment)
+        ? source.type !== 'pull' || commentIdsToAnswer(source).includes(comment)
         : key !== keyOrPrefix;
       const round = this.rounds(key).find((candidate) => candidate.task === task.id);
       if (isUnrelated || isTerminal(state) || round === undefined || round.requestedAt >= at) continue;
@@ -200,7 +200,8 @@ export class WatchedIssues implements WatcherMesh {
     }
   }
 
-  openIssues(repository: RepositoryName): readonly number[] {
+  /** Returns the numbers of the issues that have an unfinished task, whatever their state on GitHub. */
+  listIssuesWithOpenTask(repository: RepositoryName): readonly number[] {
     const key = watchKeyOf(repository);
     const issues = this.#service
       .view()
@@ -212,7 +213,7 @@ export class WatchedIssues implements WatcherMesh {
     return [...new Set(issues)];
   }
 
-  async stop(key: TaskKey, { event, by, at }: TriggerEvent): Promise<void> {
+  async cancelTasks(key: TaskKey, { event, by, at }: TriggerEvent): Promise<void> {
     const closedReason = `the issue was closed${by === null ? ', moved or deleted' : ` by ${by.login}`}`;
     const reason = event === 'closed' ? closedReason : `stopped by ${by?.login} on GitHub`;
     // This PC's clock may be behind GitHub's, so never date the dismissal before the event.
@@ -232,7 +233,7 @@ export class WatchedIssues implements WatcherMesh {
       const { body } = task;
       if (state.phase.name !== 'done' || body.repository.type !== 'github' || body.source.type === 'pull') continue;
       const { pullRequest } = state.phase.result;
-      if (pullRequest === null || watchKeyOf(body.repository) !== key || isPastFollowPeriod(state)) continue;
+      if (pullRequest === null || watchKeyOf(body.repository) !== key || hasPullTrackingExpired(state)) continue;
       const round = this.rounds(body.key).find((candidate) => candidate.task === task.id);
       const issue =
         body.source.type === 'issue' && round !== undefined
@@ -259,7 +260,7 @@ export class WatchedIssues implements WatcherMesh {
       commit: state.phase.name === 'done' ? state.phase.result.commit : null,
       answeredCommentIds:
         state.phase.name === 'done' && body.source.type === 'pull'
-          ? [...answeredCommentIds(body.source), ...noteCommentIds(state)]
+          ? [...commentIdsToAnswer(body.source), ...noteCommentIds(state)]
           : [],
     }));
   }
@@ -286,7 +287,7 @@ export class WatchedIssues implements WatcherMesh {
       return true;
     }
     const limits = { ...baseDraft.limits, budgetUsd: unspentUsd };
-    const source = originalTask === null ? draft.source : { ...draft.source, origin: formatOriginTask(baseDraft) };
+    const source = originalTask === null ? draft.source : { ...draft.source, origin: formatOriginalTask(baseDraft) };
     const reply = await this.#service.sendCommand({
       type: 'submit',
       draft: draftSchema.parse({ ...baseDraft, ...draft, source, limits }),
@@ -340,14 +341,14 @@ export class WatchedIssues implements WatcherMesh {
       .flatMap(({ task, state, pull }) => {
         const { repository } = task.body;
         const number = state.phase.name === 'done' ? state.phase.result.pullRequest?.number : undefined;
-        if (repository.type !== 'github' || number === undefined || isPastFollowPeriod(state)) return [];
+        if (repository.type !== 'github' || number === undefined || hasPullTrackingExpired(state)) return [];
         return pull ?? this.#idlePullCache?.get({ repository: watchKeyOf(repository), number }) ?? [];
       });
     await this.#idlePullCache?.save(pulls);
   }
 }
 
-const answeredCommentIds = ({
+const commentIdsToAnswer = ({
   reviews = [],
   comments = [],
 }: Extract<TaskSource, { type: 'pull' }>): readonly number[] => [...reviews, ...comments];
@@ -363,7 +364,7 @@ const stripPeerCommand = (comment: string): string =>
     .slice(0, Limits.answer)
     .toWellFormed();
 
-const isPastFollowPeriod = ({ attempts }: TaskState): boolean =>
+const hasPullTrackingExpired = ({ attempts }: TaskState): boolean =>
   Date.now() - (attempts.at(-1)?.endedAt ?? 0) > pullTrackingMs;
 
 const toTriggerRecord = ({ by, at, comment }: TriggerEvent): TriggerRecord => ({

@@ -16,7 +16,7 @@ export interface Head {
 }
 
 /** A commit at the end of a line of work: a branch, a tag, a stash or an abandoned detached HEAD. */
-export interface Tip {
+export interface CommitTip {
   /** A description for users, such as "the branch `fix`". */
   readonly description: string;
   readonly commit: CommitId;
@@ -49,7 +49,7 @@ async function resolveHead(text: string, gitDir: string): Promise<Head> {
  * Lists the places where the agent may have left work outside its working tree: branches, tags, the latest stash, and
  * commits abandoned on a detached HEAD.
  */
-export async function readTips(clone: string): Promise<readonly Tip[]> {
+export async function readTips(clone: string): Promise<readonly CommitTip[]> {
   if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
   const refs = new Map(await readPackedRefs(gitDir));
@@ -73,7 +73,7 @@ const describeRef = (kind: string, name: string): string =>
  * Finds commits abandoned on a detached HEAD, by parsing the reflog. In a `checkout: moving from X to Y` entry, X is a
  * commit id if HEAD was detached.
  */
-async function readAbandonedCommits(gitDir: string): Promise<readonly Tip[]> {
+async function readAbandonedCommits(gitDir: string): Promise<readonly CommitTip[]> {
   const reflog = await readOrEmpty(join(gitDir, 'logs', 'HEAD'));
   const checkouts = [...reflog.matchAll(/\tcheckout: moving from ([0-9a-f]{40,64}) to /g)].slice(-maxAbandonedCommits);
   return checkouts.flatMap(([, id = '']) => {

@@ -114,8 +114,8 @@ export function buildCommitMessage(title: string, agentMessages: readonly string
 }
 
 /**
- * Returns the `Co-authored-by` trailer, or an empty list if there is no co-author. Only the last commit of a branch
- * also gets the `Mesh-*` trailers.
+ * Returns the `Co-authored-by` trailer, or an empty list if there is no co-author. Every commit of a branch gets this
+ * trailer, whereas only the last commit gets the `Mesh-*` trailers.
  */
 export const coAuthorTrailers = (coAuthor: GitIdentity | null): readonly string[] =>
   coAuthor === null ? [] : [formatCoAuthor(coAuthor)];

@@ -33,8 +33,8 @@ const containsCommit = (commit: CommitId, ancestor: CommitId, options: GitOption
   gitSucceeds(['merge-base', '--is-ancestor', ancestor, commit], options);
 
 /**
- * Returns the agent's commits up to `head`, and the remote commits that they build on. `includesBase` must be true for
- * `head`.
+ * Returns the agent's commits up to `head`, and the remote commits that they build on. Call this only if
+ * `includesBase(base, head)` returned true.
  */
 export async function readHistory(
   request: HistoryRequest,
@@ -88,13 +88,13 @@ async function listRemoteTips({ base, start, mirrorDir: gitDir, signal }: Histor
  * work as a single commit. The new tip has the same tree as `squashed`. Returns null if the caller must publish
  * `squashed` instead.
  */
-export async function preserveCommits(
+export async function tryRecreateAgentCommits(
   request: SnapshotRequest,
   work: Work,
   squashed: CommitId,
 ): Promise<CommitId | null> {
   const { parents } = work.history;
-  if (!(await canPreserveCommits(request, work, squashed))) return null;
+  if (!(await canRecreateAgentCommits(request, work, squashed))) return null;
   const commit = await recreateCommits(request, work, squashed);
   // Check the whole history: the agent may have added a secret or a large file and removed it in a later commit.
   const { publishDir: gitDir, lentFiles, signal } = request;
@@ -106,7 +106,7 @@ export async function preserveCommits(
  * Whether the agent's commits can be published individually. Among other conditions, they must touch only files that
  * `squashed` also changes.
  */
-async function canPreserveCommits(
+async function canRecreateAgentCommits(
   request: SnapshotRequest,
   { history, cloneObjectsEnv }: Work,
   squashed: CommitId,

@@ -7,7 +7,7 @@ import { gitOutput } from '../git-queries.ts';
 import { initBare } from '../mirror.ts';
 import type { LentFile } from './checks/leaks.ts';
 import type { Artifacts } from './staging/artifacts.ts';
-import type { IndexFile } from './staging/index-files.ts';
+import type { GitFileEntry } from './staging/index-files.ts';
 
 /** The folders and commits needed to read an agent's work. */
 export interface ReadWorkRequest {
@@ -15,16 +15,14 @@ export interface ReadWorkRequest {
   /** The bare repository to create, from which the work is published. */
   readonly publishDir: string;
   readonly mirrorDir: string;
-  /** A temporary folder that only the peer uses. */
+  /** Path of a temporary folder that only the peer uses. */
   readonly scratch: string;
   readonly base: CommitId;
   /** The files of the base commit, if the caller has already listed them. */
-  readonly baseFiles?: readonly IndexFile[] | undefined;
+  readonly baseFiles?: readonly GitFileEntry[] | undefined;
   /** The commit that the agent started from: the base, or the saved work of an earlier attempt. */
   readonly start: CommitId;
-  /**
-   * The commit that the peer merged into the clone's working tree before the agent started. Null if there was no merge.
-   */
+  /** The id of the commit that the peer merged into the clone before the agent started. Null if there was no merge. */
   readonly merged: CommitId | null;
   /** The submodules in the clone, as a map from path to mirror folder. */
   readonly submodules: ReadonlyMap<string, string>;

@@ -9,7 +9,7 @@ import { isTestFile } from './checks/weakened-tests.ts';
 import { importObjects, publishGitOptions } from './import.ts';
 import { isIncidentalLockChange, lockFileNames } from './lock-files.ts';
 import { parentFoldersOf } from './staging/artifacts.ts';
-import { addToIndex, changedPaths, type IndexFile, listTreeFiles, removeFromIndex } from './staging/index-files.ts';
+import { addToIndex, changedPaths, type GitFileEntry, listTreeFiles, removeFromIndex } from './staging/index-files.ts';
 import type { SnapshotRequest, Work } from './work.ts';
 
 export interface CleanedWork {
@@ -31,10 +31,10 @@ const likelyGeneratedPattern =
  * - lock files that a package manager wrote as a side effect,
  * - runtime output such as logs,
  * - symlinks to this PC's home or temp folder,
- * - new files that already existed at the agent's last commit, but that the agent did not commit.
+ * - files that the agent created before its last commit, but did not commit.
  *
- * A file is kept if the task or the change mentions it, if the repository has similar files, or if there is no other
- * work. `agentPaths` are the files that the agent changed.
+ * A file is kept if the task or the change mentions it, if the repository has similar files, or if the agent committed
+ * it and changed nothing else. `agentPaths` are the files that the agent changed.
  */
 export async function excludeLeftovers(
   request: SnapshotRequest,
@@ -74,7 +74,7 @@ async function revertFiles(
   paths: readonly string[],
   request: SnapshotRequest,
   work: Work,
-  baseFiles: readonly IndexFile[],
+  baseFiles: readonly GitFileEntry[],
 ) {
   const { indexOptions } = work.staged;
   const revertedPaths = new Set(paths);
@@ -84,8 +84,8 @@ async function revertFiles(
     indexOptions,
   );
   const tree = await gitOutput(['write-tree'], indexOptions);
-  const excludedTrees = work.history.parents.map((parent) => `^${parent}^{tree}`);
-  if (tree !== work.baseTree) await importObjects(request, [tree, ...excludedTrees], work.cloneObjectsEnv);
+  const negatedParentTrees = work.history.parents.map((parent) => `^${parent}^{tree}`);
+  if (tree !== work.baseTree) await importObjects(request, [tree, ...negatedParentTrees], work.cloneObjectsEnv);
   return tree;
 }
 
@@ -94,7 +94,7 @@ interface LeftoverContext {
   readonly work: Work;
   /** The files that the agent changed. */
   readonly agentPaths: readonly string[];
-  readonly baseFiles: readonly IndexFile[];
+  readonly baseFiles: readonly GitFileEntry[];
 }
 
 /** Returns the changed files that look like accidental leftovers. */
@@ -106,7 +106,7 @@ async function findLeftoverCandidates(context: LeftoverContext): Promise<readonl
   const lockFiles = taskMentionsLockFiles ? [] : agentPaths.filter((path) => lockFileNames.has(basename(path)));
   const isSideEffect = await Promise.all(
     lockFiles.map((path) =>
-      isIncidentalLockChange({ path, agentPaths, baseFiles, baseTree, tree }, publishGitOptions(request)),
+      isIncidentalLockChange({ path, changedPaths: agentPaths, baseFiles, baseTree, tree }, publishGitOptions(request)),
     ),
   );
   const basePaths = new Set(baseFiles.map(({ path }) => path));
@@ -115,7 +115,7 @@ async function findLeftoverCandidates(context: LeftoverContext): Promise<readonl
   const logs = baseHasLogs ? [] : addedPaths.filter((path) => runtimeOutputPattern.test(path) && !isTestFile(path));
   const symlinkTargets = await Promise.all(addedPaths.map((path) => readlink(join(clone, path)).catch(() => '')));
   const localSymlinks = addedPaths.filter((_, i) =>
-    localFolders.some((folder) => symlinkTargets[i]?.startsWith(`${folder}/`)),
+    homeAndTempFolders.some((folder) => symlinkTargets[i]?.startsWith(`${folder}/`)),
   );
   const candidates = new Set([
     ...lockFiles.filter((_, i) => isSideEffect[i]),
@@ -126,11 +126,11 @@ async function findLeftoverCandidates(context: LeftoverContext): Promise<readonl
   return [...candidates].filter((path) => !taskText.includes(basename(path)));
 }
 
-const localFolders = [homedir(), tmpdir()];
+const homeAndTempFolders = [homedir(), tmpdir()];
 
 /**
- * Returns the new files that already existed at the agent's last commit, but were not committed. Skips tests, and files
- * whose folder has other files of the same type.
+ * Returns the files that the agent created before its last commit, but did not commit. Skips a file if it is a test, or
+ * if its folder has committed files of the same type.
  */
 async function findUncommittedFiles({
   request,
@@ -153,8 +153,8 @@ async function findUncommittedFiles({
   const unusualPaths = uncommittedPaths.filter(
     (path) => !knownFileKinds.has(folderAndExtensionOf(path)) && !isTestFile(path),
   );
-  // If the agent committed no new files, it may have used `git commit -a`, which skips them. In that case, suspect only
-  // names that look generated.
+  // If the agent committed no new files, it may have used `git commit -a`, which skips new files. In that case, a file
+  // is a candidate only if its path looks generated.
   const candidates =
     committedNewPaths.size > 0 ? unusualPaths : unusualPaths.filter((path) => likelyGeneratedPattern.test(path));
   // The reflog's mtime is the time of the agent's last commit.
@@ -169,7 +169,7 @@ async function findUncommittedFiles({
 const createdAtMs = ({ birthtimeMs, mtimeMs }: Stats): number => (birthtimeMs > 0 ? birthtimeMs : mtimeMs);
 
 /** Shortens a list of paths: all files in a folder that the base lacks become one entry, such as `dist/`. */
-function collapseNewFolders(paths: readonly string[], baseFiles: readonly IndexFile[]): readonly string[] {
+function collapseNewFolders(paths: readonly string[], baseFiles: readonly GitFileEntry[]): readonly string[] {
   const baseFolders = new Set(baseFiles.flatMap(({ path }) => parentFoldersOf(path)));
   const nameOf = (path: string): string => {
     const folder = parentFoldersOf(path).find((ancestor) => !baseFolders.has(ancestor));

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
 import { type GitOptions, git } from '../git.ts';
-import type { IndexFile } from './staging/index-files.ts';
+import type { GitFileEntry } from './staging/index-files.ts';
 
 /** Maps each package manager's lock file to the manifest that it is generated from. */
 const manifestByLockFile: Readonly<Record<string, string>> = {
@@ -22,8 +22,8 @@ export const lockFileNames: ReadonlySet<string> = new Set(Object.keys(manifestBy
 interface LockFileChange {
   readonly path: string;
   /** All files that the agent changed. */
-  readonly agentPaths: readonly string[];
-  readonly baseFiles: readonly IndexFile[];
+  readonly changedPaths: readonly string[];
+  readonly baseFiles: readonly GitFileEntry[];
   readonly baseTree: string;
   readonly tree: string;
 }
@@ -33,16 +33,16 @@ interface LockFileChange {
  * lock file to a yarn repository, or converts an existing one to a newer format.
  */
 export async function isIncidentalLockChange(change: LockFileChange, options: GitOptions): Promise<boolean> {
-  const { path, agentPaths, baseFiles, baseTree, tree } = change;
+  const { path, changedPaths, baseFiles, baseTree, tree } = change;
   const manifest = manifestByLockFile[basename(path)];
   const folder = dirname(path);
   const isNew = !baseFiles.some((file) => file.path === path);
-  const isCompetingLockFile = (file: IndexFile): boolean =>
+  const isCompetingLockFile = (file: GitFileEntry): boolean =>
     dirname(file.path) === folder && manifestByLockFile[basename(file.path)] === manifest;
   if (isNew && baseFiles.some(isCompetingLockFile)) return true;
   // In a monorepo, one lock file covers the manifests in all its subfolders.
   const isInFolder = (changedPath: string): boolean => folder === '.' || changedPath.startsWith(`${folder}/`);
-  if (agentPaths.some((changedPath) => basename(changedPath) === manifest && isInFolder(changedPath))) return false;
+  if (changedPaths.some((changedPath) => basename(changedPath) === manifest && isInFolder(changedPath))) return false;
   if (isNew) return true;
   // The change is incidental if the locked versions are the same. Deleting the lock file counts as deliberate.
   const [before, after] = await Promise.all([

@@ -1,6 +1,6 @@
 /**
- * How many characters of the previous chunk to repeat. Most secrets are shorter, so a search still finds a secret that
- * spans two chunks.
+ * Each chunk starts with this many characters from the end of the previous chunk. Most secrets are shorter, so a search
+ * still finds a secret that spans two chunks.
  */
 const overlapChars = 64;
 

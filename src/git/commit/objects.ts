@@ -20,7 +20,7 @@ export async function borrowObjects(gitDir: string, scratch: string): Promise<Re
   const objectsDir = join(gitDir, 'objects');
   if ((await lstat(objectsDir).catch(() => null)) === null) return {};
   const safeObjectsDir = await mkdtemp(join(scratch, 'objects-'));
-  for (const folder of [gitDir, objectsDir]) await requireFolder(folder);
+  for (const folder of [gitDir, objectsDir]) await assertRealFolder(folder);
   for (const name of await readdir(objectsDir)) {
     if (objectFolderPattern.test(name)) await linkFiles(join(objectsDir, name), join(safeObjectsDir, name));
   }
@@ -35,7 +35,7 @@ export function mergeObjectEnvs(...objectEnvs: readonly Readonly<Record<string, 
 
 /** Hard-links the object files. Both folders are inside the attempt's folder, so they are on the same file system. */
 async function linkFiles(from: string, to: string): Promise<void> {
-  await requireFolder(from);
+  await assertRealFolder(from);
   await mkdir(to);
   for (const entry of await readdir(from, { withFileTypes: true })) {
     if (!objectFilePattern.test(entry.name)) continue;
@@ -44,7 +44,7 @@ async function linkFiles(from: string, to: string): Promise<void> {
   }
 }
 
-async function requireFolder(path: string): Promise<void> {
+async function assertRealFolder(path: string): Promise<void> {
   if (!(await lstat(path).catch(() => null))?.isDirectory()) throw notRegularError('folder', path);
 }
 

@@ -8,7 +8,7 @@ import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import { changedPaths } from './staging/index-files.ts';
 import type { Work } from './work.ts';
 
-/** Nested repositories and extra worktrees with changes that are missing from the clone's working tree. */
+/** Nested repositories and extra worktrees that hold changes which the clone's working tree lacks. */
 export interface UnmergedRepositories {
   /** Repositories and worktrees inside the clone, as relative paths. */
   readonly nested: readonly string[];

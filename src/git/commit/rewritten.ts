@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { withoutConversion } from '../bundle.ts';
+import { withoutContentConversion } from '../bundle.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { gitOutput, gitOutputOrNull, gitSucceeds, hasCommit, splitNul } from '../git-queries.ts';
@@ -47,7 +47,7 @@ export async function rebaseAfterForcePush(
 ): Promise<CommittedWork> {
   const { identity, title } = request;
   const options = publishGitOptions(request);
-  const tree = await applyChanges(request, work.commit, from, to);
+  const tree = await replayChangesOnto(request, work.commit, from, to);
   if (tree === null) {
     const message = `\`${branch}\` was rewritten meanwhile, and the work conflicts with it: the next attempt resolves that`;
     throw new WorkspaceError('base-rewritten', message);
@@ -64,7 +64,7 @@ export async function rebaseAfterForcePush(
  * Applies the changes between `from` and `commit` on top of `to`, with a three-way merge. Returns the new tree, or null
  * on conflicts.
  */
-export async function applyChanges(
+export async function replayChangesOnto(
   request: Pick<SnapshotRequest, 'publishDir' | 'scratch' | 'signal'>,
   commit: CommitId,
   from: CommitId,
@@ -75,7 +75,7 @@ export async function applyChanges(
   await mkdir(workTree);
   const env = { GIT_WORK_TREE: workTree, GIT_INDEX_FILE: join(scratch, 'new-history-index') };
   const indexOptions: GitOptions = { gitDir: publishDir, signal, cwd: workTree, env };
-  return withoutConversion(publishDir, async () => {
+  return withoutContentConversion(publishDir, async () => {
     await git(['read-tree', '--reset', '-u', to], indexOptions);
     const isMerged = await gitSucceeds(['merge-recursive', from, '--', to, commit], indexOptions);
     return isMerged ? await gitOutput(['write-tree'], indexOptions) : null;

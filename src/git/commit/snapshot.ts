@@ -8,7 +8,7 @@ import { findContentProblem } from './checks/content.ts';
 import { mayHaveCrOrConflicts } from './checks/line-precheck.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { buildCommitMessage, commitTree, readCommitMessage, stripMeshTrailers, trailersOf } from './commit.ts';
-import { emptyHistory, includesBase, preserveCommits, readHistory } from './history.ts';
+import { emptyHistory, includesBase, readHistory, tryRecreateAgentCommits } from './history.ts';
 import {
   importObjects,
   initPublishRepository,
@@ -40,8 +40,8 @@ export type WorkSnapshot =
   | { readonly type: 'complaint'; readonly complaint: WorkProblem };
 
 /**
- * Commits the contents of the agent's clone on top of the base. The commit goes into a new bare repository that the
- * agent has never had access to. The last commit has the trailers `Mesh-Task` and `Mesh-Attempt`.
+ * Commits the contents of the agent's clone on top of the base, as one or more commits. The commits go into a new bare
+ * repository that the agent has never had access to. The last commit has the trailers `Mesh-Task` and `Mesh-Attempt`.
  *
  * The clone may be hostile: its hooks and its configuration (filters, fsmonitor, `insteadOf`, a promisor's
  * `upload-pack`) could run code with the peer's rights. So git runs only in the peer's own repository, and reads only
@@ -64,10 +64,10 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     rawWork.tree === rawWork.baseTree
       ? []
       : await pathsChangedFromAllParents(rawWork.history.parents, rawWork.tree, publishGitOptions(request));
-  const needsLineChecks = await mayHaveCrOrConflicts(agentPaths, rawWork, publishGitOptions(request));
+  const needsCrAndConflictChecks = await mayHaveCrOrConflicts(agentPaths, rawWork, publishGitOptions(request));
   const { work: cleanedWork, excludedPaths } = await excludeLeftovers(request, rawWork, agentPaths);
-  const work = needsLineChecks ? await restoreLineEndings(request, cleanedWork) : cleanedWork;
-  const workProblem = await findWorkProblem(request, work, needsLineChecks);
+  const work = needsCrAndConflictChecks ? await restoreLineEndings(request, cleanedWork) : cleanedWork;
+  const workProblem = await findWorkProblem(request, work, needsCrAndConflictChecks);
   if (workProblem !== null) return { type: 'complaint', complaint: workProblem };
   if (isUnchanged(request, work)) return { type: 'unchanged' };
   const { indexOptions, divergentPaths } = work.staged;
@@ -81,7 +81,7 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     await git(['checkout-index', '--force', '-z', '--stdin'], { ...indexOptions, input: joinNul(pathsToCheckOut) });
   }
   const { commit, parents } = await squash(request, work);
-  const preservedTip = isMirrorCurrent ? await preserveCommits(request, work, commit) : null;
+  const preservedTip = isMirrorCurrent ? await tryRecreateAgentCommits(request, work, commit) : null;
   const committedWork = { commit: preservedTip ?? commit, parents };
   const contentProblem = await findContentProblem(request, committedWork, work.staged);
   return contentProblem === null
@@ -135,7 +135,8 @@ export async function findArtifactsSince(
     cloneObjectsEnv,
   );
   const tree = await gitOutput(['write-tree'], indexOptions);
-  // Keep the clone's objects readable: `git write-tree` does not copy a tree that already exists there.
+  // `tree` may exist only in the clone, because `git write-tree` skips objects that the clone already has. So keep the
+  // clone's objects readable.
   const env = mergeObjectEnvs(cloneObjectsEnv, await borrowObjects(sourceGitDir, request.scratch));
   return findArtifacts(since, tree, packPathPrefix, { ...publishGitOptions(request), env });
 }
@@ -151,8 +152,8 @@ export async function recreateCommit(
 ): Promise<CommitId> {
   const { commit } = previous;
   await initPublishRepository(request);
-  const exclusions = previous.parents.map((parent) => `^${parent}`);
-  await importObjects(request, [commit, ...exclusions], await borrowObjects(sourceGitDir, request.scratch));
+  const excludedRevisions = previous.parents.map((parent) => `^${parent}`);
+  await importObjects(request, [commit, ...excludedRevisions], await borrowObjects(sourceGitDir, request.scratch));
   const options = publishGitOptions(request);
   const message = stripMeshTrailers(await readCommitMessage(commit, options));
   const parents = (await gitOutput(['log', '-1', '--format=%P', commit], options)).split(' ');
@@ -169,22 +170,22 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
   const cloneObjectsEnv = await borrowCloneObjects(request);
   const headInfo = await readHeadAndHistory(request, cloneObjectsEnv);
   const staged = await stageClone(request, headInfo, cloneObjectsEnv);
-  const agentPaths = new Set(
+  const nonArtifactPaths = new Set(
     (await revertArtifacts(request.artifacts, staged.files, staged.indexOptions)).map(({ path }) => path),
   );
   const nestedRepoPaths = staged.nestedRepos.map(({ path }) => path);
   await removeFromIndex(nestedRepoPaths, staged.indexOptions);
   const tree = await gitOutput(['write-tree'], staged.indexOptions).catch(rethrowAsBadResult);
   const { baseTree } = headInfo;
-  const exclusions = headInfo.history.parents.map((parent) => `^${parent}^{tree}`);
-  if (tree !== baseTree) await importObjects(request, [tree, ...exclusions], cloneObjectsEnv);
+  const excludedRevisions = headInfo.history.parents.map((parent) => `^${parent}^{tree}`);
+  if (tree !== baseTree) await importObjects(request, [tree, ...excludedRevisions], cloneObjectsEnv);
   return {
     baseTree,
     tree,
     head: headInfo,
     history: headInfo.history,
     staged,
-    nestedRepoPaths: nestedRepoPaths.filter((path) => agentPaths.has(path)),
+    nestedRepoPaths: nestedRepoPaths.filter((path) => nonArtifactPaths.has(path)),
     cloneObjectsEnv,
   };
 }
@@ -192,7 +193,10 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
 const borrowCloneObjects = async ({ clone, scratch }: ReadWorkRequest): Promise<Record<string, string>> =>
   (await hasGitFolder(clone)) ? borrowObjects(join(clone, '.git'), scratch) : {};
 
-/** Reads the agent's HEAD and its history. Ignores authors and dates, because the agent can forge them. */
+/**
+ * Reads the agent's HEAD and its history. Ignores authors and dates, because the agent can forge them. `isAfterBase` is
+ * true if HEAD is the base commit, an amended base, or a descendant.
+ */
 async function readHeadAndHistory(request: ReadWorkRequest, env: Record<string, string>) {
   const { base, clone } = request;
   const head = await readHead(clone);

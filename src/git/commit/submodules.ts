@@ -5,7 +5,7 @@ import { cloneGitOptions } from '../clone.ts';
 import { WorkspaceError } from '../errors.ts';
 import { GitError, type GitOptions, type GitRemote, git, redactUrlCredentials } from '../git.ts';
 import type { MirrorHandle, Mirrors } from '../mirror.ts';
-import { type IndexFile, isGitlink, listTreeFiles } from './staging/index-files.ts';
+import { type GitFileEntry, isGitlink, listTreeFiles } from './staging/index-files.ts';
 
 /** A repository inside another one, at a fixed commit. */
 export interface Submodule {
@@ -37,7 +37,7 @@ export interface CloneSubmodulesRequest {
   readonly gitDir: string;
   readonly commit: CommitId;
   /** The entries of the commit's tree. */
-  readonly files: readonly IndexFile[];
+  readonly files: readonly GitFileEntry[];
   readonly remote: GitRemote;
   readonly mirrors: Mirrors;
   readonly signal: AbortSignal;

@@ -4,7 +4,7 @@ import { GitError, git } from '../git.ts';
 import { gitOutput, gitSucceeds, hasCommit } from '../git-queries.ts';
 import { findConflicts } from './checks/conflicts.ts';
 import { describeLeak, type Leak } from './checks/leaks.ts';
-import { type GitOperation, type Head, readTips, readUnfinishedOperation, type Tip } from './clone-refs.ts';
+import { type CommitTip, type GitOperation, type Head, readTips, readUnfinishedOperation } from './clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import { findUnmergedRepositories } from './repositories.ts';
 import { changedPaths, listTreeFiles } from './staging/index-files.ts';
@@ -17,7 +17,7 @@ export type WorkProblem =
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
   /** The work tree lacks changes that the agent committed, stashed or left in another worktree. */
   | { readonly code: 'work-elsewhere'; readonly locations: readonly string[]; readonly branch: string }
-  /** The agent wrote only files that git ignores, although the repository refers to those files. */
+  /** The agent wrote only files that git ignores, but tracked files mention them and so seem to need them. */
   | { readonly code: 'only-ignored'; readonly files: readonly string[] }
   /** The work tree matches a commit that the agent did not make. */
   | { readonly code: 'other-commit'; readonly commit: CommitId; readonly branch: string }
@@ -51,15 +51,15 @@ export async function findWorkProblem(
   // The agent probably checked out someone else's commit if the files equal HEAD and HEAD is off the task's branch. On
   // the task's branch, the agent may have undone a commit on purpose (`git reset --hard HEAD~1`).
   if (head.branch === branch || tree !== head.tree || head.commit === null) return null;
-  const isExistingCommit = await hasCommit(head.commit, publishGitOptions(request));
-  return isExistingCommit ? { code: 'other-commit', commit: head.commit, branch } : null;
+  const isInPeerRepository = await hasCommit(head.commit, publishGitOptions(request));
+  return isInPeerRepository ? { code: 'other-commit', commit: head.commit, branch } : null;
 }
 
 /**
  * Describes the branches, stashes and worktrees whose changes are missing from the work tree.
  *
- * A modified work tree does not prove that the work is there: the change may be just a log file. A branch or stash
- * counts as merged if the work tree changes at least one of the same paths, as after `git merge --squash`.
+ * Work can be missing even if the work tree is modified, because the only modification may be a log file. A branch or
+ * stash counts as merged if the work tree changes at least one of the same paths, as after `git merge --squash`.
  */
 async function findMissingWork(
   request: ReadWorkRequest,
@@ -75,7 +75,7 @@ async function findMissingWork(
   const tips = await findUnmergedTips(request, work);
   if (tips.length === 0) return [];
   const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
-  const workTreePaths = new Set(await changedPaths(baseTree, tree, options));
+  const changedWorkTreePaths = new Set(await changedPaths(baseTree, tree, options));
   const missingTipDescriptions: string[] = [];
   for (const { description, commit, untrackedFilesCommit } of tips) {
     const paths = [
@@ -84,7 +84,7 @@ async function findMissingWork(
         ? []
         : (await listTreeFiles(untrackedFilesCommit, options)).map(({ path }) => path)),
     ];
-    if (!paths.some((path) => workTreePaths.has(path))) missingTipDescriptions.push(description);
+    if (!paths.some((path) => changedWorkTreePaths.has(path))) missingTipDescriptions.push(description);
   }
   return missingTipDescriptions;
 }
@@ -92,7 +92,7 @@ async function findMissingWork(
 /** Maximum number of branch and stash tips to inspect. */
 const maxTips = 50;
 
-interface UnmergedTip extends Tip {
+interface UnmergedTip extends CommitTip {
   /** The commit that holds the untracked files of `git stash --include-untracked`, if any. */
   readonly untrackedFilesCommit: string | null;
 }
@@ -130,7 +130,7 @@ export async function findUnmergedTips(
  * Returns the branch and stash tips that the agent created, except HEAD. A tip is the agent's if the peer's own
  * repository lacks its commit.
  */
-async function findAgentTips(request: ReadWorkRequest, head: Head): Promise<readonly Tip[]> {
+async function findAgentTips(request: ReadWorkRequest, head: Head): Promise<readonly CommitTip[]> {
   const skippedCommits = new Set([request.base, head.commit]);
   const tips = (await readTips(request.clone)).filter(({ commit }) => !skippedCommits.has(commit));
   if (tips.length === 0) return [];

@@ -4,7 +4,7 @@ import type { Head } from './clone-refs.ts';
 import type { CommitMetadata } from './commit.ts';
 import type { ReadWorkRequest } from './import.ts';
 import type { IndexBase } from './staging/agent-index.ts';
-import type { IndexFile } from './staging/index-files.ts';
+import type { GitFileEntry } from './staging/index-files.ts';
 
 interface Commit {
   readonly id: CommitId;
@@ -12,7 +12,10 @@ interface Commit {
   readonly message: string;
 }
 
-/** A request to commit the agent's work. The commit is created in a separate bare repository (`publishDir`). */
+/**
+ * A request to snapshot the agent's work as a commit. The commit is created in a separate bare repository
+ * (`publishDir`).
+ */
 export interface SnapshotRequest extends ReadWorkRequest, CommitMetadata {
   /** The task's branch, which was checked out when the agent started. */
   readonly branch: string;
@@ -55,10 +58,10 @@ export interface BranchHistory {
 export interface StagedWork {
   /** Options for running git on the temporary index. */
   readonly indexOptions: GitOptions;
-  readonly baseFiles: readonly IndexFile[];
-  readonly files: readonly IndexFile[];
+  readonly baseFiles: readonly GitFileEntry[];
+  readonly files: readonly GitFileEntry[];
   /** Nested repositories that the agent created in the clone. */
-  readonly nestedRepos: readonly IndexFile[];
+  readonly nestedRepos: readonly GitFileEntry[];
   /** Files with an unresolved conflict but no conflict markers. Each still equals one side of the merge. */
   readonly unresolvedPaths: readonly string[];
   /**

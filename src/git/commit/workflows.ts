@@ -99,7 +99,7 @@ async function readPatch(from: string, to: string, options: GitOptions): Promise
  * Creates the error for work that changes only workflows. The error is permanent: a retry would have nothing to publish
  * either.
  */
-export function onlyWorkflowsError(task: TaskId): WorkspaceError {
+export function createWorkflowsOnlyError(task: TaskId): WorkspaceError {
   const id = shortTaskId(task);
   const fix = `review the patch in \`peer logs ${id}\`, then run \`peer retry ${id} --allow-workflows\``;
   return new WorkspaceError('only-workflows', `only CI workflows were changed, which needs --allow-workflows: ${fix}`);

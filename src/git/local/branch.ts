@@ -36,7 +36,7 @@ export async function checkOut(clone: LocalClone, preferredName: string, commit:
       (await descendsFrom(commit, tip));
     if (!canReset) continue;
     const switchError = await switchTo(clone, ['--force-create', branch, commit]);
-    // The current branch cannot be moved without updating the work tree, so try the next name.
+    // The switch failed, and `git branch --force` cannot move the branch that is checked out. Try the next name.
     if (switchError !== null && worktreePath !== '') continue;
     if (switchError !== null) await git(['branch', '--force', '--', branch, commit], options);
     await git(['config', configKey, commit], options);

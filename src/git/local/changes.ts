@@ -28,8 +28,8 @@ const isSecretFileName = (path: string): boolean =>
 /** Lists the uncommitted changes without writing to the clone. Skips ignored files. */
 export async function readUncommittedChanges({ root, options }: LocalClone): Promise<UncommittedChanges> {
   const status = await git(['status', '--porcelain', '-z', '--untracked-files=no', '--no-renames'], options);
-  const excludes = defaultExcludes.map((pattern) => `--exclude=${pattern}`);
-  const untracked = await git(['ls-files', '-z', '--others', '--exclude-standard', ...excludes], options);
+  const excludeArgs = defaultExcludes.map((pattern) => `--exclude=${pattern}`);
+  const untracked = await git(['ls-files', '-z', '--others', '--exclude-standard', ...excludeArgs], options);
   const entries = [...splitNul(status.stdout), ...splitNul(untracked.stdout).map((path) => `?? ${path}`)];
   const writtenFileSizes = new Map<string, number>();
   const deletedPaths: string[] = [];

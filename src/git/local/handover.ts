@@ -24,11 +24,11 @@ export interface HandoverRequest {
   /** The folder with the user's saved conversation with an agent. Null if the conversation is not sent. */
   readonly sessionDir: string | null;
   /** An empty temporary folder. */
-  readonly scratch: string;
+  readonly scratchDir: string;
 }
 
 export interface Handover {
-  /** Path of the git bundle, inside the request's `scratch` folder. */
+  /** Path of the git bundle, inside the request's `scratchDir`. */
   readonly file: string;
   readonly commit: CommitId;
 }
@@ -37,27 +37,28 @@ const maxCheckpointMiB = Limits.checkpoint / 1024 ** 2;
 
 /**
  * Packs the user's commits and uncommitted changes into a git bundle. Writes the index and all new objects to
- * `scratch`, so the clone is not modified. Returns null if there is nothing to pack.
+ * `scratchDir`, so the clone is not modified. Returns null if there is nothing to pack.
  *
  * @throws CliError if the work contains a secret, has conflicts, uses Git LFS or is too large.
  */
 export async function packHandover(request: HandoverRequest): Promise<Handover | null> {
-  const { clone, base, sessionDir, scratch } = request;
+  const { clone, base, sessionDir, scratchDir } = request;
   await validateChanges(request);
-  const gitDir = join(scratch, 'work.git');
+  const gitDir = join(scratchDir, 'work.git');
   const signal = AbortSignal.timeout(10 * 60_000);
   await initBare(gitDir, base);
   await writeFile(join(gitDir, 'objects', 'info', 'alternates'), `${join(clone.commonDir, 'objects')}\n`);
   // Only a shallow clone has this file.
   await copyFile(join(clone.commonDir, 'shallow'), join(gitDir, 'shallow')).catch(() => {});
   const commit = await commitChanges(request, gitDir);
-  const [leak] = await findLeaks({ gitDir, commit, remoteCommits: [base], detectsTokenFormats: true, signal });
+  const [leak] = await findLeaks({ gitDir, commit, remoteCommits: [base], shouldDetectTokenFormats: true, signal });
   if (leak !== undefined) {
     const fix = 'remove it, also from unpushed commits, or add the file to .gitignore';
     throw cloneStateError(`nothing was sent, because the work contains ${sanitizeLine(describeLeak(leak))}: ${fix}`);
   }
-  const sessionCommit = sessionDir === null ? null : await commitSession({ gitDir, base, sessionDir, scratch, signal });
-  const file = join(scratch, 'bundle');
+  const sessionCommit =
+    sessionDir === null ? null : await commitSession({ gitDir, base, sessionDir, scratch: scratchDir, signal });
+  const file = join(scratchDir, 'bundle');
   const bundle = await packCheckpoint({
     gitDir,
     base,
@@ -113,10 +114,10 @@ async function validateChanges({
 
 /** Commits the uncommitted changes on top of `head`. Returns the new commit, or `head` if nothing changed. */
 async function commitChanges(
-  { clone, changes, head, message, scratch }: HandoverRequest,
+  { clone, changes, head, message, scratchDir }: HandoverRequest,
   gitDir: string,
 ): Promise<CommitId> {
-  const env = { GIT_INDEX_FILE: join(scratch, 'index'), GIT_OBJECT_DIRECTORY: join(gitDir, 'objects') };
+  const env = { GIT_INDEX_FILE: join(scratchDir, 'index'), GIT_OBJECT_DIRECTORY: join(gitDir, 'objects') };
   const options: GitOptions = { ...clone.options, env };
   // A split index would write its shared part into the clone.
   const indexConfigArgs = ['-c', 'core.splitIndex=false', '-c', 'index.sparse=false'];

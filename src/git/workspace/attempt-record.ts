@@ -19,11 +19,14 @@ const recordSchema = z.object({
   start: commitIdSchema.optional(),
   /** The commit that was merged into the clone before the agent started. Null if there was none. */
   merged: commitIdSchema.nullable(),
-  /** The name of the format in which the agent's conversation is saved. Null if the agent cannot save conversations. */
+  /**
+   * The session format: the name of the format in which the agent saves its conversation. Null if the agent cannot save
+   * conversations.
+   */
   session: z.string().max(50).nullable(),
   /** The folder name of the bare mirror whose git objects the clone shares. */
   mirror: z.string().regex(hexPattern).max(64),
-  /** The git tree id of the most recently saved work (the last checkpoint). Null if nothing was saved. */
+  /** The git tree id of the last checkpoint. Null if no work was saved. */
   saved: z.string().regex(hexPattern).max(64).nullable(),
 });
 export type AttemptFolderRecord = z.infer<typeof recordSchema>;
@@ -48,7 +51,7 @@ const fileVersionSchema = z
   .nullable();
 /**
  * The content of `artifacts.json`. Artifacts are files that setup or tests changed, so they are not the agent's work.
- * For each file, `before` is its original version and `left` is the version that setup or tests left behind.
+ * `before` is a file's original version, and `left` is its version after setup or tests.
  */
 const artifactsSchema = z.object({
   files: z.array(z.object({ path: z.string(), left: fileVersionSchema, before: fileVersionSchema })),

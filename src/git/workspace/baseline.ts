@@ -3,7 +3,7 @@ import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import { cloneGitOptions, cloneMirror } from '../clone.ts';
 import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
-import { type IndexFile, listTreeFiles } from '../commit/staging/index-files.ts';
+import { type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
 import { cloneSubmodules } from '../commit/submodules.ts';
 import { type GitRemote, git, redactUrlCredentials } from '../git.ts';
 import { gitOutputOrNull } from '../git-queries.ts';
@@ -13,12 +13,12 @@ import type { WorkspaceContext } from './workspace-context.ts';
 /** The commit before the agent's change. Its test results show which failures existed already. */
 export interface Baseline {
   readonly commit: CommitId;
-  readonly files: readonly IndexFile[];
+  readonly files: readonly GitFileEntry[];
 }
 
 /**
- * Returns the baseline of a task. For a task on a pull request, the baseline is the merge base with the target branch,
- * because fixing the pull request's failing tests is part of the task.
+ * Returns the baseline of a task. For a task on a pull request, the baseline is the merge base with the target branch.
+ * Tests that the pull request broke then count as new failures, which the task must fix.
  */
 export async function findBaseline(
   { task, base, files, mergedCommit, mirror }: WorkspaceContext,
@@ -46,7 +46,7 @@ export interface PristineCloneRequest extends Baseline {
 
 export interface PristineClone {
   readonly sandboxPaths: AttemptPaths;
-  readonly files: readonly IndexFile[];
+  readonly files: readonly GitFileEntry[];
 }
 
 /** Runs `action` with a fresh clone, including submodules, that no agent has touched. The caller removes `root`. */

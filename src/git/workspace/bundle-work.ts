@@ -12,7 +12,7 @@ import type { PackedWork, SaveOptions } from './workspace-context.ts';
 export interface BundleWorkRequest {
   /** An empty folder for the bundle. The temporary folder `snapshotRequest.scratch` is created inside it. */
   readonly outputDir: string;
-  /** Describes the agent's clone, and how to commit its files. */
+  /** The agent's clone and the options for committing its files. */
   readonly snapshotRequest: SnapshotRequest;
   /** The commit to save, and its repository. If null, the clone's current files are committed and saved. */
   readonly existingCommit: (CommittedWork & { readonly gitDir: string }) | null;
@@ -51,7 +51,8 @@ async function writeBundle(
       committedWork: existingCommit ?? (await commitWorkInProgress(snapshotRequest)),
     };
   };
-  // Suspend the agent while its files are read. With an existing commit, the agent has already exited.
+  // Suspend the agent while its files are read. If a commit already exists, the agent has exited and needs no
+  // suspending.
   const { sessionCommit, committedWork } = await (existingCommit === null
     ? whileSuspended(captureState)
     : captureState());

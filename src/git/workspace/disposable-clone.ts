@@ -10,7 +10,7 @@ import { git, quietFetchArgs } from '../git.ts';
 export interface DisposableClone {
   /** The root of the clone. */
   readonly cwd: string;
-  /** The private folder of the program that runs the agent. */
+  /** The executor's private folder. */
   readonly folder: string;
   readonly sessionDir: string;
   /** The paths that the sandbox exposes to the agent. */

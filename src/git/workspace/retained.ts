@@ -16,10 +16,10 @@ export interface RetainedWorkspace {
 const retentionMs = 14 * 24 * 60 * 60_000;
 
 /** Retains an attempt's folder by renaming it. Returns the new path. */
-export async function retainWorkspace(workFolder: string, root: string): Promise<string> {
-  const path = join(workFolder, `kept-${basename(root)}-${Date.now()}`);
+export async function retainWorkspace(workFolder: string, attemptFolder: string): Promise<string> {
+  const path = join(workFolder, `kept-${basename(attemptFolder)}-${Date.now()}`);
   await mkdir(workFolder, { recursive: true, mode: 0o700 });
-  await rename(root, path);
+  await rename(attemptFolder, path);
   return path;
 }
 

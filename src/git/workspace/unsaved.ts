@@ -4,7 +4,7 @@ import type { ReadWorkRequest } from '../commit/import.ts';
 import { findUnmergedRepositories } from '../commit/repositories.ts';
 import { readWork } from '../commit/snapshot.ts';
 import { findUnmergedTips } from '../commit/work-problem.ts';
-import { attemptPaths, makeReadable, removeFolder } from '../folders.ts';
+import { attemptPaths, makeReadableForGit, removeFolder } from '../folders.ts';
 
 export interface UnsavedWorkRequest extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {
   /** The attempt's folder. All processes of the attempt must have exited. */
@@ -15,10 +15,10 @@ export interface UnsavedWorkRequest extends Pick<ReadWorkRequest, 'mirrorDir' | 
 
 const checkTimeoutMs = 60_000;
 
-/** Whether the clone has work that exists nowhere else. Returns true if the check fails. */
+/** Whether the clone has work that exists nowhere else. Returns true if an error prevents the check. */
 export async function hasUnsavedWork({ root, saved: savedTree, ...context }: UnsavedWorkRequest): Promise<boolean> {
   const { clone } = attemptPaths(root);
-  await makeReadable(root);
+  await makeReadableForGit(root);
   if (!(await stat(clone).catch(() => null))?.isDirectory()) return false;
   const scratch = await mkdtemp(join(root, 'look-'));
   const publishDir = join(scratch, 'repository.git');

@@ -9,9 +9,9 @@ import { dirname, join, sep } from 'node:path';
 const visibleFolderName = 'issue-mesh-work';
 
 /**
- * Returns a non-hidden folder for clones, for use when no sandbox mounts them at another path. The folder is next to
- * the first hidden folder in the path `stateDir`. Returns null if that path has no hidden folder, or if the result
- * would be on another disk.
+ * Returns a non-hidden folder for clones, next to the first hidden folder in `stateDir`'s path. Needed only if no
+ * sandbox mounts the clones elsewhere. Returns null if `stateDir`'s path has no hidden folder, or if the result would
+ * be on another disk.
  */
 export async function findVisibleFolder(stateDir: string, purpose: string): Promise<string | null> {
   const realStateDir = await realpath(stateDir).catch(() => null);

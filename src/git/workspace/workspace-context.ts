@@ -3,7 +3,7 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import type { PackedCheckpoint } from '../bundle.ts';
 import type { CommitChecks, GitIdentity } from '../commit/commit.ts';
 import type { CommitConventions } from '../commit/sign-off.ts';
-import type { IndexFile } from '../commit/staging/index-files.ts';
+import type { GitFileEntry } from '../commit/staging/index-files.ts';
 import type { ClonedSubmodules } from '../commit/submodules.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import type { GitRemote } from '../git.ts';
@@ -48,13 +48,13 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly commitConventions: CommitConventions;
   /** The workspace's folder. */
   readonly root: string;
-  /** Moves the workspace's folder to where unsaved work is kept, and returns the new path. */
+  /** Renames the workspace's folder so that its unsaved work is retained. Returns the new path. */
   readonly retainFolder: () => Promise<string>;
   /** Moves the workspace's folder out of the way, and deletes it in the background. */
   readonly trashFolder: () => Promise<void>;
   readonly base: Base;
   /** The files of the base commit. */
-  readonly files: readonly IndexFile[];
+  readonly files: readonly GitFileEntry[];
   /** The commit that was merged into the clone so that the agent can resolve the conflicts. */
   readonly mergedCommit: CommitId | null;
   readonly mirror: MirrorHandle;
@@ -84,13 +84,15 @@ export interface WorkspaceContext extends TitledAttempt {
 
 /** The saved work that a workspace continues from. */
 export interface RestoredWork extends CommitChecks {
-  /** A fingerprint that changes whenever the saved files or the session change. */
+  /**
+   * A fingerprint of the saved files and the session, not the content itself. Changes whenever either of them changes.
+   */
   readonly content: string;
   readonly tree: string;
 }
 
 /** Describes how a commit was produced, for the text of its pull request. */
-export interface CommitOrigin extends CommittedWork {
+export interface CommitProvenance extends CommittedWork {
   readonly base: CommitId;
   readonly commitConventions: CommitConventions;
   /** The overall title, used if the work has several commits. */
@@ -102,7 +104,7 @@ export interface CommitOrigin extends CommittedWork {
 }
 
 export interface SaveOptions {
-  /** Whether to save the agent's session too. */
+  /** Whether the checkpoint should include the agent's session. */
   readonly hasSession: boolean;
   /** The commit to save; null for the current state of the clone. */
   readonly commit: CommitId | null;

@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import { cloneFolderName, cloneGitOptions } from '../clone.ts';
-import { cloneNotes } from '../clone-notes.ts';
+import { describeCloneLimitations } from '../clone-notes.ts';
 import type { LentFile } from '../commit/checks/leaks.ts';
 import { findUnpublishedFiles, listUntrackedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
@@ -11,10 +11,10 @@ import type { ReviewTrailer } from '../commit/commit.ts';
 import { findForcePushedTip, rebaseAfterForcePush } from '../commit/rewritten.ts';
 import { findArtifactsSince, readWork, recreateCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
-import { type IndexFile, listIndexFiles } from '../commit/staging/index-files.ts';
+import { type GitFileEntry, listIndexFiles } from '../commit/staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
-import { attemptPaths, makeReadable, removeFolder, sizeOnDisk, withFilesMovedAside } from '../folders.ts';
+import { attemptPaths, makeReadableForGit, removeFolder, sizeOnDisk, withFilesMovedAside } from '../folders.ts';
 import { type Base, hasBranch, type MirrorHandle } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type PristineClone, withPristineClone } from './baseline.ts';
@@ -23,7 +23,7 @@ import { createDisposableClone, type DisposableClone } from './disposable-clone.
 import { hasUnsavedWork } from './unsaved.ts';
 import { removeVisibleFolderIfEmpty } from './visible-folder.ts';
 import {
-  type CommitOrigin,
+  type CommitProvenance,
   commitMetadataOf,
   type PackedWork,
   type RestoredWork,
@@ -71,7 +71,7 @@ export class Workspace {
   #preexistingFiles: ReadonlySet<string> = new Set();
   /** The base commit, and any remote commits that were merged into the work. */
   #parents: readonly CommitId[];
-  /** The base branch, if its history was rewritten while the agent worked. */
+  /** The name of the base branch if its history was rewritten while the agent worked. Null otherwise. */
   #rewrittenBranch: string | null = null;
   /** Paths that were kept out of the commits because they look like the agent's scratch files. */
   #excludedLeftovers: readonly string[] = [];
@@ -117,7 +117,7 @@ export class Workspace {
 
   /** Hints for the agent about submodules and Git LFS in this clone. */
   get agentHints(): readonly string[] {
-    return cloneNotes(this.#context.submodules, this.#context.usesLfs);
+    return describeCloneLimitations(this.#context.submodules, this.#context.usesLfs);
   }
 
   get mirror(): MirrorHandle {
@@ -131,7 +131,7 @@ export class Workspace {
   async makeReadable(): Promise<void> {
     // Ignore errors: if the agent removed the folder, the next read reports the error.
     await chmod(this.#context.root, 0o700).catch(() => {});
-    await makeReadable(this.clone, this.sessionDir);
+    await makeReadableForGit(this.clone, this.sessionDir);
   }
 
   /** Returns the workspace's disk usage in bytes. */
@@ -218,7 +218,7 @@ export class Workspace {
   }
 
   /**
-   * Returns the files in the clone that the commit seems to need but does not contain. `commit` is the agent's work, or
+   * Returns the untracked files that the commit seems to need but does not contain. `commit` is the agent's work, or
    * the base if the agent changed nothing.
    */
   async findUnpublishedFiles(commit: CommitId, signal: AbortSignal): Promise<readonly string[]> {
@@ -294,7 +294,7 @@ export class Workspace {
    * Packs the work and the session into a git bundle. Packs `options.commit` if set, and otherwise the clone's current
    * files, even while the agent runs. Returns null if there is nothing to save.
    */
-  async pack(options: SaveOptions, signal: AbortSignal): Promise<PackedWork | null> {
+  async packWork(options: SaveOptions, signal: AbortSignal): Promise<PackedWork | null> {
     const folder = await mkdtemp(join(this.#context.root, 'checkpoint-'));
     const request = this.#snapshotRequest(join(folder, 'scratch'), signal);
     const existingCommit = options.commit && { ...this.#toCommittedWork(options.commit), gitDir: this.publishDir };
@@ -305,7 +305,7 @@ export class Workspace {
   }
 
   /** Describes how a commit from `takeSnapshot` was produced. */
-  originOf(commit: CommitId): CommitOrigin {
+  describeCommit(commit: CommitId): CommitProvenance {
     const { commitConventions, title } = this.#context;
     const rewrittenBranch = this.#rewrittenBranch;
     const excludedLeftovers = this.#excludedLeftovers;
@@ -320,7 +320,7 @@ export class Workspace {
   }
 
   /** Returns the tracked files that the agent starts with. Call this before anything has run in the clone. */
-  async listInitialFiles(signal: AbortSignal): Promise<readonly IndexFile[]> {
+  async listInitialFiles(signal: AbortSignal): Promise<readonly GitFileEntry[]> {
     const startsAtBase = !this.hasEarlierWork && this.#context.mergedCommit === null;
     return startsAtBase ? this.#context.files : listIndexFiles(cloneGitOptions(this.clone, signal));
   }
@@ -355,14 +355,14 @@ export class Workspace {
     signal: AbortSignal,
   ): Promise<T> {
     const mirrorDir = this.#context.mirror.dir;
-    const from = this.publishDir;
+    const sourceGitDir = this.publishDir;
     return this.#withTempDir('copy-', async (root) =>
       action(
         await createDisposableClone({
           root,
           repositoryName: this.sandboxPaths.repositoryName,
           mirrorDir,
-          sourceGitDir: from,
+          sourceGitDir: sourceGitDir,
           commit,
           signal,
         }),
@@ -422,11 +422,11 @@ export class Workspace {
   /** Records the git tree of the work that was just saved (a checkpoint). */
   async recordCheckpoint({ tree }: Pick<PackedWork, 'tree'>): Promise<void> {
     this.#savedTree = tree;
-    await this.writeRecord();
+    await this.writeMetadataFile();
   }
 
   /** Writes the workspace's metadata file, so that the peer can recover this folder after a restart. */
-  async writeRecord(): Promise<void> {
+  async writeMetadataFile(): Promise<void> {
     const { root, task, base, startCommit, mergedCommit, sessionFormat, mirror } = this.#context;
     const record = {
       task: task.id,

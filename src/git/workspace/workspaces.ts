@@ -48,12 +48,12 @@ export interface OpenWorkspaceRequest extends Attempt {
   readonly signal: AbortSignal;
 }
 
-const folderPurpose = 'attempts';
+const visibleFolderPurpose = 'attempts';
 
 /**
- * Creates and cleans up the workspaces of this PC's attempts. Many tools ignore files below a hidden folder. So
- * workspaces are in `<stateDir>/work` only if a sandbox mounts the clone at another path, and otherwise in a non-hidden
- * folder.
+ * Creates and cleans up the workspaces of this PC's attempts. The state folder is usually hidden, and many tools ignore
+ * files below a hidden folder. So workspaces are in a non-hidden folder, unless a sandbox mounts the clone at another
+ * path. In that case they are in `<stateDir>/work`.
  */
 export class Workspaces {
   readonly #stateDir: string;
@@ -80,7 +80,7 @@ export class Workspaces {
    * this before the first attempt starts.
    */
   async cleanUpAfterCrash(): Promise<void> {
-    for (const folder of [this.#workFolder, await findVisibleFolder(this.#stateDir, folderPurpose)].filter(
+    for (const folder of [this.#workFolder, await findVisibleFolder(this.#stateDir, visibleFolderPurpose)].filter(
       (dir) => dir !== null,
     )) {
       for (const name of await readdir(folder).catch(() => [])) {
@@ -120,7 +120,7 @@ export class Workspaces {
     const name = `${shortTaskId(task.id)}-${attempt}`;
     const folder = this.#sandboxRemapsClones
       ? this.#workFolder
-      : await createVisibleFolder(this.#stateDir, folderPurpose, this.#workFolder);
+      : await createVisibleFolder(this.#stateDir, visibleFolderPurpose, this.#workFolder);
     const root = join(folder, name);
     await removeFolder(root);
     try {
@@ -130,10 +130,10 @@ export class Workspaces {
         // The peer empties `tmp` at every start, which completes an interrupted deletion.
         trashFolder: () => removeFolderInBackground(root, join(this.#stateDir, 'tmp')),
       });
-      await workspace.writeRecord();
+      await workspace.writeMetadataFile();
       return workspace;
     } catch (error) {
-      // Check the disk before removing the folder, which would free space.
+      // Check first whether a full disk caused the error. Removing the folder frees space and would hide that cause.
       const cause = await this.#mirrors.requireWritableDisk().then(
         () => error,
         (diskError: unknown) => diskError,

@@ -8,7 +8,7 @@ export type TokenCheckResult =
   | { readonly type: 'refused'; readonly error: ForgeError };
 
 /** Whether this PC has GitHub credentials, including those of the `gh` CLI. */
-export async function hasLogin(env: Environment): Promise<boolean> {
+export async function hasGitHubCredentials(env: Environment): Promise<boolean> {
   const { login } = gitHubSettings(env);
   if (login.type === 'gh') await login.token(null);
   return login.isAvailable;

@@ -78,10 +78,10 @@ export async function fetchMergeRules(
   );
   const { required_status_checks: protection } =
     parseResponse(branchSchema, branchResponse?.data ?? {}).protection ?? {};
-  const isUnprotected = protection === undefined || protection.enforcement_level === 'off';
+  const areClassicChecksOff = protection === undefined || protection.enforcement_level === 'off';
   const pullRequestRules = parseRuleParameters(rules, 'pull_request', pullRequestRuleSchema);
   return {
-    requiredChecks: new Set([...rulesetChecks, ...(isUnprotected ? [] : protection.contexts)]),
+    requiredChecks: new Set([...rulesetChecks, ...(areClassicChecksOff ? [] : protection.contexts)]),
     requiresResolvedThreads: pullRequestRules.some((review) => review.required_review_thread_resolution),
   };
 }

@@ -41,8 +41,8 @@ export function installEtagCache(octokit: Octokit): void {
 }
 
 /**
- * Adds a `next` link to a cached page that is full, so that pagination also checks the following page. An ETag covers
- * only the body, so it stays the same when a following page appears.
+ * Adds a `next` link to a cached page that is full, so that pagination also checks the following page. The cached
+ * `Link` header may be stale: the ETag covers only the body, and does not change when a following page appears.
  */
 function withNextPageLink(response: OctokitResponse, url: URL): OctokitResponse {
   const { data, headers } = response;

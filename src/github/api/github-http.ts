@@ -96,8 +96,8 @@ const isWrite = ({ method, url }: { readonly method: string; readonly url: strin
 const isGraphql = (url: string): boolean => url.endsWith('/graphql');
 
 /**
- * Whether a response body is valid. Octokit returns malformed JSON as a string, so only logs and the empty response to
- * a write may be strings.
+ * Whether a response body is valid. A string usually means malformed JSON, which Octokit returns unparsed. The only
+ * valid strings are logs and the empty response to a write.
  */
 const isValidBody = (options: { readonly method: string; readonly url: string }, data: unknown): boolean =>
   options.url.endsWith('/logs') || (isWrite(options) && data === '') || (typeof data === 'object' && data !== null);
@@ -280,16 +280,16 @@ function ssoAdvice(error: HttpFailure): string | null {
   return url === undefined ? null : `authorize the token for the organization at ${url}`;
 }
 
-const permissionAdvice = ({ login }: GitHubSettings, isWrite: boolean): string =>
+const permissionAdvice = ({ login }: GitHubSettings, isWriting: boolean): string =>
   !login.isAvailable
     ? 'set GITHUB_TOKEN'
-    : isWrite
+    : isWriting
       ? `give the ${credentialLabel(login)} the rights to write contents and pull requests`
       : `give the ${credentialLabel(login)} the right to read it`;
 
 const credentialLabel = ({ type }: GitHubLogin): string => (type === 'app' ? 'App' : 'token');
 
-const notFoundAdvice = ({ login }: GitHubSettings, isWrite: boolean): string =>
+const notFoundAdvice = ({ login }: GitHubSettings, isWriting: boolean): string =>
   !login.isAvailable
     ? 'check its name, or set GITHUB_TOKEN if it is private'
-    : `check its name, and that the ${credentialLabel(login)} may ${isWrite ? 'write' : 'read'} it`;
+    : `check its name, and that the ${credentialLabel(login)} may ${isWriting ? 'write' : 'read'} it`;

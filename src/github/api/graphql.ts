@@ -12,7 +12,10 @@ interface GraphqlQuery<T> {
   readonly problem: string;
   /** What the user should do if GitHub rejects the query. */
   readonly fix: string;
-  /** Whether to accept a partial response, in which the fields that GitHub denied are null. */
+  /**
+   * Whether to accept a partial response instead of throwing. In a partial response, the fields that GitHub denied are
+   * null.
+   */
   readonly isPartial?: boolean;
 }
 

@@ -85,7 +85,8 @@ export class IssueClient {
     const comments = new Map<number, z.infer<typeof schema>[number]>();
     for (let page = 1, isLastPage = false; !isLastPage && page <= maxPages; page += 1) {
       const { data } = await this.#octokit.rest.issues.listCommentsForRepo({ ...this.#repoParams, ...query, page });
-      // Deduplicate by id: an edit moves a comment to the first page, which can shift another comment onto two pages.
+      // Deduplicate by id: an edit during paging moves a comment to the first page, so another comment may be returned
+      // twice.
       for (const comment of parseResponse(schema, data)) comments.set(comment.id, comment);
       isLastPage = data.length < pageSize;
     }

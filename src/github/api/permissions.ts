@@ -27,7 +27,7 @@ type Requirement = (typeof requirements)[number] | typeof appOnlyRequirement;
 
 /** A permission that the token or App lacks. */
 export interface MissingPermission {
-  /** The operation that needs the permission, such as `push`. */
+  /** The name of the operation that needs the permission, such as `push`. */
   readonly what: string;
   /** The permission to grant, such as `contents: write`. */
   readonly permission: string;
@@ -60,7 +60,7 @@ async function checkAppPermissions(
   { login }: GitHubSettings,
   { owner, name: repo }: RepositoryName,
 ): Promise<PermissionReport> {
-  // Authenticate as the App itself: an installation token may not read this endpoint.
+  // Authenticate as the App itself: this endpoint rejects installation tokens.
   const headers = { authorization: `Bearer ${await login.token(null)}` };
   const { data } = await octokit.rest.apps.getRepoInstallation({ owner, repo, headers });
   const { permissions } = parseResponse(z.object({ permissions: z.record(z.string(), z.string()) }), data);

@@ -20,15 +20,15 @@ const headersSchema = z.object({
 
 /** Tracks one GitHub rate limit (REST or GraphQL) of a token or App. */
 export class Quota {
-  latestStatus: RateLimit | null = null;
+  latestRateLimit: RateLimit | null = null;
   /** Send no request before this time, or GitHub may ban the client. */
   blockedUntil = 0;
 
-  /** Updates the status from a response's headers. */
+  /** Updates `latestRateLimit` from a response's headers. */
   update(headers: unknown): void {
     const { data } = headersSchema.safeParse(headers);
     if (data === undefined) return;
-    this.latestStatus = {
+    this.latestRateLimit = {
       limit: data['x-ratelimit-limit'],
       remaining: data['x-ratelimit-remaining'],
       resetAt: wallMs(data['x-ratelimit-reset'] * 1_000),
@@ -44,7 +44,7 @@ export class Quota {
    * for its reset.
    */
   nextPollAt(now: number): WallMs {
-    const { limit = 1, remaining = 1, resetAt = now } = this.latestStatus ?? {};
+    const { limit = 1, remaining = 1, resetAt = now } = this.latestRateLimit ?? {};
     const isLow = remaining <= limit * reservedFraction && resetAt > now;
     return wallMs(Math.max(now, this.blockedUntil, isLow ? resetAt : 0));
   }

@@ -3,13 +3,13 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { isBlockedComment, isProgressComment } from '../report/marker.ts';
-import { fromComment, type WatchedComment } from '../watch/events.ts';
+import { fromPolledComment, type WatchedComment } from '../watch/events.ts';
 import type { IssueRound } from '../watch/triggers.ts';
 import type { BlockedIssueClient } from './client.ts';
 
 interface BlockedIssuesDeps {
   readonly client: BlockedIssueClient;
-  /** Returns all tasks that the mesh has created for an issue. */
+  /** Returns the issue's rounds: all tasks that the mesh has created for the issue. */
   readonly roundsOf: (key: TaskKey) => readonly IssueRound[];
 }
 
@@ -41,7 +41,7 @@ export class BlockedIssues {
     const trustByLogin = new Map<string, boolean>();
     const syncedIssues = new Set<number>();
     for (const comment of newComments.filter(({ body }) => isProgressComment(body))) {
-      const { issue, by } = fromComment(comment) ?? {};
+      const { issue, by } = fromPolledComment(comment) ?? {};
       if (issue === undefined || by == null) continue;
       trustByLogin.set(by.login, trustByLogin.get(by.login) ?? (await client.isTrustedAuthor(repository, by.login)));
       if (!trustByLogin.get(by.login)) continue;
@@ -49,7 +49,7 @@ export class BlockedIssues {
       if (isBlockedComment(comment.body)) blockedIssues.add(issue);
       else blockedIssues.delete(issue);
     }
-    for (const issue of this.#blockedIssues === null ? await client.listLabelledIssues(repository, label) : []) {
+    for (const issue of this.#blockedIssues === null ? await client.listCommentedIssues(repository, label) : []) {
       const hasNoOpenTask = roundsOf(issueKey(repository, issue)).every(({ endedAt }) => endedAt !== null);
       if (!syncedIssues.has(issue) && hasNoOpenTask && (await client.hasBlockedComment(repository, issue)))
         blockedIssues.add(issue);
@@ -66,15 +66,18 @@ export class BlockedIssues {
     return true;
   }
 
-  /** Stops waiting for an issue, because a user stopped the work or the work cannot start. */
+  /** Stops waiting for the issue's blockers to close. Called when a user stopped the work or the work cannot start. */
   async stopWaiting(repository: RepositoryName, issue: number): Promise<void> {
     if (!this.has(issue)) return;
     await this.#deps.client.updateProgressComment(repository, issue, []);
     this.#blockedIssues?.delete(issue);
   }
 
-  /** Rechecks all blocked issues and returns those that are no longer blocked. */
-  async findUnblocked(repository: RepositoryName): Promise<readonly number[]> {
+  /**
+   * Rechecks all blocked issues and updates their comments. Returns the issues that are no longer blocked. Stops
+   * tracking any issue that has an unfinished task.
+   */
+  async recheckAll(repository: RepositoryName): Promise<readonly number[]> {
     const unblocked: number[] = [];
     for (const issue of this.#blockedIssues ?? []) {
       const isRunning = this.#deps.roundsOf(issueKey(repository, issue)).some(({ endedAt }) => endedAt === null);

@@ -37,7 +37,8 @@ export async function fetchOpenBlockers(
 /** An issue that a user submits manually, with its blockers and the pull requests that would close it. */
 export interface IssueWithBlockers extends IssueSnapshot {
   /**
-   * The open issues that block this issue. Absent if the lookup failed, or if the response came from an older release.
+   * The open issues that block this issue. Absent if the lookup failed, or if a peer that runs an older release fetched
+   * the issue.
    */
   readonly blockedBy?: readonly string[];
   /** The open pull requests that will close this issue when merged. Absent in the same cases as `blockedBy`. */
@@ -63,8 +64,8 @@ export async function fetchIssueWithBlockers(
   ]);
   const settings = gitHubSettings(env);
   const octokit = createOctokit(settings);
-  // Ignore GitHub errors of the blocker and pull request lookups, which are only informational. Both run concurrently
-  // with `fetchIssue`, whose errors take precedence.
+  // Blockers and closing pull requests are only informational, so ignore GitHub errors when fetching them. Both lookups
+  // run concurrently with `fetchIssue`, whose errors take precedence.
   const ignoreForgeError = <T>(lookup: Promise<T>): Promise<T | undefined> =>
     lookup.catch((error) => (error instanceof ForgeError ? undefined : Promise.reject(error)));
   const fetchClosingReferences = async (): Promise<readonly string[]> => {

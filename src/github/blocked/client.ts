@@ -34,7 +34,7 @@ export class BlockedIssueClient {
   }
 
   /** Lists the open issues that have the label and at least one comment. */
-  async listLabelledIssues({ owner, name: repo }: RepositoryName, label: string): Promise<readonly number[]> {
+  async listCommentedIssues({ owner, name: repo }: RepositoryName, label: string): Promise<readonly number[]> {
     const query = { owner, repo, labels: label, state: 'open', per_page: 100 } as const;
     const issues = parseResponse(
       issuesSchema,
@@ -45,7 +45,7 @@ export class BlockedIssueClient {
 
   /**
    * Returns everything that must be closed before the work starts: blocking issues, and other users' pull requests that
-   * close this issue. `roundsOf` returns the mesh's tasks for an issue.
+   * close this issue. `roundsOf` returns an issue's rounds: one for each task that the mesh created for the issue.
    */
   async fetchBlockers(
     repository: RepositoryName,
@@ -53,7 +53,7 @@ export class BlockedIssueClient {
     roundsOf: (key: TaskKey) => readonly IssueRound[],
   ): Promise<readonly string[]> {
     const meshPulls = new Set(roundsOf(issueKey(repository, issue)).map(({ pull }) => `#${pull}`));
-    const pulls = (await this.#closingPullsOf(repository, issue)).filter((pull) => !meshPulls.has(pull));
+    const pulls = (await this.#fetchExternalClosingPulls(repository, issue)).filter((pull) => !meshPulls.has(pull));
     // A blocker is also done if the mesh's pull request for it was merged into a non-default branch. GitHub leaves such
     // an issue open.
     const isMergedIntoOtherBranch = (reference: string): boolean => {
@@ -74,7 +74,7 @@ export class BlockedIssueClient {
    * Returns the other users' pull requests that close the issue. The result is cached, because every GraphQL query
    * counts against the rate limit.
    */
-  async #closingPullsOf(repository: RepositoryName, issue: number): Promise<readonly string[]> {
+  async #fetchExternalClosingPulls(repository: RepositoryName, issue: number): Promise<readonly string[]> {
     const key = issueKey(repository, issue);
     const cached = this.#closingPullsCache.get(key);
     if (cached !== undefined && this.#now() - cached.at < closingPullsTtlMs) return cached.pulls;

@@ -68,8 +68,9 @@ export class AutoMerge {
   }
 
   /**
-   * Enables auto-merge, but only once per pull request: a user may have turned it off on purpose. Enables it again only
-   * if the merge queue removed the pull request and the mesh has since fixed its checks (`hasFixedChecks`).
+   * Enables auto-merge. Does nothing if auto-merge was used on the pull request before, because a user may have turned
+   * it off on purpose. Exception: the merge queue removed the pull request, and the mesh has since fixed its checks
+   * (`hasFixedChecks`).
    *
    * GitHub refuses auto-merge if all `requiredChecks` have already passed. In that case, this method merges immediately
    * and returns true. Otherwise it returns false.

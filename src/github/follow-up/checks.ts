@@ -37,7 +37,7 @@ function stateOfCheckRun(status: string, conclusion: string | null | undefined):
  * Maps the state of a failed sign-off (DCO) check to `stopped`, so that no agent tries to fix it. Only a user can sign
  * off a commit.
  */
-const adjustSignOffState = (name: string, state: PullCheck['state']): PullCheck['state'] =>
+const markFailedSignOffAsStopped = (name: string, state: PullCheck['state']): PullCheck['state'] =>
   state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name) ? 'stopped' : state;
 
 const outputSchema = z.object({
@@ -66,7 +66,7 @@ const actionsAppSlug = 'github-actions';
 const toPullCheck = ({ id, name, html_url, status, conclusion, app, output }: CheckRun): PullCheck => ({
   name,
   url: html_url ?? null,
-  state: adjustSignOffState(name, stateOfCheckRun(status, conclusion)),
+  state: markFailedSignOffAsStopped(name, stateOfCheckRun(status, conclusion)),
   jobId: (app?.slug ?? actionsAppSlug) === actionsAppSlug ? id : null,
   annotatedRunId: (output?.annotations_count ?? 0) > 0 ? id : null,
   outputText: [output?.title, output?.summary, output?.text]
@@ -135,7 +135,7 @@ export class CheckClient {
       (await this.#nullIfForbidden('jobs', repoParams, () => this.#fetchJobs(repoParams, ref))) ??
       [];
     const statuses = await this.#nullIfForbidden('statuses', repoParams, () => this.#fetchStatuses(repoParams, ref));
-    const latestCheckRuns = await this.#keepLatestRuns(repoParams, ref, checkRuns);
+    const latestCheckRuns = await this.#keepLatestCheckRuns(repoParams, ref, checkRuns);
     return [...latestCheckRuns.map(toPullCheck), ...(statuses ?? [])];
   }
 
@@ -214,7 +214,7 @@ export class CheckClient {
     return statuses.map((status) => ({
       name: status.context,
       url: status.target_url ?? null,
-      state: adjustSignOffState(status.context, stateOfStatus(status, this.#now())),
+      state: markFailedSignOffAsStopped(status.context, stateOfStatus(status, this.#now())),
       jobId: null,
       annotatedRunId: null,
       outputText: status.description ?? '',
@@ -247,7 +247,7 @@ export class CheckClient {
    * Keeps only the checks of each workflow's latest run, as GitHub's website does. The API lists the checks of all runs
    * for a commit.
    */
-  async #keepLatestRuns(
+  async #keepLatestCheckRuns(
     repoParams: RepoParams,
     ref: string,
     checkRuns: readonly CheckRun[],
@@ -261,8 +261,11 @@ export class CheckClient {
     const workflowBySuiteId = new Map(
       workflowRuns?.map((run) => [run.check_suite_id, `${run.workflow_id} ${run.event}`]),
     );
-    const runsByWorkflow = Map.groupBy(checkRuns, (run) => `${workflowBySuiteId.get(suiteIdOf(run))} ${nameOf(run)}`);
-    return [...runsByWorkflow.values()].flatMap((group) => {
+    const checkRunsByWorkflowAndName = Map.groupBy(
+      checkRuns,
+      (run) => `${workflowBySuiteId.get(suiteIdOf(run))} ${nameOf(run)}`,
+    );
+    return [...checkRunsByWorkflowAndName.values()].flatMap((group) => {
       const latestRun = group.reduce((a, b) => (startTimeOf(b) > startTimeOf(a) ? b : a));
       return group.filter((run) => suiteIdOf(run) === suiteIdOf(latestRun));
     });

@@ -12,9 +12,9 @@ import { nullIfInaccessible, parseResponse } from '../api/responses.ts';
 import { parseAnsweredThread } from '../text/replies.ts';
 import { AutoMerge } from './auto-merge.ts';
 import { CheckClient } from './checks.ts';
-import { fetchMissingCodeOwners } from './code-owners.ts';
+import { fetchPendingCodeOwners } from './code-owners.ts';
 import { fetchQueueRemoval, type QueueState, queueStateFromEvents } from './merge-queue.ts';
-import type { LineComment, MergeBlocker, OpenPull, PullCheck, PullReview, ReviewDecision } from './open-pull.ts';
+import type { LineComment, MergeBlocker, OpenPull, PullCheck, PullFeedback, ReviewDecision } from './open-pull.ts';
 import { type PullFingerprint, readOverview } from './overview.ts';
 import type { PullAction, PullQuery, PullQueryResults } from './plan/state.ts';
 import { fetchReviewThreadStatus } from './resolved-threads.ts';
@@ -163,7 +163,7 @@ const reviewStateSchema = z.object({ user: userSchema, state: z.string() });
 const reviewSchema = z
   .object({ id: z.int(), user: userSchema, body: z.string(), submitted_at: timeSchema.optional() })
   .transform(
-    ({ id, user, body, submitted_at: at }): PullReview => ({ id, by: loginOf(user), body, at: at ?? wallMs(0) }),
+    ({ id, user, body, submitted_at: at }): PullFeedback => ({ id, by: loginOf(user), body, at: at ?? wallMs(0) }),
   );
 
 /**
@@ -253,12 +253,13 @@ export class PullClient {
   }
 
   /**
-   * Reads a pull request. Returns only its final state if it is no longer open.
+   * Fetches a pull request. Returns only its final state if it is no longer open.
    *
    * `isWorkRequest` selects the comments that ask the mesh for work. The candidates are the pull request's top-level
-   * comments, and the comments posted on `issue` while the agent was working.
+   * comments, and the comments posted on `issue` while the agent was working. `issue.askedAt` is when the task was
+   * requested.
    */
-  async read(
+  async fetchPull(
     { owner, name }: OpenPull['repository'],
     number: number,
     isWorkRequest: (body: string) => boolean,
@@ -285,7 +286,7 @@ export class PullClient {
         return at > (issue?.askedAt ?? 0) && at <= openedAt;
       },
     );
-    const toWorkRequests = (comments: readonly Comment[]): readonly PullReview[] =>
+    const toWorkRequests = (comments: readonly Comment[]): readonly PullFeedback[] =>
       comments.flatMap(({ id, user, body, created_at }) => {
         if (body == null || !isWorkRequest(body)) return [];
         return [{ id, by: loginOf(user), body, at: wallMs(Date.parse(created_at)), isComment: true }];
@@ -311,7 +312,8 @@ export class PullClient {
       nodeId: pull.node_id,
       isDraft: pull.draft === true,
       isAutoMergeEnabled: pull.auto_merge != null,
-      // Use the pull ref if the fork was deleted: the base repository may have an unrelated branch of the same name.
+      // Use GitHub's `pull/N/head` ref for a fork, even a deleted fork: the base repository may have an unrelated
+      // branch of the same name.
       branch: fork === null && head.repo !== null ? head.ref : `pull/${number}/head`,
       fork,
       pushObstacle: findPushObstacle(pull),
@@ -338,7 +340,7 @@ export class PullClient {
     const params = { owner: pull.repository.owner, repo: pull.repository.name };
     switch (topic) {
       case 'owners':
-        return fetchMissingCodeOwners(this.#octokit, pull);
+        return fetchPendingCodeOwners(this.#octokit, pull);
       case 'conversations':
         return nullIfInaccessible(fetchReviewThreadStatus(this.#octokit, pull.repository, pull.number));
       case 'baseChecks':

@@ -45,7 +45,7 @@ const reviewersQuery = {
  *
  * @throws ForgeError
  */
-export async function fetchMissingCodeOwners(octokit: Octokit, pull: OpenPull): Promise<readonly string[]> {
+export async function fetchPendingCodeOwners(octokit: Octokit, pull: OpenPull): Promise<readonly string[]> {
   const { repository, number, pendingTeams = [] } = pull;
   const result = await nullIfInaccessible(runGraphql(octokit, repository, reviewersQuery, { number }));
   const reviewRequests = result?.reviewDecision === 'REVIEW_REQUIRED' ? (result.reviewRequests?.nodes ?? []) : [];

@@ -7,22 +7,22 @@ import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { isEndedPull, type PullClient, toPullStatus } from './client.ts';
 import { type LineComment, type OpenPull, repoParamsOf } from './open-pull.ts';
-import { digestOf, type PullFingerprint } from './overview.ts';
+import { type PullFingerprint, pullDigestOf } from './overview.ts';
 import { runPlan } from './plan/loop.ts';
 import { findMergeBlockers } from './plan/merge-blockers.ts';
-import { isNextToMerge } from './plan/plan.ts';
+import { isNextInLineToMerge } from './plan/plan.ts';
 import { type ActionResult, emptyPullCache, type PullAction, type PullCache, type PullSnapshot } from './plan/state.ts';
 import {
-  controlIssueOf,
   type FollowedRepository,
+  type FollowUpMesh,
   type FollowUpTask,
-  type PullMesh,
+  stopResumeIssueOf,
   type TrackedPull,
 } from './pull-mesh.ts';
 
 export interface FollowerDeps {
   readonly client: PullClient;
-  readonly mesh: PullMesh;
+  readonly mesh: FollowUpMesh;
   readonly now: () => WallMs;
   readonly canRequestWork: (login: string) => Promise<boolean>;
   /** Whether a top-level comment on a pull request asks for a change. */
@@ -45,7 +45,10 @@ export interface FollowerDeps {
   readonly lastResumedAt: (issue: number) => WallMs | null;
 }
 
-/** How often to reread a closed pull request, which may be reopened. */
+/**
+ * How often to reread a closed pull request, which may be reopened. Also how long idle pull requests are skipped while
+ * the fingerprint query fails.
+ */
 const recheckIntervalMs = 5 * 60_000;
 /** How often to rebroadcast an unchanged state, for peers that have started since. */
 const rebroadcastIntervalMs = 5 * 60_000;
@@ -68,8 +71,8 @@ export class Follower {
   /** Keyed by pull request number. */
   #pollStates = new Map<number, PullPollState>();
   /**
-   * When the batch query for fingerprints started to fail. A fingerprint shows whether a pull request has changed. Null
-   * while the query succeeds.
+   * When the batch query for fingerprints started to fail, or null while it succeeds. A fingerprint shows whether a
+   * pull request has changed.
    */
   #batchQueryFailingSince: number | null = null;
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
@@ -120,7 +123,7 @@ export class Follower {
           pollState,
           fingerprints?.get(trackedPull.number),
         ).catch((error: unknown) => this.#handleError(repository, trackedPull, pollState, error));
-        if (status !== null && this.#shouldBroadcast(pollState, status)) updates.push(status);
+        if (status !== null && this.#recordStatus(pollState, status)) updates.push(status);
       }
     } finally {
       if (updates.length > 0) await mesh.broadcastPulls(updates);
@@ -135,7 +138,11 @@ export class Follower {
     return null;
   }
 
-  #shouldBroadcast(pollState: PullPollState, status: PullRequestStatus): boolean {
+  /**
+   * Records a successful poll. Returns true if the caller must broadcast the status, because it has changed or a
+   * rebroadcast is due.
+   */
+  #recordStatus(pollState: PullPollState, status: PullRequestStatus): boolean {
     const { lastBroadcast } = pollState;
     const now = this.#deps.now();
     pollState.lastError = null;
@@ -160,13 +167,13 @@ export class Follower {
     const computeDigest = (): string | undefined => {
       const progress = tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort();
       const commandState = [
-        isStopped(controlIssueOf(trackedPull)),
-        lastResumedAt(controlIssueOf(trackedPull).number),
+        isStopped(stopResumeIssueOf(trackedPull)),
+        lastResumedAt(stopResumeIssueOf(trackedPull).number),
         trackedPull.askedAt,
       ];
       return (
         fingerprint &&
-        digestOf(
+        pullDigestOf(
           trackedPull.number,
           fingerprint,
           [progress, commandState, this.#canAutoMerge(repository, trackedPull)],
@@ -183,7 +190,7 @@ export class Follower {
     const isEndKnown = state !== 'open' && lastStatus?.state === state;
     const pull = isEndKnown
       ? { end: { state } }
-      : await client.read(repository, trackedPull.number, isWorkRequest, trackedPull.issue);
+      : await client.fetchPull(repository, trackedPull.number, isWorkRequest, trackedPull.issue);
     if (isEndedPull(pull)) {
       pollState.isNextInLine = false;
       if (tasks.some(({ hasEnded }) => !hasEnded))
@@ -195,11 +202,11 @@ export class Follower {
     const snapshot = await this.#buildSnapshot(
       repository,
       trackedPull,
-      await this.#stripCommands(pull, trackedPull),
+      await this.#applyAndStripCommands(pull, trackedPull),
       tasks,
       fingerprint,
     );
-    pollState.isNextInLine = isNextToMerge(pull);
+    pollState.isNextInLine = isNextInLineToMerge(pull);
     const isIdle = await runPlan(snapshot, pollState, now(), {
       runQuery: (query) => client.runQuery(pull, query),
       perform: (action) => this.#perform(repository, snapshot, pollState, action),
@@ -219,11 +226,11 @@ export class Follower {
     return autoMerge === true && task !== null && this.autoMergeProblem === null;
   }
 
-  async #stripCommands(pull: OpenPull, trackedPull: TrackedPull): Promise<OpenPull> {
+  async #applyAndStripCommands(pull: OpenPull, trackedPull: TrackedPull): Promise<OpenPull> {
     const commandComments = new Set<unknown>();
     for (const comment of [...pull.comments, ...pull.reviews]) {
       const isReply = 'thread' in comment && comment.thread !== comment.id;
-      if (await this.#deps.handleCommand(controlIssueOf(trackedPull).number, comment, isReply))
+      if (await this.#deps.handleCommand(stopResumeIssueOf(trackedPull).number, comment, isReply))
         commandComments.add(comment);
     }
     const isNotCommand = (comment: unknown): boolean => !commandComments.has(comment);
@@ -251,8 +258,8 @@ export class Follower {
       queueState: await client.queueStateOf(pull),
       canReadAllChecks: client.checks.canReadAllChecks(repoParamsOf(pull)),
       areChecksInFingerprint: fingerprint?.checks != null,
-      isStopped: isStopped(controlIssueOf(trackedPull)),
-      resumedAt: lastResumedAt(controlIssueOf(trackedPull).number),
+      isStopped: isStopped(stopResumeIssueOf(trackedPull)),
+      resumedAt: lastResumedAt(stopResumeIssueOf(trackedPull).number),
       isMeshFull: mesh.isFull(),
       canAutoMerge: this.#canAutoMerge(repository, trackedPull),
       isAnotherPullNext: [...this.#pollStates].some(

@@ -28,12 +28,12 @@ export interface LineComment {
 }
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
-export interface PullReview {
+export interface PullFeedback {
   /** Set for a conversation comment. */
   readonly isComment?: true;
   /**
-   * The number of the issue on which the comment was posted, before the pull request was opened. Absent if the comment
-   * is on the pull request.
+   * The issue's number, if the comment was posted on the issue before the pull request was opened. Absent if the
+   * comment is on the pull request.
    */
   readonly issue?: number;
   readonly id: number;
@@ -102,7 +102,7 @@ export interface OpenPull {
   /** Whether the branch is behind a base that requires up-to-date branches. */
   readonly isBehind: boolean;
   readonly comments: readonly LineComment[];
-  readonly reviews: readonly PullReview[];
+  readonly reviews: readonly PullFeedback[];
   readonly checks: readonly PullCheck[];
   readonly reviewDecision: ReviewDecision;
   /** The number of users and teams with a pending review request. */

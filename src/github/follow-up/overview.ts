@@ -42,8 +42,8 @@ const fingerprintSchema = z
     state: state.toLowerCase() as Lowercase<typeof state>,
     /** The combined state of all checks. Null if there are no checks, or if the token may not see them. */
     checks: commits.nodes[0]?.commit.statusCheckRollup?.state ?? null,
-    // `mergeable` and `mergeStateStatus` are `UNKNOWN` for a while after each push to the base. Booleans keep the
-    // fingerprint more stable.
+    // `mergeable` and `mergeStateStatus` are `UNKNOWN` for a while after each push to the base. Reduce them to
+    // booleans, so that `UNKNOWN` rarely changes the fingerprint.
     hasConflict: mergeable === 'CONFLICTING',
     isBehind: mergeStateStatus === 'BEHIND',
   }));
@@ -51,7 +51,7 @@ const fingerprintSchema = z
 /** The fields of a pull request that reveal whether it has changed. */
 export type PullFingerprint = z.infer<typeof fingerprintSchema>;
 
-const schema = z.object({ repository: z.record(z.string(), fingerprintSchema.nullable().catch(null)) });
+const overviewResponseSchema = z.object({ repository: z.record(z.string(), fingerprintSchema.nullable().catch(null)) });
 
 /**
  * Fetches the fingerprints of many pull requests in batches. Returns null on a network or server error. The caller must
@@ -74,7 +74,13 @@ export async function readOverview(
       const query = `query Overview($owner: String!, $name: String!, $isMerging: Boolean!) {
         repository(owner: $owner, name: $name) { ${pulls} }
       } ${fieldsFragment}`;
-      const request = { query, schema, problem: 'GitHub shows no overview', fix: 'try again later', isPartial: true };
+      const request = {
+        query,
+        schema: overviewResponseSchema,
+        problem: 'GitHub shows no overview',
+        fix: 'try again later',
+        isPartial: true,
+      };
       const response = await runGraphql(octokit, repository, request, { isMerging: isAutoMergeEnabled });
       for (const [alias, fingerprint] of Object.entries(response.repository))
         if (fingerprint) fingerprints.set(Number(alias.slice(1)), fingerprint);
@@ -90,7 +96,7 @@ export async function readOverview(
  * Hashes a fingerprint together with the caller's `extraState`. The digest is the same on every PC. It also changes
  * once a day, to force a full read.
  */
-export function digestOf(number: number, fingerprint: PullFingerprint, extraState: unknown, now: number): string {
+export function pullDigestOf(number: number, fingerprint: PullFingerprint, extraState: unknown, now: number): string {
   // Offset the day by a fraction derived from the pull request number, so that the digests do not all change at once.
   // The golden ratio spreads the offsets evenly.
   const day = Math.floor(now / fullReadIntervalMs + ((number * 0.618034) % 1));

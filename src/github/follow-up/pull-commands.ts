@@ -4,11 +4,11 @@ import type { EventContext } from '../watch/handle-events.ts';
 import type { TriggerHistory } from '../watch/history.ts';
 import { maxEventAgeMs } from '../watch/triggers.ts';
 import type { PullClient } from './client.ts';
-import type { PullMesh, TrackedPull } from './pull-mesh.ts';
+import type { FollowUpMesh, TrackedPull } from './pull-mesh.ts';
 
 interface PullCommandsDeps {
   readonly client: Pick<PullClient, 'findCommandObstacle'>;
-  readonly mesh: Pick<PullMesh, 'listMeshPulls'>;
+  readonly mesh: Pick<FollowUpMesh, 'listMeshPulls'>;
   readonly history: TriggerHistory;
   readonly now: () => WallMs;
 }
@@ -27,8 +27,8 @@ export class PullCommands {
   }
 
   /**
-   * Returns a variant of the issue event `context` for events on pull requests. The variant validates each command and
-   * records it in the history, but starts and stops no tasks. `Follower` does that at its next poll.
+   * Adapts `context`, which handles events on issues, to events on pull requests. The adapted context validates each
+   * command and records it in the history, but starts and stops no tasks. `Follower` does that at its next poll.
    */
   eventContextFor(context: EventContext, repository: RepositoryName): EventContext {
     const { client, mesh, history } = this.#deps;
@@ -43,13 +43,13 @@ export class PullCommands {
           if (!issueByPull.has(trigger.issue) && trigger.type === 'start') this.#adoptedPullNumbers.add(trigger.issue);
           history.add({ ...trigger, issue: issueNumberOf(trigger.issue) });
         },
-        stoppedAt: (pull, until) => history.stoppedAt(issueNumberOf(pull), until),
+        stoppedSince: (pull, until) => history.stoppedSince(issueNumberOf(pull), until),
       },
       // Pretend that the pull request has one finished task, so that every command is accepted regardless of earlier
       // commands.
-      rounds: (pull) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull }],
-      isBlocked: async () => false,
-      isFull: () => false,
+      listRounds: (pull) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull }],
+      reportIfBlocked: async () => false,
+      isAtTaskLimit: () => false,
       start: ({ issue, at }) => client.findCommandObstacle(repository, issue, at),
       stop: async () => {},
     };

@@ -11,7 +11,7 @@ export interface TrackedPull {
   readonly number: number;
   /** The task that opened the pull request. Null if someone else opened it. */
   readonly task: TaskId | null;
-  /** The issue that the pull request addresses, and when the task was requested. */
+  /** The issue that the pull request addresses. `askedAt` is when a user requested the task for that issue. */
   readonly issue: { readonly number: number; readonly askedAt: WallMs } | null;
   /** The ids of the comments that the agent already received while it worked on the issue. */
   readonly acknowledgedCommentIds?: readonly number[];
@@ -48,7 +48,7 @@ export interface FollowUpDraft {
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge'>;
 
 /** The mesh operations that are needed to follow pull requests. */
-export interface PullMesh {
+export interface FollowUpMesh {
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
   /** Whether the mesh has reached its limit of open tasks. */
@@ -70,5 +70,5 @@ export interface PullMesh {
 }
 
 /** Returns the issue on which users stop and resume the work. Falls back to the pull request itself. */
-export const controlIssueOf = ({ number, issue }: TrackedPull): NonNullable<TrackedPull['issue']> =>
+export const stopResumeIssueOf = ({ number, issue }: TrackedPull): NonNullable<TrackedPull['issue']> =>
   issue ?? { number, askedAt: wallMs(0) };

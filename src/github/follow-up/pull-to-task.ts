@@ -3,7 +3,7 @@ import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
 import { isMeshPullComment } from '../text/replies.ts';
-import type { LineComment, OpenPull, PullCheck, PullReview } from './open-pull.ts';
+import type { LineComment, OpenPull, PullCheck, PullFeedback } from './open-pull.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
@@ -19,7 +19,7 @@ export type FollowUpNeed =
       readonly kind: 'reviews';
       readonly key: TaskKey;
       readonly threads: readonly ReviewThread[];
-      readonly reviews: readonly PullReview[];
+      readonly reviews: readonly PullFeedback[];
     }
   | ChecksNeed
   | { readonly kind: 'conflict'; readonly key: TaskKey };
@@ -62,7 +62,7 @@ export interface FollowUpContext {
 /** Debounce: wait this long after the last review comment, because reviewers often write several in a row. */
 const reviewDebounceMs = 2 * 60_000;
 /** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
-const maxReplies = 5;
+const maxRepliesPerThread = 5;
 /** Maximum number of consecutive commits to fix checks. After that, a user must step in. */
 export const maxCheckFixes = 3;
 
@@ -77,7 +77,7 @@ export function findNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed
 }
 
 function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
-  const isForOtherBot = mentionsAnyBot(otherBotNames(pull));
+  const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
   const isTrusted = (comment: AuthoredComment): boolean =>
     !isForOtherBot(comment) && isTrustedComment(comment, context);
   const threadRequests = groupIntoThreads(pull.comments, isTrusted)
@@ -98,8 +98,9 @@ function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed 
   return { kind: 'reviews', key: keyOf(pull, 'review', `${newestRequest.id}`), threads, reviews };
 }
 
-/** Words of thanks and praise. `fillerPattern` matches the words that may surround them. */
+/** Words of thanks and praise. */
 const praisePattern = /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love)$/i;
+/** Words that may surround thanks, praise or agreement without requesting work. */
 const fillerPattern =
   /^(?:looks?|to|me|you|very|so|much|a|lot|this|that|is|it|work|job|one|all|well|done|really|and|for|the|by)$/i;
 /**
@@ -142,14 +143,14 @@ const otherBotNames = ({ comments, reviews }: OpenPull): ReadonlySet<string> =>
 /**
  * Returns a predicate for comments that address one of these bots rather than the mesh, such as `@coderabbitai ignore`.
  */
-const mentionsAnyBot =
+const createBotMentionMatcher =
   (bots: ReadonlySet<string>) =>
   ({ body }: AuthoredComment): boolean =>
     bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
 
 /**
  * Returns the latest comment that requests work and follows the mesh's last reply. Returns null if the mesh has replied
- * `maxReplies` times, or if another user has since answered that comment.
+ * `maxRepliesPerThread` times, or if another user has since answered that comment.
  */
 function findOpenRequest(
   { comments }: ReviewThread,
@@ -163,7 +164,7 @@ function findOpenRequest(
   });
   const request = comments[requestIndex];
   const isAnsweredByAnotherUser = comments.slice(requestIndex + 1).some(({ by }) => by !== request?.by);
-  return request === undefined || isAnsweredByAnotherUser || comments.filter(isMeshReply).length >= maxReplies
+  return request === undefined || isAnsweredByAnotherUser || comments.filter(isMeshReply).length >= maxRepliesPerThread
     ? null
     : request;
 }
@@ -197,8 +198,10 @@ const findConflictNeed = (pull: OpenPull): FollowUpNeed | null =>
   pull.isMergeable === false ? { kind: 'conflict', key: keyOf(pull, 'conflict', pull.head) } : null;
 
 /** Whether the checks still fail after the maximum number of fix attempts. */
-export const hasGivenUp = ({ checks }: OpenPull, { checkFixCount }: Pick<FollowUpContext, 'checkFixCount'>): boolean =>
-  checkFixCount >= maxCheckFixes && haveChecksFailed(checks);
+export const hasExhaustedCheckFixes = (
+  { checks }: OpenPull,
+  { checkFixCount }: Pick<FollowUpContext, 'checkFixCount'>,
+): boolean => checkFixCount >= maxCheckFixes && haveChecksFailed(checks);
 
 const haveChecksFailed = (checks: readonly PullCheck[]): boolean =>
   checks.every(({ state }) => state !== 'running') && checks.some(({ state }) => state === 'failed');
@@ -239,7 +242,7 @@ export const toPullSource = ({ number, url, branch, fork }: OpenPull, need: Foll
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
 });
 
-function requestIdsOf(requests: readonly PullReview[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
+function requestIdsOf(requests: readonly PullFeedback[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
   const [reviews, comments] = [false, true].map((isComment) =>
     requests.filter((request) => (request.isComment === true) === isComment).map(({ id }) => id),
   );

@@ -18,8 +18,8 @@ export interface AppSettings {
 }
 
 /**
- * Offset in seconds that backdates the App's JWT. A JWT is valid for at most 10 minutes, and GitHub checks this against
- * its own clock. Centering those 10 minutes on the current time tolerates 5 minutes of clock skew.
+ * Backdates the App's JWT, which is valid for 10 minutes by GitHub's clock. The JWT library backdates it by another 30
+ * seconds. The validity period is then centered on the current time, which tolerates 5 minutes of clock skew.
  */
 const jwtTimeOffsetSeconds = -270;
 

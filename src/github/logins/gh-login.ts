@@ -1,6 +1,6 @@
 import { run } from '../../base/run.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import type { GitHubLogin } from './login.ts';
 
 /** How long the token is cached. The user may log in, log out or switch accounts while the peer runs. */
@@ -20,9 +20,12 @@ export class GhLogin implements GitHubLogin {
     this.#serverUrl = serverUrl;
   }
 
-  /** Whether `gh` had a token at the last check. Starts a new check in the background if that result is stale. */
+  /**
+   * Whether `gh` had a token at the last check. Reading this property also starts a new check in the background if that
+   * result is stale.
+   */
   get isAvailable(): boolean {
-    spawn('asking gh for its login', () => this.token());
+    spawnJob('asking gh for its login', () => this.token());
     return this.#isAvailable;
   }
 

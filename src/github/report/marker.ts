@@ -7,7 +7,7 @@ const markerPrefix = '<!-- issue-mesh:';
 /** Identifies the progress comment, so that any PC can find it regardless of which login wrote it. */
 export const progressMarker = `${markerPrefix}progress -->`;
 
-/** Follows `progressMarker` while the issue is blocked by other issues. */
+/** Appears after `progressMarker` in the progress comment while the issue is blocked by other issues. */
 export const blockedMarker = `${markerPrefix}blocked -->`;
 
 /** Identifies the reply to a comment, so that the mesh replies only once. */

@@ -72,8 +72,8 @@ export function planReportStep(
   // Two PCs created a comment concurrently. Every PC keeps the oldest comment.
   if (duplicate !== undefined) return { type: 'remove', id: duplicate.id };
   if (comment === undefined && cache.hadComment) return idleStep;
-  // A newer request for this issue is blocked by other issues, and has written the "blocked" text since this task
-  // ended. Keep that text until the new work starts.
+  // Keep a "blocked" comment that was written after this task ended, until new work starts. The comment belongs to a
+  // newer request for this issue, which waits for other issues.
   if (hasEnded && isBlockedComment(comment?.body) && lastChangeTimeOf(reportedTask) < (comment?.editedAt ?? 0))
     return idleStep;
   if (repository === null) return { type: 'read-repository' };

@@ -37,7 +37,7 @@ const maxResultAgeMs = 24 * 3_600_000;
 /** Size of the issue cache. The comment of an evicted issue is fetched again. */
 const maxTrackedIssues = 5_000;
 /** Above this number of issues, listing all comments of the repository is cheaper than one request per issue. */
-const maxSingleReads = 3;
+const maxPerIssueRequests = 3;
 
 interface TrackedIssue {
   readonly repository: RepositoryName;
@@ -121,7 +121,7 @@ export class ProgressComments {
     const uncachedIssues = trackedIssues.filter(
       (trackedIssue) => !trackedIssue.isUpdating && this.#plan(trackedIssue).type === 'read',
     );
-    if (uncachedIssues.length > maxSingleReads && !(await this.#fetchCommentsInBulk(repository, uncachedIssues)))
+    if (uncachedIssues.length > maxPerIssueRequests && !(await this.#fetchCommentsInBulk(repository, uncachedIssues)))
       return;
     // Update sequentially: GitHub throttles clients that write many comments at once.
     for (const trackedIssue of trackedIssues) await this.#update(trackedIssue);
@@ -141,8 +141,9 @@ export class ProgressComments {
   #shouldReport(repository: WatchedRepository, { task, pull, base }: ReportedTask): boolean {
     if (parseIssueKey(task.key)?.repository !== watchKeyOf(repository)) return false;
     const createdAt = Date.parse(task.createdAt);
-    // Skip manually submitted tasks that predate the watch. Report later manual tasks: a manual submit can race with
-    // the label, and both yield the same task.
+    // Skip tasks that a user submitted manually before the repository was watched. Report later manual tasks: a user
+    // may submit an issue and also label it. Both actions yield the same task, which has no trigger if the submit came
+    // first.
     if (task.trigger === null && createdAt < repository.since) return false;
     const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
     // A merge into a non-default branch leaves the issue open, so its comment needs a final update.
@@ -237,7 +238,7 @@ export class ProgressComments {
    */
   async #fetchCommentsInBulk(repository: RepositoryName, uncachedIssues: readonly TrackedIssue[]): Promise<boolean> {
     const since = Math.min(...uncachedIssues.map(({ content }) => Date.parse(content.reportedTask.task.createdAt)));
-    const writers = new WriteAccessChecker(this.#github.octokit, repository);
+    const accessChecker = new WriteAccessChecker(this.#github.octokit, repository);
     for (const trackedIssue of uncachedIssues) trackedIssue.isUpdating = true;
     try {
       const commentsByIssue = await new IssueClient(this.#github.octokit, repository).listCommentsSince(
@@ -245,7 +246,10 @@ export class ProgressComments {
         uncachedIssues.length,
       );
       for (const trackedIssue of uncachedIssues) {
-        const comments = await this.#filterProgressComments(commentsByIssue.get(trackedIssue.issue) ?? [], writers);
+        const comments = await this.#filterProgressComments(
+          commentsByIssue.get(trackedIssue.issue) ?? [],
+          accessChecker,
+        );
         if (comments.length > 0) trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
       }
       return true;
@@ -260,14 +264,14 @@ export class ProgressComments {
   /** Returns the mesh's own progress comments, oldest first. */
   async #filterProgressComments(
     comments: readonly Comment[],
-    writers: WriteAccessChecker,
+    accessChecker: WriteAccessChecker,
   ): Promise<readonly PostedComment[]> {
     const ownComments: PostedComment[] = [];
     for (const { id, body, user, author_association, updated_at } of comments) {
       if (!isProgressComment(body)) continue;
       this.#login ??= await this.#github.fetchLoginName();
       const isTrustedAuthor =
-        user?.login === this.#login || (await writers.hasWriteAccess(user?.login ?? null, author_association));
+        user?.login === this.#login || (await accessChecker.hasWriteAccess(user?.login ?? null, author_association));
       if (isTrustedAuthor) ownComments.push({ id, body: body ?? '', editedAt: Date.parse(updated_at) });
     }
     return ownComments.sort((a, b) => a.id - b.id);

@@ -33,10 +33,10 @@ export function formatProgress(reportedTask: ReportedTask, nameOf: WorkerNameLoo
   const failures = reportedTask.failedFollowUps.map(
     (task) => `\n\n**issue-mesh** ${formatFollowUpFailure(task, result?.branch ?? '')}`,
   );
-  return `**issue-mesh** ${formatState(reportedTask, nameOf)}${formatLeftOpenNotice(reportedTask, defaultBranch)}\n\n<sub>${details.join(', ')}</sub>${failures.join('')}`;
+  return `**issue-mesh** ${formatState(reportedTask, nameOf)}${formatIssueStaysOpenNotice(reportedTask, defaultBranch)}\n\n<sub>${details.join(', ')}</sub>${failures.join('')}`;
 }
 
-function formatLeftOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
+function formatIssueStaysOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
   if (pull?.state !== 'merged' || base === null || base === defaultBranch) return '';
   return `\n\nIt is merged into \`${base.replaceAll('`', "'")}\`. GitHub closes an issue only for a merge into the default branch, so close this one when you are ready. Issues that it blocks do not wait for that.`;
 }

@@ -18,8 +18,8 @@ const safeCommands = new Set(
 );
 
 /**
- * Maximum length of a formula whose braces are matched, in characters. Without a limit, deeply nested formulas would
- * take too long to scan.
+ * Brace nesting is considered only in formulas up to this many characters. Without a limit, deeply nested formulas
+ * would take too long to scan.
  */
 const maxFormulaLength = 5_000;
 
@@ -59,10 +59,11 @@ function findFormulaEnd(text: string, start: number, closingIndexes: ClosingInde
   const delimiter = text.startsWith('$$', start) ? '$$' : '$';
   const contentStart = start + delimiter.length;
   // `$5 or $6` is not a formula, because there is a space before the second `$`.
-  const isSpace = (index: number): boolean => delimiter === '$' && /^\s*$/.test(text.charAt(index));
-  if (isSpace(contentStart)) return null;
+  const isSpaceInInlineFormula = (index: number): boolean => delimiter === '$' && /^\s*$/.test(text.charAt(index));
+  if (isSpaceInInlineFormula(contentStart)) return null;
   const index = closingIndexes[delimiter].get(start) ?? Number.POSITIVE_INFINITY;
-  if (index < contentStart + maxFormulaLength) return isSpace(index - 1) ? null : index + delimiter.length;
+  if (index < contentStart + maxFormulaLength)
+    return isSpaceInInlineFormula(index - 1) ? null : index + delimiter.length;
   // The braces are unbalanced or the formula is too long. Ignore the braces and use the next delimiter.
   const end = text.indexOf(delimiter, contentStart);
   return end < 0 ? null : end + delimiter.length;

@@ -23,7 +23,7 @@ const hiddenElements = new Set([
   'rp',
 ]);
 /** Elements that hide all following content in a browser if their closing tag is missing. */
-const elementsHidingIfUnclosed = new Set(['audio', 'video', 'object', 'template']);
+const elementsHidingRestIfUnclosed = new Set(['audio', 'video', 'object', 'template']);
 
 /** GitHub renders these tags as text. See "Disallowed Raw HTML" in the GitHub Flavored Markdown specification. */
 const literalTagPattern = /<\/?(?:title|style|xmp|iframe|noembed|noframes|script|plaintext)(?=[ \t\n\v\f\r]|\/?>)/iy;
@@ -50,7 +50,7 @@ export class HtmlTextExtractor {
     this.#closedElements = new Set([...markdown.matchAll(/<\/([a-z]+)/gi)].map(([, name = '']) => name.toLowerCase()));
   }
 
-  get isHidden(): boolean {
+  get isInHiddenRegion(): boolean {
     return this.#hiddenRegion !== null;
   }
 
@@ -91,7 +91,7 @@ export class HtmlTextExtractor {
     if (hiddenElements.has(name)) {
       // A lone unclosed tag, as in `the <select> is empty`, only mentions the element. Keep it as text.
       const isWholeFragment = index === 0 && end === html.length;
-      if (isWholeFragment && !this.#closedElements.has(name) && !elementsHidingIfUnclosed.has(name))
+      if (isWholeFragment && !this.#closedElements.has(name) && !elementsHidingRestIfUnclosed.has(name))
         return [`<${name}>`, end];
       this.#hiddenRegion ??= { type: 'element', name };
     }

@@ -4,7 +4,10 @@
  */
 const invisibleCharacter = String.raw`[\p{Default_Ignorable_Code_Point}\uFFF9-\uFFFB]|[\p{Cc}--[\n\t]]`;
 
-/** Non-Latin letters. Latin words need no joiners, but Persian and Hindi words are misspelled without them. */
+/**
+ * Non-Latin letters. Persian and Hindi spelling needs zero-width joiners and non-joiners between letters, but Latin
+ * spelling does not.
+ */
 const joinableLetter = String.raw`[[\p{L}\p{M}]--[\p{Script_Extensions=Latin}\p{Default_Ignorable_Code_Point}]]`;
 
 /**

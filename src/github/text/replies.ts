@@ -50,15 +50,15 @@ export interface ChangeSummary {
   readonly files: readonly string[] | null;
 }
 
-const maxFiles = 5;
+const maxListedFiles = 5;
 
 /** Formats the reply for an agent that left no message. States only verified facts. */
 function formatFallbackReply({ commit, files }: ChangeSummary): string {
   const shortCommit = commit.slice(0, 7);
   if (files === null) return `An agent worked on this in ${shortCommit}. It did not say more.`;
   if (files.length === 0) return 'An agent worked on this and changed nothing. It did not say more.';
-  const names = files.slice(0, maxFiles).map((path) => `\`${oneLine(path, 200).replaceAll('`', "'")}\``);
-  const overflowText = files.length > maxFiles ? [`${files.length - maxFiles} more`] : [];
+  const names = files.slice(0, maxListedFiles).map((path) => `\`${oneLine(path, 200).replaceAll('`', "'")}\``);
+  const overflowText = files.length > maxListedFiles ? [`${files.length - maxListedFiles} more`] : [];
   const list = [...names, ...overflowText].join(', ').replace(/, ([^,]*)$/, ' and $1');
   return `An agent worked on this and changed ${list} in ${shortCommit}. It did not say more.`;
 }

@@ -19,8 +19,8 @@ export interface RewriteRules {
 const graphicLanguages = new Set(['mermaid', 'math', 'geojson', 'topojson', 'stl']);
 
 /**
- * Lists and quotes nested deeper than `maxNesting` are dropped, to bound the output: every level adds a prefix to every
- * line.
+ * The parser drops lists and quotes that are nested deeper than `maxNesting`. This limits the output's size, because
+ * each nesting level adds a prefix to every line.
  */
 const parserLimits = { maxNesting: 20 };
 /** GitHub supports footnotes, but not inline footnotes such as `^[a note]`. */
@@ -74,7 +74,7 @@ class MarkdownWriter {
         return this.#rules.renderHeading(this.renderBlocks().join(' '), Number(token.tag.slice(1)));
       case 'fence':
       case 'code_block':
-        return this.#htmlExtractor.isHidden ? '' : this.#renderCodeBlock(content, token.info);
+        return this.#htmlExtractor.isInHiddenRegion ? '' : this.#renderCodeBlock(content, token.info);
       case 'html_block':
         return this.#replaceUnsafeFormulas(this.#rules.renderText(this.#htmlExtractor.extractText(content).trim()));
       case 'hr':
@@ -169,7 +169,7 @@ class MarkdownWriter {
 
   #renderSpan(token: Token): string {
     if (token.type === 'html_inline') return this.#rules.renderText(this.#htmlExtractor.extractText(token.content));
-    if (this.#htmlExtractor.isHidden) return '';
+    if (this.#htmlExtractor.isInHiddenRegion) return '';
     switch (token.type) {
       case 'text':
         return this.#rules.renderText(token.content);

@@ -12,7 +12,7 @@ import { type TriggerEvent, toTrigger } from './triggers.ts';
 /** An open issue that has the watch's label. */
 export interface LabelledIssue {
   readonly issue: number;
-  /** The event that added the label, or the reason why the event may not start work. */
+  /** The event that added the label, or the reason why that event is not allowed to start work. */
   readonly trigger: TriggerEvent | { readonly refused: string };
 }
 

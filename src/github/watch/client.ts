@@ -18,7 +18,7 @@ import { answerMarker } from '../report/marker.ts';
 import { fetchIssueEvents } from './backlog.ts';
 import { commentSchema, type IssueEvent, type ListedEvent, listedEventSchema, type WatchedComment } from './events.ts';
 import type { FeedSource, Page } from './feed.ts';
-import { findIssueRepository, isSolved } from './issue-status.ts';
+import { findIssueRepository, wasClosedByMeshPull } from './issue-status.ts';
 
 const pageSize = 100;
 
@@ -48,7 +48,7 @@ export class WatchClient {
   }
 
   get rateLimit(): RateLimit | null {
-    return this.#quota.latestStatus;
+    return this.#quota.latestRateLimit;
   }
 
   /** @throws ForgeError if the rate limit is exhausted, or if the remaining requests are reserved for the user. */
@@ -77,23 +77,26 @@ export class WatchClient {
    * Looks up the repository, even after a rename. Also checks that this PC's GitHub login has write access, which
    * GitHub requires for reading other users' permissions.
    */
-  async resolveRepository({ id, ...name }: Pick<Watch, 'owner' | 'name' | 'id'>): Promise<ResolvedRepository> {
-    const byName = await this.#fetchRepository(`GET /repos/${name.owner}/${name.name}`, name);
-    const repository = id === undefined || byName.id === id ? byName : await this.#fetchById(name, id);
+  async resolveRepository({ id, ...watchedName }: Pick<Watch, 'owner' | 'name' | 'id'>): Promise<ResolvedRepository> {
+    const byName = await this.#fetchRepository(`GET /repos/${watchedName.owner}/${watchedName.name}`, watchedName);
+    const repository = id === undefined || byName.id === id ? byName : await this.#fetchById(watchedName, id);
     await requireWriteAccess(this.#octokit, repository);
     return repository;
   }
 
   /** Looks up the watched repository by id. Used when another repository has taken over its name. */
-  async #fetchById(name: RepositoryName, id: number): Promise<ResolvedRepository> {
-    const repository = await nullIfNotFound(this.#fetchRepository(`GET /repositories/${id}`, name));
+  async #fetchById(watchedName: RepositoryName, id: number): Promise<ResolvedRepository> {
+    const repository = await nullIfNotFound(this.#fetchRepository(`GET /repositories/${id}`, watchedName));
     if (repository !== null) return repository;
-    const slug = `${name.owner}/${name.name}`;
+    const slug = `${watchedName.owner}/${watchedName.name}`;
     const message = `${slug} is another repository now, and the watched one is gone`;
     throw new ForgeError('not-found', message, `to watch the new one, run \`peer watch --repo ${slug}\``, 404);
   }
 
-  /** Fetches a repository. The request uses the credentials for the repository `repositoryName`. */
+  /**
+   * Fetches the repository at `route`. `repositoryName` selects the credentials, because the route may contain only an
+   * id.
+   */
   async #fetchRepository(route: string, repositoryName: RepositoryName): Promise<ResolvedRepository> {
     const repository = parseResponse(
       repositorySchema,
@@ -134,7 +137,7 @@ export class WatchClient {
 
   /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
   isSolved(repository: RepositoryName, issue: number, pulls: readonly number[]): Promise<boolean> {
-    return isSolved(this.#octokit, repository, issue, pulls);
+    return wasClosedByMeshPull(this.#octokit, repository, issue, pulls);
   }
 
   findIssueRepository(repository: RepositoryName, issue: number): Promise<RepositoryName | null> {
@@ -143,12 +146,12 @@ export class WatchClient {
 
   /** Replies to a comment, unless a PC of the mesh has already replied. */
   async replyOnce(
-    name: RepositoryName,
+    repository: RepositoryName,
     target: { readonly issue: number; readonly comment: number | null },
     text: string,
   ): Promise<void> {
     const marker = answerMarker(target.comment ?? target.issue);
-    await new IssueClient(this.#octokit, name).postMissingComments(target.issue, [
+    await new IssueClient(this.#octokit, repository).postMissingComments(target.issue, [
       { marker, body: `${marker}\n${text}` },
     ]);
   }

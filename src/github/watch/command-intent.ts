@@ -48,8 +48,8 @@ const maxClassifiedLength = 500;
 /**
  * Classifies the text after `/peer` as a start or a stop.
  *
- * Text that starts with a stop word or a remark describes work only if it has enough content words. For example, `stop
- * the page from jumping` describes work, but `stop it` is a stop.
+ * If the first word matches `stopPattern` or `remarkPattern`, the text needs enough content words to count as a
+ * description of work. For example, `stop the page from jumping` describes work, but `stop it` is a stop.
  *
  * Any other text describes work, unless it is a question or refers only to the mesh, such as `show logs`.
  */
@@ -64,8 +64,12 @@ export function classifyIntent(line: string): CommandIntent {
     const clauses = text.split(/[.,;:!?](?:\s|$)|\bbecause\b/i).map(tokenize);
     const [firstClause = []] = clauses.filter(({ length }) => length > 0);
     const isStop = startsWithStop && firstClause.every((word) => stopPattern.test(word) || meshWords.has(word));
-    const isWork = !isStop && words.filter((word) => !meshWords.has(word)).length >= 4;
-    return { type: startsWithStop && !isWork ? 'stop' : 'start', isVague: !isStop && !isWork, isBareCommand: false };
+    const isWorkDescription = !isStop && words.filter((word) => !meshWords.has(word)).length >= 4;
+    return {
+      type: startsWithStop && !isWorkDescription ? 'stop' : 'start',
+      isVague: !isStop && !isWorkDescription,
+      isBareCommand: false,
+    };
   }
   const isBareCommand = startPattern.test(firstWord) && words.slice(1).every((word) => meshWords.has(word));
   const contentWords = words.filter((word) => !meshWords.has(word) && !statusWords.has(word) && !/^\d+$/.test(word));

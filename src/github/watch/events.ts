@@ -83,10 +83,10 @@ export function fromListedEvent({ id, event, actor, created_at: at, label, issue
 /**
  * Converts a polled comment to an event. Returns null if the comment's URL has an unknown format.
  *
- * A poll does not show what an edit changed, so the event gets the comment's creation time. As a result, an edit starts
- * no work if the issue has had a task since that time.
+ * A poll does not show what an edit changed, so the event is dated at the comment's creation. An edit therefore starts
+ * no work if the issue has had a task since the comment was created.
  */
-export function fromComment(comment: WatchedComment): IssueEvent | null {
+export function fromPolledComment(comment: WatchedComment): IssueEvent | null {
   const [, kind, number] = /\/(issues|pull)\/(\d+)#[^/]*$/.exec(comment.html_url) ?? [];
   if (number === undefined) return null;
   const event = toCommentEvent(comment, Number(number), comment.created_at, null);

@@ -17,31 +17,31 @@ import {
   type TriggerEvent,
   toTrigger,
 } from './triggers.ts';
-import { replyToUnactionable } from './unactionable-reply.ts';
+import { formatUnactionableReply } from './unactionable-reply.ts';
 
 /** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
 export interface EventContext {
   readonly watch: Watch;
-  readonly history: Pick<TriggerHistory, 'add' | 'stoppedAt'>;
+  readonly history: Pick<TriggerHistory, 'add' | 'stoppedSince'>;
   now(): WallMs;
   isSpecialty(name: string): boolean;
   /** Returns all tasks of the issue. Each task is one round of work. */
-  rounds(issue: number): readonly IssueRound[];
+  listRounds(issue: number): readonly IssueRound[];
   fetchPermission(login: string): Promise<Permission>;
   /**
-   * Whether the issue must wait until other issues are closed. If so, also posts a comment on the issue that explains
-   * the wait.
+   * Returns whether the issue must wait until other issues are closed. If so, posts a comment on the issue that
+   * explains the wait.
    */
-  isBlocked(issue: number): Promise<boolean>;
+  reportIfBlocked(issue: number): Promise<boolean>;
   /** Whether the limit of open tasks has been reached. */
-  isFull(): boolean;
+  isAtTaskLimit(): boolean;
   /** Defers the issue's events to the next poll. */
   postpone(issue: number): void;
   /** Starts work on the issue. Returns null on success, or the reason for the refusal. */
   start(trigger: TriggerEvent): Promise<string | null>;
   /**
-   * Returns the follow-up tasks of a pull request, whose agents receive its comments. If absent, the tasks from
-   * `rounds` receive them.
+   * Returns the follow-up tasks of a pull request. The agents of these tasks receive the pull request's comments.
+   * Defaults to `listRounds`.
    */
   readonly followUps?: (pull: number) => readonly IssueRound[];
   /** Forwards the comment to the running agent. If no agent is running, the comment starts a new task later. */
@@ -49,7 +49,7 @@ export interface EventContext {
   /** Cancels the issue's open task. */
   stop(trigger: TriggerEvent): Promise<void>;
   /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
-  isSolved(issue: number): Promise<boolean>;
+  isSolvedByMesh(issue: number): Promise<boolean>;
   /** Whether the pull request was open at the time `at`. */
   wasOpen(pull: number, at: WallMs): Promise<boolean>;
   /** Replies to the trigger's comment at most once. */
@@ -67,12 +67,12 @@ export interface EventContext {
 export async function handleEvents(events: readonly IssueEvent[], context: EventContext): Promise<boolean> {
   const watch = { ...context.watch, since: relevantSince(context.watch, context.now()) };
   const replyFor = (trigger: TriggerEvent): string | null =>
-    replyToUnactionable(trigger, context.rounds(trigger.issue), context.now());
+    formatUnactionableReply(trigger, context.listRounds(trigger.issue), context.now());
   const needsAction = (trigger: TriggerEvent): boolean =>
-    isUnhandled(trigger, context.rounds(trigger.issue)) || replyFor(trigger) !== null;
+    isUnhandled(trigger, context.listRounds(trigger.issue)) || replyFor(trigger) !== null;
   const triggers = events
     .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
-    .map((trigger) => clarifyIfAnswer(trigger, context.rounds(trigger.issue)));
+    .map((trigger) => clarifyIfAnswer(trigger, context.listRounds(trigger.issue)));
   const actionableIssues = new Set(triggers.filter(needsAction).map(({ issue }) => issue));
   const authorizedTriggers: TriggerEvent[] = [];
   // Include triggers that were already handled, because a later trigger overrides an earlier one: re-adding a label
@@ -83,7 +83,7 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     if (event === 'closed') {
       // Closing an issue stops its work and needs no permission check. Do not stop if the mesh's own merged pull
       // request closed the issue, because the issue may have other tasks.
-      if (!(await context.isSolved(issue))) authorizedTriggers.push(trigger);
+      if (!(await context.isSolvedByMesh(issue))) authorizedTriggers.push(trigger);
       return;
     }
     const refusal = findRefusalReason(
@@ -94,8 +94,8 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     if (refusal === null) authorizedTriggers.push(trigger);
     else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
   });
-  // Apply nothing if a permission lookup hit a transient error. The latest authorized trigger wins, and the unchecked
-  // trigger may be the latest.
+  // Apply nothing if a permission lookup hit a transient error: the trigger whose lookup failed may be the latest,
+  // which overrides all earlier triggers.
   if (!allChecked) return false;
   const unambiguousTriggers = authorizedTriggers.filter(({ isVague }) => !isVague);
   for (const trigger of unambiguousTriggers) context.history.add(trigger);
@@ -104,7 +104,7 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     const reply = replyFor(trigger);
     if (reply !== null) await context.reply(trigger, reply);
   });
-  const recipientsOf = context.followUps ?? context.rounds;
+  const recipientsOf = context.followUps ?? context.listRounds;
   const noteTriggers = triggers.filter((trigger) => isInstructionDuringWork(trigger, recipientsOf(trigger.issue)));
   const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
     const { by } = trigger;
@@ -118,12 +118,12 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
 
 async function applyTrigger(context: EventContext, trigger: TriggerEvent): Promise<void> {
   // Another event may have started a task in the meantime.
-  if (!isUnhandled(trigger, context.rounds(trigger.issue))) return;
-  const mustWait = (): boolean => trigger.type === 'start' && context.isFull();
-  if (mustWait()) return context.postpone(trigger.issue);
+  if (!isUnhandled(trigger, context.listRounds(trigger.issue))) return;
+  const mustPostpone = (): boolean => trigger.type === 'start' && context.isAtTaskLimit();
+  if (mustPostpone()) return context.postpone(trigger.issue);
   const refusal = await startOrStop(context, trigger);
   // Another task may have taken the last free slot in the meantime.
-  if (refusal !== null && mustWait()) return context.postpone(trigger.issue);
+  if (refusal !== null && mustPostpone()) return context.postpone(trigger.issue);
   if (refusal !== null) return refuse(context, trigger, refusal);
   context.notify(trigger, null);
   if (trigger.event !== 'closed') await context.react(trigger, true);
@@ -137,7 +137,7 @@ async function startOrStop(context: EventContext, trigger: TriggerEvent): Promis
   }
   if (await resumesStoppedPull(context, trigger)) return null;
   // Only a label waits for blocking issues. A `/peer` comment starts the work anyway.
-  return trigger.event === 'label' && (await context.isBlocked(trigger.issue)) ? null : context.start(trigger);
+  return trigger.event === 'label' && (await context.reportIfBlocked(trigger.issue)) ? null : context.start(trigger);
 }
 
 /**
@@ -145,12 +145,12 @@ async function startOrStop(context: EventContext, trigger: TriggerEvent): Promis
  * would open a second pull request.
  */
 async function resumesStoppedPull(
-  { history, rounds, wasOpen }: EventContext,
+  { history, listRounds, wasOpen }: EventContext,
   { issue, at, isBareCommand }: TriggerEvent,
 ): Promise<boolean> {
-  const stoppedAt = history.stoppedAt(issue, at);
+  const stoppedAt = history.stoppedSince(issue, at);
   if (!isBareCommand || stoppedAt === null) return false;
-  const pull = findStoppedPull(stoppedAt, rounds(issue));
+  const pull = findStoppedPull(stoppedAt, listRounds(issue));
   return pull !== null && wasOpen(pull, at);
 }
 

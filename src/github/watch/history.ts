@@ -23,7 +23,7 @@ export class TriggerHistory {
   }
 
   /** Returns the time of the last trigger before `before` if that trigger was a stop, otherwise null. */
-  stoppedAt(issue: number, before = Number.POSITIVE_INFINITY): WallMs | null {
+  stoppedSince(issue: number, before = Number.POSITIVE_INFINITY): WallMs | null {
     const latest = this.#triggersByIssue.get(issue)?.findLast(({ at }) => at < before);
     return latest?.type === 'stop' ? latest.at : null;
   }

@@ -46,7 +46,7 @@ const closerQuery = {
  *
  * @throws ForgeError
  */
-export async function isSolved(
+export async function wasClosedByMeshPull(
   octokit: Octokit,
   repository: RepositoryName,
   issue: number,

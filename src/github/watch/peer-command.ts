@@ -76,8 +76,8 @@ function findCandidateLines(comment: string): readonly CandidateLine[] {
         const [, code] = codeSpanPattern.exec(line) ?? [];
         return { line: code ?? line, isUnambiguous: code === undefined };
       });
-    // The paragraph is inside a quote or list. Keep only its lines without a marker or indentation, which CommonMark
-    // calls lazy continuation lines.
+    // The paragraph is inside a quote or list. Keep only its "lazy continuation lines", CommonMark's term for lines
+    // without a marker or indentation.
     const continuationLines = source.slice(...(map ?? [0, 0])).filter((line) => /^\/peer/i.test(line));
     return continuationLines.map((line) => ({ line, isUnambiguous: false }));
   });

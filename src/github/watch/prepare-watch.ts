@@ -36,20 +36,21 @@ const accountSchema = z.object({ login: z.string(), id: z.int(), type: z.string(
 
 /**
  * Validates a watch request, and returns the watch and notices for the user. Creates the label on GitHub if it is
- * missing. `currentWatch` is the existing watch of a repository with the same name, if any.
+ * missing. `watchWithSameName` is the stored watch for this repository name, if any.
  *
  * @throws ForgeError
  */
 export async function prepareWatch(
   octokit: Octokit,
   { owner, name: repo, label = '', bots, budgetUsd, base, autoMerge, backlog = false }: WatchOptions,
-  currentWatch: Watch | null,
+  watchWithSameName: Watch | null,
 ): Promise<{ readonly watch: Watch; readonly notes: string[] }> {
   const { rest } = octokit;
   const { data, headers } = await rest.repos.get({ owner, repo });
   const repository = parseResponse(repositorySchema, data);
   // Ignore the existing watch if another repository has taken over its name.
-  const existingWatch = currentWatch?.id === undefined || currentWatch.id === repository.id ? currentWatch : null;
+  const existingWatch =
+    watchWithSameName?.id === undefined || watchWithSameName.id === repository.id ? watchWithSameName : null;
   const canonicalName = { owner: repository.owner.login, name: repository.name };
   const repoParams = { owner: canonicalName.owner, repo: canonicalName.name };
   const slug = `${canonicalName.owner}/${canonicalName.name}`;
@@ -74,7 +75,7 @@ export async function prepareWatch(
     label: effectiveLabel,
     bots: allowedBots,
     budgetUsd: budgetUsd ?? existingWatch?.budgetUsd ?? null,
-    // If the label changed, ignore earlier events: users who added that label before did not mean to start work.
+    // If the label changed, ignore earlier events: adding the new label was not yet a request to start work.
     since: isSameLabel ? existingWatch.since : serverTimeOf(headers),
   };
   // Keep all validation above this point, because `ensureLabel` may change the repository.
@@ -94,9 +95,9 @@ type RestApi = Octokit['rest'];
 type RepoParams = { readonly owner: string; readonly repo: string };
 
 /**
- * Resolves a bot name to its account. `@renovate` also matches `renovate[bot]`, the login of the GitHub App. This is
- * safe, because GitHub does not let an app take the name of someone else's account. The request uses the credentials
- * for `repository`.
+ * Resolves a bot name to its account, using the credentials for `repository`. `@renovate` also matches `renovate[bot]`,
+ * the login of the GitHub App. An app cannot impersonate a user this way, because GitHub does not let an app take the
+ * name of someone else's account.
  */
 async function resolveBot(rest: RestApi, input: string, repository: RepositoryName): Promise<Watch['bots'][number]> {
   const login = input.replace(/^@/, '');

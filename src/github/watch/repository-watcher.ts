@@ -13,7 +13,13 @@ import { PullCommands } from '../follow-up/pull-commands.ts';
 import { withFormerName } from '../former-name.ts';
 import { isMeshPullComment } from '../text/replies.ts';
 import type { WatchClient } from './client.ts';
-import { fromComment, fromListedEvent, type IssueEvent, type ListedEvent, type WatchedComment } from './events.ts';
+import {
+  fromListedEvent,
+  fromPolledComment,
+  type IssueEvent,
+  type ListedEvent,
+  type WatchedComment,
+} from './events.ts';
 import { Feed } from './feed.ts';
 import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
@@ -24,7 +30,7 @@ import { relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
 /** How long a user's permission is cached. */
 const permissionTtlMs = 5 * 60_000;
 const maxCachedPermissions = 1_000;
-const maxRefusals = 20;
+const maxRejectedTriggers = 20;
 
 /** An event that was not allowed to start or stop work. */
 export interface RejectedTrigger {
@@ -46,12 +52,12 @@ export class RepositoryWatcher {
   readonly #now: () => WallMs;
   readonly #onTrigger: TriggerListener;
   readonly #permissionCache = new Map<string, { readonly permission: Permission; readonly expiresAt: number }>();
-  readonly #pullFollower: Follower;
+  readonly #pullRequestFollower: Follower;
   readonly #history = new TriggerHistory();
   readonly #blockedIssues: BlockedIssues;
   readonly #pullCommands: PullCommands;
-  #refusals: readonly RejectedTrigger[] = [];
-  /** Events of the issues that could not start because too many tasks are open. The next poll retries these events. */
+  #rejectedTriggers: readonly RejectedTrigger[] = [];
+  /** Events of issues whose work was postponed because too many tasks are open. The next poll retries these events. */
   #postponedEvents: readonly IssueEvent[] = [];
   readonly #postponedIssues = new Set<number>();
   readonly #issueEventFeed: Feed<ListedEvent>;
@@ -73,7 +79,7 @@ export class RepositoryWatcher {
       return command?.isVague ? null : command;
     };
     const describesWork = ({ type, isBareCommand }: PeerCommand): boolean => type === 'start' && !isBareCommand;
-    this.#pullFollower = new Follower({
+    this.#pullRequestFollower = new Follower({
       client: client.pulls,
       mesh,
       now,
@@ -91,7 +97,7 @@ export class RepositoryWatcher {
       },
       listAdoptedPulls: (repository) => this.#pullCommands.listAdoptedPulls(repository),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
-      isStopped: ({ number, askedAt }) => (this.#history.stoppedAt(number) ?? 0) > askedAt,
+      isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });
     this.#pullCommands = new PullCommands({ client: client.pulls, mesh, history: this.#history, now });
     this.#blockedIssues = new BlockedIssues({ client: client.blockedIssues, roundsOf: (key) => mesh.rounds(key) });
@@ -101,15 +107,18 @@ export class RepositoryWatcher {
 
   /** Recently rejected triggers, newest first. */
   get refusals(): readonly RejectedTrigger[] {
-    return this.#refusals;
+    return this.#rejectedTriggers;
   }
 
   /** Why the mesh's pull requests cannot be auto-merged. Null if they can, or if auto-merge was not requested. */
   get mergeProblem(): string | null {
-    return this.#pullFollower.autoMergeProblem;
+    return this.#pullRequestFollower.autoMergeProblem;
   }
 
-  /** Returns the watch with the repository's current name. @throws ForgeError if this PC cannot poll the repository. */
+  /**
+   * Checks that this PC can poll the repository, and returns the watch with the repository's current name.
+   * @throws ForgeError if this PC cannot poll the repository.
+   */
   async checkAccess(): Promise<Watch> {
     const { watch } = this;
     const resolved = await this.#client.resolveRepository(watch);
@@ -131,7 +140,7 @@ export class RepositoryWatcher {
     const currentWatch = issueEvents.isUnchanged && comments.isUnchanged ? this.watch : await this.checkAccess();
     if (!this.#isWatchedRepository(currentWatch)) return currentWatch;
     await this.#blockedIssues.sync(this.watch, this.watch, comments.items);
-    const newEvents = [...issueEvents.items.map(fromListedEvent), ...comments.items.map(fromComment)];
+    const newEvents = [...issueEvents.items.map(fromListedEvent), ...comments.items.map(fromPolledComment)];
     // GitHub lists the newest first. Handle the oldest first, so that the later of two events in the same second wins.
     const events = [...this.#postponedEvents, ...newEvents.filter((event) => event !== null).reverse()];
     this.#postponedIssues.clear();
@@ -141,10 +150,10 @@ export class RepositoryWatcher {
     this.#postponedEvents = events.filter(({ issue }) => this.#postponedIssues.has(issue));
     issueEvents.commit();
     comments.commit();
-    if (!(await this.#stopRemovedIssues())) return this.checkAccess();
+    if (!(await this.#stopWorkOnRemovedIssues())) return this.checkAccess();
     // Poll the pull requests first, because a merge may unblock an issue.
-    await this.#pullFollower.poll(this.watch);
-    const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.findUnblocked(this.watch);
+    await this.#pullRequestFollower.poll(this.watch);
+    const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.recheckAll(this.watch);
     for (const issue of unblockedIssues) await this.#startUnblocked(issue);
     return currentWatch;
   }
@@ -154,21 +163,22 @@ export class RepositoryWatcher {
   }
 
   /** Stops work on issues that were deleted or transferred. Returns false if the whole repository was renamed. */
-  async #stopRemovedIssues(): Promise<boolean> {
-    for (const issue of this.#mesh.openIssues(this.watch)) {
+  async #stopWorkOnRemovedIssues(): Promise<boolean> {
+    for (const issue of this.#mesh.listIssuesWithOpenTask(this.watch)) {
       const issueRepository = await this.#client.findIssueRepository(this.watch, issue);
       if (issueRepository !== null && this.#isWatchedRepository(issueRepository)) continue;
       if (issueRepository !== null && !this.#isWatchedRepository(await this.checkAccess())) return false;
       const at = this.#now();
       const event = { type: 'closed', id: `lost ${issue}`, issue, by: null, at } as const;
       const trigger = toTrigger(event, this.watch, () => false);
-      if (trigger !== null) await this.#mesh.stop(issueKey(this.watch, issue), trigger);
+      if (trigger !== null) await this.#mesh.cancelTasks(issueKey(this.watch, issue), trigger);
     }
     return true;
   }
 
   /**
-   * Starts work on an issue that is no longer blocked. Accepts the event that added the label regardless of its age.
+   * Starts work on an issue that is no longer blocked. Replays the event that added the watch's label, however old that
+   * event is.
    */
   async #startUnblocked(issue: number): Promise<void> {
     const events = await this.#client.fetchIssueEvents(this.watch, issue);
@@ -184,7 +194,7 @@ export class RepositoryWatcher {
       )
         return;
     }
-    if (context.rounds(issue).every(({ isBlocked, endedAt }) => isBlocked === true || endedAt !== null))
+    if (context.listRounds(issue).every(({ isBlocked, endedAt }) => isBlocked === true || endedAt !== null))
       await this.#blockedIssues.stopWaiting(this.watch, issue);
   }
 
@@ -224,23 +234,23 @@ export class RepositoryWatcher {
       history: this.#history,
       now: this.#now,
       isSpecialty: (word) => mesh.isSpecialty(word),
-      rounds: (issue) => [
+      listRounds: (issue) => [
         ...mesh.rounds(issueKey(repository, issue)),
         ...(this.#blockedIssues.has(issue)
           ? [{ requestedAt: wallMs(0), endedAt: null, pull: null, isBlocked: true }]
           : []),
       ],
-      isBlocked: (issue) => this.#blockedIssues.reportIfBlocked(repository, issue),
+      reportIfBlocked: (issue) => this.#blockedIssues.reportIfBlocked(repository, issue),
       fetchPermission: (login) => this.#permissionOf(login),
-      isFull: () => mesh.isFull(),
+      isAtTaskLimit: () => mesh.isFull(),
       postpone: (issue) => this.#postponedIssues.add(issue),
-      start: (trigger) => mesh.start(repository, trigger),
+      start: (trigger) => mesh.startTask(repository, trigger),
       sendNote: (trigger) => mesh.sendNote(issueKey(repository, trigger.issue), trigger),
       stop: async (trigger) => {
         await this.#blockedIssues.stopWaiting(repository, trigger.issue);
-        await mesh.stop(issueKey(repository, trigger.issue), trigger);
+        await mesh.cancelTasks(issueKey(repository, trigger.issue), trigger);
       },
-      isSolved: async (issue) => {
+      isSolvedByMesh: async (issue) => {
         const rounds = mesh.rounds(issueKey(repository, issue));
         // Skip the GitHub query if every task of the issue is known to be merged. After a restart, this saves one query
         // per recently solved issue.
@@ -293,9 +303,9 @@ export class RepositoryWatcher {
     const isSame = (rejected: RejectedTrigger): boolean =>
       rejected.issue === issue && rejected.event === event && rejected.at === at;
     if (reason !== null && event !== 'closed') {
-      if (this.#refusals.some(isSame)) return;
-      const refusal = { issue, event, by: trigger.by?.login ?? null, at, reason };
-      this.#refusals = [refusal, ...this.#refusals].slice(0, maxRefusals);
+      if (this.#rejectedTriggers.some(isSame)) return;
+      const rejectedTrigger = { issue, event, by: trigger.by?.login ?? null, at, reason };
+      this.#rejectedTriggers = [rejectedTrigger, ...this.#rejectedTriggers].slice(0, maxRejectedTriggers);
     }
     this.#onTrigger(this.watch, trigger, reason);
   }

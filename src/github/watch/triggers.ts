@@ -96,7 +96,7 @@ export function clarifyIfAnswer(trigger: TriggerEvent, rounds: readonly IssueRou
 /**
  * Whether the trigger still needs handling. Several peers see the same event, and see it again after a restart.
  *
- * - A start needs handling only if every round is blocked or ended before the trigger.
+ * - A start needs handling only if each round either is blocked or had ended before the trigger.
  * - A stop needs handling if an earlier round is open, has a pull request, or has a failure to dismiss. Repeating a
  *   stop is harmless.
  * - A vague trigger never needs handling.
@@ -125,10 +125,10 @@ export const isInstructionDuringWork = (
  * if the issue had none, or if the trigger cancelled an open task.
  */
 export function findStoppedPull(at: WallMs, rounds: readonly IssueRound[]): number | null {
-  const wasOverBeforeStop = ({ requestedAt, endedAt, pull }: IssueRound): boolean =>
+  const wasNotCancelledByStop = ({ requestedAt, endedAt, pull }: IssueRound): boolean =>
     pull === null ? endedAt !== null && endedAt < at : requestedAt < at;
   const pulls = rounds.flatMap(({ pull }) => pull ?? []);
-  return pulls.length > 0 && rounds.every(wasOverBeforeStop) ? Math.max(...pulls) : null;
+  return pulls.length > 0 && rounds.every(wasNotCancelledByStop) ? Math.max(...pulls) : null;
 }
 
 /**

@@ -8,7 +8,11 @@ const maxCommentAgeMs = 24 * 3_600_000;
  * Returns the reply to a `/peer` comment that the mesh cannot act on. Returns null if the comment is actionable,
  * already handled or too old. `rounds` holds all tasks of the comment's issue.
  */
-export function replyToUnactionable(trigger: TriggerEvent, rounds: readonly IssueRound[], now: WallMs): string | null {
+export function formatUnactionableReply(
+  trigger: TriggerEvent,
+  rounds: readonly IssueRound[],
+  now: WallMs,
+): string | null {
   const { type, event, issue, comment, isVague, at } = trigger;
   // If a task has the comment's time as its request time, the comment started that task. A PC on an older version may
   // have done so even for a vague comment.

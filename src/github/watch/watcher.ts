@@ -31,12 +31,12 @@ export interface WatcherOptions {
    * Updates a watch with the repository's current name and id. Returns false if the mesh cannot watch the repository
    * under its new name.
    */
-  readonly updateWatch: (key: WatchKey, currentWatch: Watch) => Promise<boolean>;
+  readonly updateWatch: (key: WatchKey, latestWatch: Watch) => Promise<boolean>;
   /**
-   * Notifies the owner that this PC has stopped polling the repository. A null `problem` means that polling has
+   * Called when this PC cannot poll the repository, or the reason changes. A null `problem` means that polling has
    * resumed.
    */
-  readonly warn: (repository: WatchKey, problem: string | null) => void;
+  readonly onProblemChange: (repository: WatchKey, problem: string | null) => void;
 }
 
 /** This PC's polling status for one repository. */
@@ -44,6 +44,7 @@ export interface PollStatus {
   readonly lastPollAt: WallMs | null;
   /** Why this PC cannot poll the repository, or null if it can. */
   readonly problem: string | null;
+  /** The events that were not allowed to start or stop work. */
   readonly refusals: readonly RejectedTrigger[];
   /** Why pull requests cannot be auto-merged. Null if they can, or if auto-merge was not requested. */
   readonly mergeProblem: string | null;
@@ -178,10 +179,10 @@ export class Watcher {
     const { isPoller, isPollRequested } = state;
     state.isPollRequested = false;
     try {
-      let currentWatch = await this.#checkAccessIfDue(state);
-      if (watchKeyOf(currentWatch) === key && (isPoller || isPollRequested))
-        currentWatch = await state.repositoryWatcher.poll();
-      await this.#updateWatch(key, state, currentWatch);
+      let latestWatch = await this.#checkAccessIfDue(state);
+      if (watchKeyOf(latestWatch) === key && (isPoller || isPollRequested))
+        latestWatch = await state.repositoryWatcher.poll();
+      await this.#updateWatch(key, state, latestWatch);
       // The last request may have exhausted the quota. In that case this call throws, which hands polling to another PC
       // and warns the user.
       this.#options.client?.requireQuota();
@@ -207,16 +208,16 @@ export class Watcher {
    * Sends the repository's current name and id to the mesh. Any PC reports a rename, but only the poller adds a missing
    * id.
    */
-  async #updateWatch(key: WatchKey, { repositoryWatcher, isPoller }: WatchState, currentWatch: Watch): Promise<void> {
-    const isRenamed = watchKeyOf(currentWatch) !== key;
-    if (!isRenamed && (!isPoller || currentWatch.id === repositoryWatcher.watch.id)) return;
-    if ((await this.#options.updateWatch(key, currentWatch)) || !isRenamed) return;
-    const name = `${currentWatch.owner}/${currentWatch.name}`;
+  async #updateWatch(key: WatchKey, { repositoryWatcher, isPoller }: WatchState, latestWatch: Watch): Promise<void> {
+    const isRenamed = watchKeyOf(latestWatch) !== key;
+    if (!isRenamed && (!isPoller || latestWatch.id === repositoryWatcher.watch.id)) return;
+    if ((await this.#options.updateWatch(key, latestWatch)) || !isRenamed) return;
+    const name = `${latestWatch.owner}/${latestWatch.name}`;
     throw new ForgeError('invalid', `it is called ${name} now`, `run \`peer watch --repo ${name}\``, null);
   }
 
   #recordSuccess(key: WatchKey, state: WatchState): void {
-    if (state.problem !== null) this.#options.warn(key, null);
+    if (state.problem !== null) this.#options.onProblemChange(key, null);
     Object.assign(state, { canPoll: true, checkedAt: this.#options.clock.now(), problem: null, failures: 0 });
   }
 
@@ -227,7 +228,7 @@ export class Watcher {
     state.canPoll &&= error instanceof ForgeError && error.code === 'network' && state.failures < 3;
     if (state.canPoll || state.problem === problem) return;
     state.problem = problem;
-    this.#options.warn(key, problem);
+    this.#options.onProblemChange(key, problem);
   }
 
   #nextDelayMs({ failures, isPoller, canPoll }: WatchState): number {

@@ -71,7 +71,7 @@ export class CheckpointFolder {
   }
 
   /** Like `find`, but also verifies the hash. Deletes a corrupt file, so that it can be fetched from another PC. */
-  async findIntact(task: TaskId, blob: BlobId): Promise<string | null> {
+  async findIntactOrDelete(task: TaskId, blob: BlobId): Promise<string | null> {
     const path = await this.find(task, blob);
     if (path === null || (await hashFile(path)) === blob) return path;
     await rm(path, { force: true });
@@ -98,13 +98,13 @@ export class CheckpointFolder {
   /** Yields the chunks, and throws if the checkpoint gets too large or the disk too full. */
   async *#enforceLimits(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     let bytes = 0;
-    let nextCheckAt = spaceCheckIntervalBytes;
+    let nextCheckAtBytes = spaceCheckIntervalBytes;
     for await (const chunk of chunks) {
       bytes += chunk.length;
       if (bytes > this.#maxBytes) throw tooLargeError(bytes);
-      if (bytes >= nextCheckAt) {
+      if (bytes >= nextCheckAtBytes) {
         await this.#checkSpace();
-        nextCheckAt += spaceCheckIntervalBytes;
+        nextCheckAtBytes += spaceCheckIntervalBytes;
       }
       yield chunk;
     }

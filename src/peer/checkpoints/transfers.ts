@@ -25,8 +25,8 @@ export interface CheckpointTransfersDeps {
 }
 
 /**
- * Delay before each attempt to send a user's uploaded work to a peer. The peer refuses the copy until it has received
- * the task, so the sender retries.
+ * Delay before each try at sending a user's uploaded work to a peer. Retries are needed because the peer refuses the
+ * copy until it has received the task.
  */
 const sendDelaysMs = [0, 500, 2_000];
 
@@ -56,7 +56,7 @@ export class CheckpointTransfers {
    */
   async fetch(task: TaskId, blob: BlobId, holders: readonly PeerId[], signal: AbortSignal): Promise<string> {
     const { self, folder, network, log } = this.#deps;
-    const localPath = await folder.findIntact(task, blob);
+    const localPath = await folder.findIntactOrDelete(task, blob);
     if (localPath !== null) return localPath;
     for (const holder of holders.filter((peer) => peer !== self)) {
       try {
@@ -176,7 +176,10 @@ function parseTransferName(name: string): { readonly task: TaskId; readonly blob
   return task.success && blob.success && extra.length === 0 ? { task: task.data, blob: blob.data } : null;
 }
 
-/** Opens the file lazily, on the first read. An error on a stream that has no reader would crash the process. */
+/**
+ * Yields the file's chunks. Opens the file only on the first read: a stream opened earlier could fail while it has no
+ * reader, which would crash the process.
+ */
 async function* readChunks(path: string): AsyncGenerator<Uint8Array> {
   yield* createReadStream(path) as Chunks;
 }

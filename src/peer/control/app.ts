@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Context, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
-import { peerPid } from '../../base/process-context.ts';
+import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { type Draft, handoverOf, localDraftSchema } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { type TaskId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
@@ -33,7 +33,7 @@ import {
   type TaskRequest,
   taskRequestSchema,
 } from './schemas.ts';
-import { createSubmitResponse, type NoteSentReply, submissionSchema, withLocalHost } from './submission.ts';
+import { bindLocalPathToThisPc, createSubmitResponse, type NoteSentReply, submissionSchema } from './submission.ts';
 import { addWatchRoutes, stubWatchService, type WatchService } from './watches.ts';
 import { addWorkRoutes } from './work.ts';
 
@@ -61,14 +61,14 @@ export interface ControlAppDeps {
   /** Registers additional routes. */
   readonly addExtraRoutes: (app: Hono) => void;
   /**
-   * Turns a user's request into a task draft, with notices to show to the user.
+   * Turns a user's request into a task draft. `notes` holds notices for the user, not notes for the agent.
    * @throws ControlError
    */
   readonly createDraft: (request: TaskRequest) => Promise<{ readonly draft: Draft; readonly notes: readonly string[] }>;
   readonly watchService: WatchService;
   /**
-   * Returns the agent costs that this PC has recorded. If `readCosts` is null, the costs are derived from the known
-   * tasks.
+   * Reads the agent costs that this PC has recorded. If this dependency is null, the API derives the costs from the
+   * known tasks.
    */
   readonly readCosts: (() => readonly CostRow[]) | null;
   /** Persists whether and until when a user has paused this PC, so that the pause survives a restart. */
@@ -194,11 +194,11 @@ export function createControlApp(
       const { id } = task.view.task;
       const { answer, words: userText = answer, allowWorkflows, model, budgetUsd, timeoutMs } = body.data;
       const openSuccessor = body.data.words === undefined ? null : findOpenSuccessor(service, task);
-      const runningTaskId = isTerminal(task.view.state) ? openSuccessor : id;
-      if (runningTaskId !== null) {
+      const openTaskId = isTerminal(task.view.state) ? openSuccessor : id;
+      if (openTaskId !== null) {
         if (userText === undefined || allowWorkflows || (model ?? budgetUsd ?? timeoutMs) !== undefined)
           return errorResponse(c, 'conflict', 'the task has not ended: there is nothing to retry');
-        const reply = await sendNote(service, runningTaskId, userText);
+        const reply = await sendNote(service, openTaskId, userText);
         if (reply !== null) return createSubmitResponse(c, service, reply);
       }
       const reply = await service.sendCommand({ type: 'retry', task: id, ...body.data });
@@ -206,7 +206,7 @@ export function createControlApp(
         c,
         service,
         reply,
-        reply.type === 'submitted' ? alreadyPublishedWarnings(task.view) : [],
+        reply.type === 'submitted' ? warningsIfAlreadyPublished(task.view) : [],
         task,
       );
     };
@@ -227,7 +227,7 @@ export function createControlApp(
   const stop = (c: Context, shouldRestart: boolean): Response => {
     isStopping = true;
     setImmediate(onStop, shouldRestart);
-    return c.json({ type: 'stopping', pid: peerPid() }, 202);
+    return c.json({ type: 'stopping', pid: watchdogOrOwnPid() }, 202);
   };
   app.post('/api/stop', (c) => stop(c, false));
   app.post('/api/restart', (c) => stop(c, true));
@@ -256,7 +256,7 @@ function findOpenSuccessor(service: PeerService, task: FoundTask): TaskId | null
 }
 
 /** Returns a warning if the task's work was already published, because retrying it may be a mistake. */
-function alreadyPublishedWarnings({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
+function warningsIfAlreadyPublished({ task, state: { phase }, pull, resolution }: TaskView): readonly string[] {
   if (resolution?.state === 'merged')
     return [`${pull === null ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`];
   const pullRequest = phase.name === 'done' ? phase.result.pullRequest : null;
@@ -307,10 +307,10 @@ interface SubmitOptions {
 async function submit(
   c: Context,
   service: PeerService,
-  { draft, again, notes = [] }: SubmitOptions,
+  { draft, again, notes: notices = [] }: SubmitOptions,
 ): Promise<Response> {
-  const reply = await service.sendCommand({ type: 'submit', draft: withLocalHost(draft, service.self), again });
-  return createSubmitResponse(c, service, reply, notes);
+  const reply = await service.sendCommand({ type: 'submit', draft: bindLocalPathToThisPc(draft, service.self), again });
+  return createSubmitResponse(c, service, reply, notices);
 }
 
 export function errorResponse(

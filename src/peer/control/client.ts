@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import type { EventSourceMessage } from 'eventsource-parser/stream';
 import type { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import type { CostsJson } from '../../view/costs.ts';
 import { backfillStatuses } from '../../view/status.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -21,13 +21,13 @@ import type {
   PeersJson,
   RetryRequest,
   StatusJson,
-  Submitted,
+  SubmitReplyJson,
 } from './schemas.ts';
 import type { Submission } from './submission.ts';
 import type { UnwatchReply, WatchesJson, WatchReply, WatchRequest } from './watch-schemas.ts';
 
 export { ControlError } from './errors.ts';
-export type { Submitted } from './schemas.ts';
+export type { SubmitReplyJson } from './schemas.ts';
 
 /**
  * Load node:http without `import`, which would evaluate every export. One export loads Node's `fetch`, which would take
@@ -103,12 +103,12 @@ export class ControlClient {
     return this.requestJson(taskPath(id), (await loadTaskSchema()).taskJsonSchema);
   }
 
-  async submit(body: Submission): Promise<Submitted> {
+  async submit(body: Submission): Promise<SubmitReplyJson> {
     return this.requestJson('/api/tasks', (await loadSchemas()).submitReplySchema, { method: 'POST', body });
   }
 
   /** Starts the next round of an ended task. */
-  async retry(id: string, overrides: RetryRequest = {}): Promise<Submitted> {
+  async retry(id: string, overrides: RetryRequest = {}): Promise<SubmitReplyJson> {
     return this.requestJson(`${taskPath(id)}/retry`, (await loadSchemas()).submitReplySchema, {
       method: 'POST',
       body: overrides,
@@ -152,7 +152,7 @@ export class ControlClient {
   }
 
   async watch(body: WatchRequest): Promise<WatchReply> {
-    // Reading and submitting one issue takes about a second.
+    // A backlog needs a longer timeout: reading and submitting each issue takes about a second.
     const timeoutMs = body.backlog ? backlogTimeoutMs : requestTimeoutMs;
     return this.requestJson('/api/watches', (await loadWatchSchemas()).watchReplySchema, {
       method: 'POST',
@@ -200,7 +200,7 @@ export class ControlClient {
         yield name === 'task' ? { event: 'task', data: await parseTask(data) } : { event: 'other', name, data };
       }
     } catch (error) {
-      // A killed peer leaves a truncated stream. Treat that as the end of the events, not as an error.
+      // Ignore all errors except ControlError: a killed peer leaves a truncated stream, which just ends the events.
       if (error instanceof ControlError) throw error;
     } finally {
       response.destroy();
@@ -220,7 +220,7 @@ export class ControlClient {
    */
   async requestJson<T>(path: string, schema: z.ZodType<T>, options: RequestOptions = {}): Promise<T> {
     // Load the schemas while the peer processes the request.
-    const onSent = (): void => spawn('loading schemas', loadSchemas);
+    const onSent = (): void => spawnJob('loading schemas', loadSchemas);
     const body = await this.requestRaw(path, { ...options, onSent });
     const errorBody = (await loadSchemas()).errorJsonSchema.safeParse(body);
     if (errorBody.success) throw new ControlError(errorBody.data.error.code, errorBody.data.error.message);

@@ -1,4 +1,4 @@
-import { peerPid } from '../../base/process-context.ts';
+import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
@@ -29,7 +29,7 @@ import type { PeerService } from '../service.ts';
 import type { FoundTask } from './lookup.ts';
 import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
 import { refreshStall } from './stall.ts';
-import { stubWatchService, type WatchService, watchesJson, watchProblems } from './watches.ts';
+import { findWatchProblems, stubWatchService, type WatchService, watchesJson } from './watches.ts';
 
 export type { StatusJson } from './schemas.ts';
 
@@ -104,7 +104,7 @@ function triggerJson(source: TaskSource): TaskJson['trigger'] {
   return { event: knownOrNewer(event, TriggerEvents), by, at: toIso(at) };
 }
 
-/** Converts all tasks to JSON, each with links to its previous round and its newest later round. */
+/** Converts all tasks to JSON. Each task links to its previous round and, if it was retried, to the latest round. */
 export function tasksJson(view: Pick<View, 'tasks' | 'rounds' | 'peers'>): TaskJson[] {
   const peers = view.peers();
   return view
@@ -228,7 +228,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
     refused: [...service.refusedPeers()],
     problems: [
       ...service.problems().map((problem) => ({ type: problem.type, text: formatProblem(problem) })),
-      ...watchProblems(service, watchService),
+      ...findWatchProblems(service, watchService),
     ],
   };
 }
@@ -248,7 +248,7 @@ export function nodeJson(service: PeerService): NodeJson {
     peer: service.self,
     name: service.name,
     mesh: service.mesh,
-    pid: peerPid(),
+    pid: watchdogOrOwnPid(),
     startedAt: service.startedAt.toISOString(),
     addresses: [...service.addresses()],
     traffic: service.traffic(),
@@ -361,7 +361,7 @@ function branchStateJson({ task, resolution }: TaskView): { readonly branchState
 
 /**
  * Returns `unknownSince` if an open pull request's state is stale. `seenAt` is when a peer last saw the pull request on
- * GitHub. It defaults to the task's end, when the pull request was known to be open.
+ * GitHub. If no poll result is known, the caller passes the task's end time, when the pull request was open.
  */
 const stalenessJson = (state: PullRequestStatus['state'], seenAt: WallMs | null): { readonly unknownSince?: string } =>
   state === 'open' && seenAt !== null && Date.now() - seenAt > pullStaleAfterMs ? { unknownSince: toIso(seenAt) } : {};

@@ -31,7 +31,7 @@ export const findTask = (view: TaskIndex, text: string): LookupResult =>
 
 /**
  * Like `findTask`, but a pull request number first matches that pull request's newest failed follow-up task, then an
- * open follow-up task. Retrying the original task would open a second pull request.
+ * unfinished follow-up task. Retrying the original task would open a second pull request.
  */
 export const findTaskToRetry = (view: TaskIndex, text: string): LookupResult =>
   findTaskWith(view, text, [
@@ -41,8 +41,8 @@ export const findTaskToRetry = (view: TaskIndex, text: string): LookupResult =>
   ]);
 
 /**
- * Like `findTask`, but a pull request number first matches an open follow-up task on that pull request. The task that
- * opened the pull request has already ended.
+ * Like `findTask`, but a pull request number first matches an unfinished follow-up task on that pull request. The task
+ * that opened the pull request has already ended.
  */
 export const findTaskToCancel = (view: TaskIndex, text: string): LookupResult =>
   findTaskWith(view, text, [createFollowUpFinder((state) => !isTerminal(state)), findTasksThatOpenedPull]);
@@ -51,10 +51,10 @@ export const findTaskToCancel = (view: TaskIndex, text: string): LookupResult =>
 type TaskFinder = (view: TaskIndex, reference: NumberReference) => readonly TaskId[];
 
 /**
- * Finds the task that `text` refers to. `pullFinders` resolve a pull request number: they are tried in order, and the
- * first non-empty result wins.
+ * Finds the task that `text` refers to. `pullRequestFinders` resolve a pull request number: they are tried in order,
+ * and the first non-empty result wins.
  */
-function findTaskWith(view: TaskIndex, text: string, pullFinders: readonly TaskFinder[]): LookupResult {
+function findTaskWith(view: TaskIndex, text: string, pullRequestFinders: readonly TaskFinder[]): LookupResult {
   const reference = parseNumberReference(text);
   // Search both issues and pull requests: the same number can be an issue in one repository and a pull request in
   // another.
@@ -63,7 +63,7 @@ function findTaskWith(view: TaskIndex, text: string, pullFinders: readonly TaskF
       ? []
       : [
           ...findIssueTasks(view, reference),
-          ...(pullFinders.map((finder) => finder(view, reference)).find(({ length }) => length > 0) ?? []),
+          ...(pullRequestFinders.map((finder) => finder(view, reference)).find(({ length }) => length > 0) ?? []),
         ];
   const ids = idsByNumber.length > 0 ? idsByNumber : findIdsByPrefix(view, text);
   const [first, second] = ids;
@@ -172,8 +172,8 @@ function newestRoundOfEachKey(tasks: readonly TaskEntry[]): readonly TaskId[] {
 }
 
 /**
- * Whether the text is an issue or pull request number. Up to 7 digits never count as an id prefix, because displayed
- * ids have at least 8 characters.
+ * Whether the text is an issue or pull request number. A number with at most 7 digits is never treated as an id prefix,
+ * because displayed ids have at least 8 characters.
  */
 const isIssueNumber = (text: string): boolean => /^\d{1,7}$/.test(text);
 
@@ -189,8 +189,8 @@ const entriesWithIdPrefix = (view: TaskIndex, prefix: string): readonly TaskEntr
 
 /**
  * Formats the "no such task" message. The user may have meant an id prefix that has only digits, so the message
- * suggests the tasks whose ids start with the number. In a clone, the CLI has already turned `8719` into
- * `acme/shop#8719`. Numbers below 100 get no suggestions, because too many ids start with them.
+ * suggests the tasks whose ids start with the number. The number may follow a `#`, because in a clone the CLI turns
+ * `8719` into `acme/shop#8719`. Numbers below 100 get no suggestions, because too many ids start with them.
  */
 export function describeMissingTask(view: TaskIndex, input: string): string {
   const [, digits = null] = /(?:^|#)(\d{3,7})$/.exec(input) ?? [];

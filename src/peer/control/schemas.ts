@@ -66,7 +66,7 @@ export const nodeJsonSchema = z.object({
 export type NodeJson = z.infer<typeof nodeJsonSchema>;
 
 /** A non-empty string without NUL characters, which are not allowed in the arguments of commands such as git. */
-const boundedText = (maxLength: number) =>
+const boundedTextSchema = (maxLength: number) =>
   z
     .string()
     .min(1)
@@ -78,24 +78,24 @@ const boundedText = (maxLength: number) =>
  */
 export const taskRequestSchema = z
   .strictObject({
-    issue: z.union([z.int().positive(), boundedText(1_000)]).exactOptional(),
-    prompt: boundedText(Limits.prompt).exactOptional(),
-    repo: boundedText(1_000).exactOptional(),
+    issue: z.union([z.int().positive(), boundedTextSchema(1_000)]).exactOptional(),
+    prompt: boundedTextSchema(Limits.prompt).exactOptional(),
+    repo: boundedTextSchema(1_000).exactOptional(),
     /** Specialties that a PC must have to take the task. */
     requires: z.array(specialtySchema).min(1).max(Limits.specialties).exactOptional(),
     priority: z.enum(Priorities).default('normal'),
     /** The branch to start from. */
-    base: boundedText(250).exactOptional(),
+    base: boundedTextSchema(250).exactOptional(),
     /** The folder to work in, for monorepos. */
-    path: boundedText(500).exactOptional(),
+    path: boundedTextSchema(500).exactOptional(),
     /** The command that tests the result. */
-    verify: boundedText(2_000).exactOptional(),
+    verify: boundedTextSchema(2_000).exactOptional(),
     /** Whether changes to CI workflows may be published. */
     allowWorkflows: z.boolean().exactOptional(),
     model: modelSchema.exactOptional(),
     /** Whether the agent may also read comments by users without write access. */
     allComments: z.boolean().exactOptional(),
-    labels: z.array(boundedText(Limits.label)).max(20).exactOptional(),
+    labels: z.array(boundedTextSchema(Limits.label)).max(20).exactOptional(),
     budgetUsd: budgetSchema.exactOptional(),
     timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
     /** Whether to submit an issue even if it is closed or its task has ended. */
@@ -121,11 +121,12 @@ export const retryRequestSchema = z.strictObject({
   timeoutMs: z.int().min(1_000).max(Limits.timerMs).exactOptional(),
   model: modelSchema.exactOptional(),
   /** The answer to the agent's question. If the task has not ended, its agent receives the text as a note. */
-  answer: boundedText(Limits.answer).exactOptional(),
+  answer: boundedTextSchema(Limits.answer).exactOptional(),
   /**
-   * Free-form instructions for the agent. If the task or its retry has not ended, the agent receives them as a note.
+   * Free-form instructions for the agent. If the task is still open, or already has an open retry, that task's agent
+   * receives them as a note.
    */
-  words: boundedText(Limits.answer).exactOptional(),
+  words: boundedTextSchema(Limits.answer).exactOptional(),
 });
 export type RetryRequest = z.input<typeof retryRequestSchema>;
 
@@ -171,7 +172,7 @@ export const submitReplySchema = z.discriminatedUnion('type', [
     notes: noticesSchema,
   }),
 ]);
-export type Submitted = z.infer<typeof submitReplySchema>;
+export type SubmitReplyJson = z.infer<typeof submitReplySchema>;
 
 /**
  * Identifies the task that a request acted on, so that a user notices a mistyped number. Peers on older versions omit
@@ -182,7 +183,7 @@ const taskReferenceFields = { task: taskIdSchema, title: z.string().optional() }
 export const cancelReplySchema = z.object({
   /**
    * `publishing`: too late to cancel, because the result is being published.
-   * `cancel-pending`: no majority of the task's electors has confirmed yet.
+   * `cancel-pending`: the cancellation still awaits confirmation by a majority of the task's electors.
    */
   type: z.enum(['cancelled', 'cancel-pending', 'publishing', 'ended', 'unknown-task']),
   ...taskReferenceFields,
@@ -212,7 +213,10 @@ export const logReplySchema = z.union([
     nextOffset: z.int(),
     /** Whether the attempt has ended and this is the last chunk of its log. */
     end: z.boolean(),
-    /** Timestamps for the lines of `text`, by zero-based line index. Each timestamp applies up to the next entry. */
+    /**
+     * Timestamps for the lines of `text`, by zero-based line index. A line without an entry has the timestamp of the
+     * previous entry.
+     */
     times: z.array(z.object({ line: z.int(), at: timestampSchema })).optional(),
   }),
   z.object({ unavailable: z.string() }),

@@ -25,10 +25,10 @@ export const watchJsonSchema = z.object({
   autoMerge: z.boolean().exactOptional(),
   /** The peer that polls GitHub, or null if no peer can. */
   poller: z.object({ peer: peerIdSchema, name: z.string() }).nullable(),
-  /** The polling status of this PC. Null if this PC has no GitHub login. */
+  /** This PC's status in polling the repository. Null if this PC has no GitHub login. */
   here: z
     .object({
-      /** Time of this PC's last poll. Null if it has not polled yet. */
+      /** The time at which this PC last polled the repository. Null if it has not polled yet. */
       lastLookAt: timeSchema.nullable(),
       /** Why this PC cannot poll the repository, or null if it can. */
       problem: z.string().nullable(),

@@ -49,7 +49,7 @@ export const watchesJson = (service: PeerService, watchService: WatchService): W
 });
 
 /** Returns a problem for each watched repository that no PC polls. */
-export function watchProblems(
+export function findWatchProblems(
   service: PeerService,
   watchService: WatchService,
 ): readonly { readonly type: string; readonly text: string }[] {

@@ -18,8 +18,8 @@ const workSchema = z.object({
   commit: commitIdSchema,
   at: timestampSchema,
   /**
-   * The work as a local git bundle. `session` names the executor whose agent session is stored with it. Null if the
-   * work exists only on the branch.
+   * The work as a local git bundle, or null if the work exists only on the branch. `session` names the executor whose
+   * agent session is stored in the bundle.
    */
   bundle: z.object({ file: z.string(), session: z.string().nullable() }).nullable(),
 });
@@ -28,8 +28,8 @@ export const workJsonSchema = z.object({ repository: knownRepositorySchema, work
 export type WorkJson = z.infer<typeof workJsonSchema>;
 
 /**
- * A user's request to take over a task from the mesh. `by` is the name of the user's PC. If no agent is working on the
- * task, `cancel` ends the task anyway and deletes its saved work.
+ * A user's request to take over a task from the mesh. `by` is the name of the user's PC. `cancel` applies if no agent
+ * is working on the task: true cancels the task and deletes its saved work, and false yields the reply `idle`.
  */
 export const takeOverRequestSchema = z.strictObject({ by: nameSchema, cancel: z.boolean() });
 

@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { messageOf } from '../../base/exit.ts';
 import type { SavedWork } from '../../protocol/checkpoint.ts';
 import { handoverOf, isSupportedDraft } from '../../protocol/record.ts';
-import { formatTakeoverReason } from '../../protocol/resolution.ts';
+import { formatUserTakeoverReason } from '../../protocol/resolution.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { type PeerId, shortPeerId, shortTaskId, type TaskId, taskIdSchema, wallMs } from '../../protocol/values/ids.ts';
 import { joinWords, toIsoTime } from '../../view/cause-text.ts';
@@ -13,7 +13,7 @@ import { savedWorkOf } from '../core/tasks/saved-work.ts';
 import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
 import { ControlError, readJsonBody, validateRequest } from './errors.ts';
-import { submitReplyJson, waitForTask, withLocalHost } from './submission.ts';
+import { bindLocalPathToThisPc, submitReplyJson, waitForTask } from './submission.ts';
 import { handoverRequestSchema, type TakeOverReply, takeOverRequestSchema, type WorkJson } from './work-schemas.ts';
 
 /** Allows a few seconds for the agent to stop, and a few more to pack and copy a large checkpoint. */
@@ -67,7 +67,7 @@ async function fetchBundle(service: PeerService, { task, checkpoint, holders }: 
     const file = await service.checkpoints.fetch(
       task,
       checkpoint.blob,
-      filterConnected(service, holders),
+      keepConnectedPeers(service, holders),
       AbortSignal.timeout(fetchTimeoutMs),
     );
     return { file, session: checkpoint.session };
@@ -83,7 +83,7 @@ async function fetchBundle(service: PeerService, { task, checkpoint, holders }: 
 }
 
 /** Keeps only connected peers: a transfer with an offline PC would only time out. */
-function filterConnected(service: PeerService, peers: readonly PeerId[]): readonly PeerId[] {
+function keepConnectedPeers(service: PeerService, peers: readonly PeerId[]): readonly PeerId[] {
   const peerViews = service.view().peers();
   return peers.filter((peer) => peerViews.some((peerView) => peerView.connected && peerView.advert.peer === peer));
 }
@@ -100,7 +100,7 @@ async function takeOver(
 ): Promise<TakeOverReply['type']> {
   const currentPhase = () => requireTaskView(service, task).state.phase.name;
   if (cancel && currentPhase() === 'open')
-    await service.sendCommand({ type: 'cancel', task, reason: formatTakeoverReason(by) });
+    await service.sendCommand({ type: 'cancel', task, reason: formatUserTakeoverReason(by) });
   if (cancel) await waitUntil(service, () => currentPhase() !== 'open', takeOverRetryMs);
   // Retry in a loop: the worker may change, and the message may be lost.
   for (
@@ -124,7 +124,7 @@ async function takeOver(
 async function handOver(service: PeerService, { draft, again, file }: z.infer<typeof handoverRequestSchema>) {
   const blob = handoverOf(draft)?.blob;
   if (blob === undefined) throw new ControlError('bad-request', 'draft.source.handover: name the work');
-  const reply = await service.sendCommand({ type: 'submit', draft: withLocalHost(draft, service.self), again });
+  const reply = await service.sendCommand({ type: 'submit', draft: bindLocalPathToThisPc(draft, service.self), again });
   if (reply.type !== 'submitted' && reply.type !== 'pending')
     return { reply: await submitReplyJson(service, reply), holders: [] };
   const { task } = reply;
@@ -135,10 +135,10 @@ async function handOver(service: PeerService, { draft, again, file }: z.infer<ty
       task,
       blob,
       file,
-      filterConnected(service, foundTask.view.generation.electorate),
+      keepConnectedPeers(service, foundTask.view.generation.electorate),
     );
-    // A short-lived CLI client has another peer submit the task and keeps no copy itself, so at least one other peer
-    // must have stored the work.
+    // A short-lived CLI client submits through another peer and keeps no copy of the work. In that case, at least one
+    // other peer must have stored the work.
     if (holders.length === 0 && foundTask.view.task.body.submitter !== service.self)
       throw new Error('no PC has taken a copy');
     return { reply: await submitReplyJson(service, reply), holders: namesOf(service, holders) };

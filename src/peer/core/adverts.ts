@@ -11,7 +11,10 @@ import type { Worker } from './worker/worker.ts';
 const statusDebounceMs = 1_000;
 /** Gossip can get lost, so each new status is sent this many times. */
 const newStatusSendCount = 3;
-/** An unchanged advert is resent after this many intervals. Neighbours need the resend only to compare clocks. */
+/**
+ * An unchanged advert is resent after this many intervals, so that neighbours can keep comparing their clocks with this
+ * peer's clock.
+ */
 const idleResendIntervals = 8;
 
 /**
@@ -39,8 +42,8 @@ export class Adverts {
   }
 
   /**
-   * Advertises if the status changed or a resend is due. In a mesh that relies on gossip, adverts also prove that this
-   * peer is alive, so every interval sends an advert.
+   * Advertises if the status changed or a resend is due. If the mesh relies on gossip, advertises at every interval,
+   * because adverts then also prove that this peer is alive.
    */
   onIntervalTimer(step: Step): void {
     this.#intervalsSinceChange += 1;
@@ -73,8 +76,8 @@ export class Adverts {
   }
 
   /**
-   * Records another peer's spending today, which counts towards the mesh budget. Also records the usage limit that its
-   * model account has reached. The limit applies here too if both peers use the same account.
+   * Records what another peer has spent today, which counts towards the mesh budget. Also records any usage limit that
+   * its model account has reached. The limit applies to this peer too if both use the same account.
    */
   recordPeerFunds({ peer, spentToday, account }: Advert): void {
     this.#funds.spending.recordRemote(peer, spentToday);

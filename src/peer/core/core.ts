@@ -15,7 +15,7 @@ import { CoreView, type View } from './view.ts';
  * Votes and heartbeats, which make up most traffic. These messages never change this peer's status, so `Core.step` does
  * not update the advert or the pollers after them.
  */
-const routineMessageTypes: ReadonlySet<string> = new Set<Message['type']>([
+const statusNeutralMessageTypes: ReadonlySet<string> = new Set<Message['type']>([
   ...(['preflight', 'preflight-ok', 'stored', 'answer', 'heartbeat', 'heartbeat-ack'] as const),
   ...(['prepare', 'promise', 'accept', 'accepted'] as const),
 ]);
@@ -55,7 +55,7 @@ export class Core {
     const { membership, catalogue } = this.#machines;
     const step = new Step(now, membership, catalogue.tombstones.evictionHorizon);
     this.#handle(input, step);
-    if (input.type !== 'message' || !routineMessageTypes.has(input.message.type)) {
+    if (input.type !== 'message' || !statusNeutralMessageTypes.has(input.message.type)) {
       this.#machines.pollers.update(step);
       this.#machines.adverts.advertiseIfChanged(step);
     }

@@ -13,7 +13,7 @@ interface DrainDeps {
   readonly generations: Generations;
   readonly leaders: Leaders;
   /** Timeout for the whole handover. */
-  readonly drainMs: number;
+  readonly drainTimeoutMs: number;
 }
 
 /**
@@ -30,13 +30,13 @@ export class Drain {
   }
 
   begin(id: CommandId, step: Step): void {
-    const { bidder, worker, generations, leaders, drainMs } = this.#deps;
+    const { bidder, worker, generations, leaders, drainTimeoutMs } = this.#deps;
     this.#pendingCommand = id;
     bidder.drain();
     worker.drain(step);
     generations.announceLeaving(step);
     leaders.reevaluateAll(step);
-    step.setTimer({ type: 'drain' }, drainMs);
+    step.setTimer({ type: 'drain' }, drainTimeoutMs);
   }
 
   /** Finishes the drain if everything is handed over. Called after every step. */

@@ -2,7 +2,7 @@ import type { PeerId, TaskId } from '../../protocol/values/ids.ts';
 import type { Machines } from './machines.ts';
 import type { ReceivedGossip, ReceivedMessage } from './step/io.ts';
 import type { Step } from './step/step.ts';
-import { isOld } from './tasks/age.ts';
+import { isTooOldToAccept } from './tasks/age.ts';
 
 /**
  * Dispatches a message to the state machine that handles it, and notifies the state machines that depend on the result.
@@ -61,7 +61,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       return worker.onAssign(
         from,
         message,
-        { mayStart: bidder.canStart(step.wallMs), mustTest: bidder.mustTest(message.task) },
+        { mayStart: bidder.canStartAttempt(step.wallMs), mustTest: bidder.mustTest(message.task) },
         step,
       );
     case 'report':
@@ -71,7 +71,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'outcome':
       return leaders.onWorkerMessage(from, message, step);
     case 'heartbeat-ack':
-      return worker.onAck(from, message, step);
+      return worker.onHeartbeatAck(from, message, step);
     case 'publish-grant':
       return worker.onGrant(message, step);
     case 'outcome-ack':
@@ -126,7 +126,8 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
 
 /**
  * Sends a task's record to a peer that lacks it, then resends the messages that the peer could not handle without the
- * record. Sends a tombstone instead if the task was pruned, or if it is too old and the recipient is not a new elector.
+ * record. Sends a tombstone instead if the task is pruned or too old. An elector that the task has moved to gets even
+ * an old task's record.
  */
 function sendTaskRecord(
   { config, catalogue, generations, leaders }: Machines,
@@ -136,10 +137,11 @@ function sendTaskRecord(
 ): void {
   const entry = catalogue.get(id);
   const isRecipientElector = entry?.state.generation?.electorate.includes(to) ?? false;
-  const shouldWithholdRecord = entry === undefined || (isOld(entry.task, step, config.timing) && !isRecipientElector);
+  const shouldWithholdRecord =
+    entry === undefined || (isTooOldToAccept(entry.task, step, config.timing) && !isRecipientElector);
   if (shouldWithholdRecord) return catalogue.sendTombstone(to, id, step);
   step.send(to, { type: 'task', record: entry.task.signed });
-  generations.moves.onElectorReady(id, to, step);
+  generations.moves.onRecordSent(id, to, step);
   leaders.onElectorReady(id, to, step);
 }
 

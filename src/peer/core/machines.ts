@@ -53,7 +53,7 @@ export interface Machines extends ElectorDeps {
   readonly pollers: Pollers;
   /** Caches the state of pull requests. */
   readonly pulls: PullRequestCache;
-  /** Tracks how users resolved ended tasks, for example by merging or dismissing them. */
+  /** Tracks what users did with a task after it ended, such as merging or dismissing it. */
   readonly resolutions: Resolutions;
   readonly sync: Sync;
   /** Broadcasts this peer's status. */
@@ -103,6 +103,6 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     resolutions,
     sync: new Sync(config, catalogue, membership, watches, members),
     adverts: new Adverts(membership, worker, bidder, funds, pollers),
-    drain: new Drain({ bidder, worker, seats, generations, leaders, drainMs: config.timing.drainTimeoutMs }),
+    drain: new Drain({ bidder, worker, seats, generations, leaders, drainTimeoutMs: config.timing.drainTimeoutMs }),
   };
 }

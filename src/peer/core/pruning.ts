@@ -45,8 +45,8 @@ export class Pruning {
   readonly #owners: TaskDataOwners;
   readonly #pullRequests: PullRequestCache;
   /**
-   * For each abandoned task, when a majority of its electors came online. If those electors store the task, they will
-   * soon elect a leader.
+   * Maps each abandoned task to the time since which a majority of its electors has been online. If those electors
+   * store the task, they will soon elect a leader.
    */
   readonly #quorumOnlineSince = new Map<TaskId, MonoMs>();
   /** Ended tasks whose checkpoints were deleted because no retry or follow-up can use them any more. */
@@ -103,7 +103,7 @@ export class Pruning {
     if (entry !== undefined) this.#deleteTask(entry, step);
     if (!isNewTombstone && entry === undefined) return;
     step.emit({ type: 'task', task: tombstone.task });
-    for (const { task } of catalogue.withKey(tombstone.key)) this.#owners.seats.scheduleTurn(task.id, step);
+    for (const { task } of catalogue.findByKey(tombstone.key)) this.#owners.seats.scheduleTurn(task.id, step);
   }
 
   /**
@@ -116,7 +116,7 @@ export class Pruning {
     const register = this.#deps.registers.current(id);
     const isLeased = register !== undefined && liveLease(register.acceptor, step.monoMs) !== null;
     const { electorate } = body;
-    const onlineElectors = electorate.filter((peer) => this.#deps.membership.isUp(peer));
+    const onlineElectors = electorate.filter((peer) => this.#deps.membership.isConnected(peer));
     const canElectLeader = !isLeased && onlineElectors.length >= majorityOf(electorate.length);
     const quorumOnlineSince = (canElectLeader ? this.#quorumOnlineSince.get(id) : undefined) ?? step.monoMs;
     this.#quorumOnlineSince.set(id, quorumOnlineSince);
@@ -158,6 +158,6 @@ export class Pruning {
     worker.removeTask(id, step);
     this.#tasksWithDeletedCheckpoints.delete(id);
     if (mayHaveSavedWork(state)) step.deleteCheckpoints(id);
-    catalogue.delete(id, registers.close(id), step);
+    catalogue.delete(id, registers.removeTask(id), step);
   }
 }

@@ -11,7 +11,7 @@ import type { Seats } from './electors/seats.ts';
 import type { Leaders } from './leader/leaders.ts';
 import type { Pruning } from './pruning.ts';
 import type { Step } from './step/step.ts';
-import { isOld } from './tasks/age.ts';
+import { isTooOldToAccept } from './tasks/age.ts';
 import type { Bidder } from './worker/bidder.ts';
 import type { Worker } from './worker/worker.ts';
 
@@ -54,7 +54,7 @@ export class TaskUpdates {
       leaders.campaign(task.id, step);
     }
     bidder.answerCallForBids(task, 1, null, step);
-    this.#reevaluateSameKey(task.id, step);
+    this.#reevaluateTasksWithSameKey(task.id, step);
   }
 
   /**
@@ -67,7 +67,8 @@ export class TaskUpdates {
     if (catalogue.isPruned(task.id)) return from === null ? undefined : catalogue.tombstones.send(from, task.id, step);
     // An old task may have ended and been pruned here. Refuse the task, so that a peer that was offline for long cannot
     // restart it.
-    const isRefused = isOld(task, step, config.timing) || catalogue.openTasks.isAtHardLimit(task.body.submitter);
+    const isRefused =
+      isTooOldToAccept(task, step, config.timing) || catalogue.openTasks.isAtHardLimit(task.body.submitter);
     const isExpected = catalogue.get(task.id) !== undefined || generations.moves.isAwaitingRecord(task.id);
     if (isRefused && !isExpected) {
       this.#lastRefusedTask = task;
@@ -80,7 +81,7 @@ export class TaskUpdates {
     if (!bidder.hasAnswered(task.id) && isOpen) bidder.answerCallForBids(task, 1, null, step);
     if (!isNew) return;
     seats.scheduleTurn(task.id, step);
-    this.#reevaluateSameKey(task.id, step);
+    this.#reevaluateTasksWithSameKey(task.id, step);
   }
 
   /**
@@ -106,7 +107,7 @@ export class TaskUpdates {
     leaders.onTaskUpdated(task, step);
     worker.onTaskUpdate(task, step);
     if (summary.state.phase.name !== 'open') bidder.clearBids(task);
-    this.#reevaluateSameKey(task, step);
+    this.#reevaluateTasksWithSameKey(task, step);
     bidder.scheduleBids(step);
   }
 
@@ -118,10 +119,11 @@ export class TaskUpdates {
   }
 
   /**
-   * Builds a tombstone from the summary of a task that this peer has pruned or refused. Returns null unless the summary
-   * reports a new end of the task.
-   * - Pruned task: the summary may come from another fork of the task. A newer end replaces the stored end.
-   * - Refused task: the sender's clock is behind. Recording the end stops the sender from resending the task.
+   * Builds a tombstone from the summary of a task that this peer has pruned or refused. Returns null if the task has
+   * not ended, or if the stored tombstone is at least as new.
+   * - Pruned task: the summary may come from another fork of the task. The newer outcome replaces the stored outcome.
+   * - Refused task: a sender whose clock is behind still holds a task that is too old here. The tombstone stops the
+   *   sender from resending the task.
    */
   #tombstoneFromSummary({ task, state, version }: Summary): Tombstone | null {
     const stamp = stampOf(state, version);
@@ -132,11 +134,11 @@ export class TaskUpdates {
   }
 
   /** Re-evaluates the open tasks with the same key, because an update can make one of them a duplicate. */
-  #reevaluateSameKey(task: TaskId, step: Step): void {
+  #reevaluateTasksWithSameKey(task: TaskId, step: Step): void {
     const { catalogue } = this.#deps;
     const entry = catalogue.get(task);
     if (entry === undefined) return;
-    for (const sibling of catalogue.withKey(entry.task.body.key)) {
+    for (const sibling of catalogue.findByKey(entry.task.body.key)) {
       if (isTerminal(sibling.state)) continue;
       this.#listeners.seats.scheduleTurn(sibling.task.id, step);
       this.#listeners.leaders.reevaluate(sibling.task.id, step);

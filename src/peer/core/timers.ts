@@ -18,7 +18,7 @@ export function dispatchTimer(machines: Machines, timer: Timer, step: Step): voi
     case 'sync':
       return sync.onTimer(step);
     case 'elect':
-      if (seats.takeTurn(timer.task, timer.turn, step)) leaders.campaign(timer.task, step);
+      if (seats.onElectionTimer(timer.task, timer.turn, step)) leaders.campaign(timer.task, step);
       return;
     case 'ballot':
       return leaders.onBallotTimer(timer.task, timer.ballot, step);
@@ -31,7 +31,7 @@ export function dispatchTimer(machines: Machines, timer: Timer, step: Step): voi
     case 'preflight':
       return submissions.onPreflightTimer(timer.nonce, step);
     case 'submission':
-      return submissions.onTimer(timer.task, step);
+      return submissions.onResendTimer(timer.task, step);
     case 'install':
       return generations.moves.onTimer(timer.task, timer.generation, step);
     case 'adopt':
@@ -57,7 +57,7 @@ export function tick(machines: Machines, step: Step): void {
   step.setTimer({ type: 'tick' }, tickIntervalMs);
 }
 
-/** Bids for waiting tasks if something that prevented bidding, such as a pause or a usage limit, has expired. */
+/** Reconsiders the waiting tasks for bids when a pause, usage limit or decline has expired, or a recheck is due. */
 export function refreshBids({ bidder }: Machines, step: Step): void {
   if (bidder.refresh(step)) bidder.scheduleBids(step);
 }

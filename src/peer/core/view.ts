@@ -59,7 +59,7 @@ export class CoreView {
    */
   spend(): SpendView {
     const { config, funds, catalogue } = this.#machines;
-    const localSpend = funds.spending.today(this.#now.wallMs);
+    const localSpend = funds.spending.localSpendToday(this.#now.wallMs);
     const costs = [...catalogue.all()].flatMap(({ state, progress }) =>
       state.attempts.map(({ endedAt, costUsd }) => {
         if (endedAt === null) return progress?.costUsd ?? 0;
@@ -86,7 +86,7 @@ export class CoreView {
   /** Returns the PCs that have reached the limit of open tasks. The list may include this PC. */
   peersAtTaskLimit(): readonly PeerId[] {
     const { config, catalogue } = this.#machines;
-    const otherPeers = catalogue.openTasks.submittersOverLimit().filter((peer) => peer !== config.self);
+    const otherPeers = catalogue.openTasks.submittersAtHardLimit().filter((peer) => peer !== config.self);
     return catalogue.openTasks.canAdd(config.self, 0) ? otherPeers : [config.self, ...otherPeers];
   }
 
@@ -95,12 +95,15 @@ export class CoreView {
     return this.#machines.members.memberViews(this.#now.wallMs);
   }
 
-  /** Whether the mesh key alone is enough to join. */
+  /** Whether the mesh is open: the mesh key alone is enough to join. */
   isOpen(): boolean {
     return !this.#machines.members.isClosed;
   }
 
-  /** Returns the member list and mesh key to send to a peer that has proven its identity but is not connected yet. */
+  /**
+   * Returns the payload for a peer that has proven its identity but is not connected yet: the member list and the mesh
+   * key.
+   */
   membersFor(peer: PeerId): Pick<MembersMessage, 'members' | 'key'> {
     return this.#machines.members.payloadFor(peer);
   }
@@ -110,7 +113,7 @@ export class CoreView {
     return this.#machines.pollers.views();
   }
 
-  /** Returns the watches that `peer` added or last edited. */
+  /** Returns the keys of the watches that `peer` added or last edited. */
   watchesBy(peer: PeerId): WatchKey[] {
     return [...this.#machines.watches.entries.values()].flatMap(({ key, edit, watch }) =>
       watch !== null && edit.by === peer ? [key] : [],
@@ -140,7 +143,7 @@ export class CoreView {
   /** All tasks with this key, including pruned ones. Unsorted. */
   rounds(key: TaskKey): readonly Round[] {
     const { catalogue } = this.#machines;
-    const unpruned = catalogue.withKey(key).map(({ task, state }) => roundOf(task, state));
+    const unpruned = catalogue.findByKey(key).map(({ task, state }) => roundOf(task, state));
     const pruned = catalogue.tombstones
       .withKey(key)
       .map(({ task, round, end, endedAt }) => ({ task, round, end, endedAt }));
@@ -192,7 +195,7 @@ function toTaskView(entry: CatalogueEntry, { membership, requests, pulls, resolu
   const { task, state, leader, answers, progress, story } = entry;
   const generation = generationOf(task, state);
   const describePeers = (peers: readonly PeerId[]): TaskView['electors'] =>
-    peers.map((peer) => ({ peer, name: membership.nameOf(peer), reachable: membership.isUp(peer) }));
+    peers.map((peer) => ({ peer, name: membership.nameOf(peer), reachable: membership.isConnected(peer) }));
   const electors = describePeers(generation.electorate);
   const savedWork = state.phase.name === 'failed' ? savedWorkOf(entry) : null;
   return {
@@ -204,7 +207,7 @@ function toTaskView(entry: CatalogueEntry, { membership, requests, pulls, resolu
     answers,
     progress,
     story,
-    pull: pulls.stateOf(entry),
+    pull: pulls.statusOf(entry),
     resolution: resolutions.resolutionOf(entry),
     stalled: stallOf(entry, electors),
     cancelPending: requests.isCancelPending(task.id),

@@ -31,10 +31,13 @@ export interface HttpAddress {
 
 /** Parses `127.0.0.1:8080`, `[::1]:8080`, or a bare port, which means loopback. Returns null for anything else. */
 export function parseHttpAddress(text: string): HttpAddress | null {
-  const { v6, name, digits } =
-    /^(?:(?:\[(?<v6>[^\]]+)\]|(?<name>[\w.-]*)):)?(?<digits>\d{1,5})$/.exec(text.trim())?.groups ?? {};
-  const port = Number(digits);
-  if (digits === undefined || port > 65_535 || (v6 !== undefined && !isIPv6(v6))) return null;
+  const {
+    v6,
+    name,
+    digits: portText,
+  } = /^(?:(?:\[(?<v6>[^\]]+)\]|(?<name>[\w.-]*)):)?(?<digits>\d{1,5})$/.exec(text.trim())?.groups ?? {};
+  const port = Number(portText);
+  if (portText === undefined || port > 65_535 || (v6 !== undefined && !isIPv6(v6))) return null;
   // A host name must contain a letter. Anything else is a mistyped IP address.
   if (name && !isIPv4(name) && !/[a-z]/i.test(name)) return null;
   return { host: v6 ?? (name || '127.0.0.1'), port };

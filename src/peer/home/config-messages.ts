@@ -20,7 +20,7 @@ export function formatConfigIssue(
   if (name === undefined) return 'expected an object of settings such as {"capacity": 2}';
   const expectation =
     (key === undefined ? undefined : expectedValues[`${name}.*`]) ?? expectedValues[name] ?? issue.message;
-  return `${formatPath(issue.path)}: ${formatValue(issue.path, rawConfig)} is not valid: expected ${expectation}`;
+  return `${formatPath(issue.path)}: ${formatValueAtPath(issue.path, rawConfig)} is not valid: expected ${expectation}`;
 }
 
 const formatUnknownSetting = (key: string, names: readonly string[]): string =>
@@ -36,7 +36,7 @@ const formatPath = (path: SchemaIssue['path']): string =>
     .map(toTruncatedJson)
     .join(', ');
 
-function formatValue(path: SchemaIssue['path'], rawConfig: unknown): string {
+function formatValueAtPath(path: SchemaIssue['path'], rawConfig: unknown): string {
   let value = rawConfig;
   for (const key of path) value = Object(value)[key];
   // Users may write `NAME=value` instead of `NAME`. Redact the value, which may be a secret.

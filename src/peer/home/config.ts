@@ -9,7 +9,7 @@ import { Executors, NamedExecutors, SandboxModes } from './choices.ts';
 import { findClosestWord } from './closest-word.ts';
 import { formatConfigIssue, formatIgnoredSettings } from './config-messages.ts';
 import { normalizeConfig } from './config-normalize.ts';
-import { readTextIfExists } from './files.ts';
+import { readDecodedIfExists } from './files.ts';
 import type { Home } from './home.ts';
 import { findLineNumber, type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
 
@@ -191,7 +191,7 @@ export const configSchema = z
 export type Config = z.infer<typeof configSchema>;
 
 const expectedUsd = 'an amount in US dollars above 0, such as 2.5';
-const expectedAddresses = 'a list of addresses such as ["192.168.1.10:4001"]';
+const expectedAddressList = 'a list of addresses such as ["192.168.1.10:4001"]';
 const expectedAddress = 'an address such as 192.168.1.10:4001';
 
 /**
@@ -230,9 +230,9 @@ export const expectedValues: Readonly<Record<keyof Config, string>> & Readonly<R
   'labels.*': `a label of 1 to ${Limits.label} characters`,
   review: `one of ${NamedExecutors.join(', ')}`,
   maxFixes: 'a whole number from 0 to 10',
-  listen: expectedAddresses,
+  listen: expectedAddressList,
   'listen.*': expectedAddress,
-  peers: expectedAddresses,
+  peers: expectedAddressList,
   'peers.*': expectedAddress,
   mdns: 'true or false',
   takeUpdates: 'true or false',
@@ -287,7 +287,7 @@ const configFileSpec: JsonFileSpec<Config> = {
  * @throws HomeError `bad-config`.
  */
 export async function loadConfig(home: Home, warn: (reason: string) => void = () => {}): Promise<Config> {
-  const content = await readTextIfExists(home.config);
+  const content = await readDecodedIfExists(home.config);
   if (content === null) return {};
   if (content.warning !== null) warn(`${home.config} is ${content.warning}`);
   const entries = Object.entries(await parseJsonFile(home.config, content.text, configFileSpec));
@@ -298,6 +298,6 @@ export async function loadConfig(home: Home, warn: (reason: string) => void = ()
 
 /** Returns a setting's location, such as `config.json:3`, for errors that appear only when the setting is used. */
 export async function locateSetting({ config }: Home, path: readonly PropertyKey[]): Promise<string> {
-  const content = await readTextIfExists(config);
+  const content = await readDecodedIfExists(config);
   return formatFileLocation(config, content && (await findLineNumber(content.text, path)));
 }

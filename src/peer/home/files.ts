@@ -118,7 +118,7 @@ const maxFileBytes = 1024 * 1024;
  * Reads a text file in the peer's state folder. A user may have edited the file. Returns null if it does not exist.
  * @throws HomeError `not-readable`.
  */
-export async function readTextIfExists(path: string): Promise<DecodedText | null> {
+export async function readDecodedIfExists(path: string): Promise<DecodedText | null> {
   try {
     return await readText(path, { maxBytes: maxFileBytes });
   } catch (cause) {
@@ -142,9 +142,9 @@ async function readErrorAdvice(path: string, { code }: TextError): Promise<strin
 export const permissionAdvice = ({ uid }: Stats, folder: string): string =>
   `run \`${uid === process.getuid?.() ? 'chmod -R u+rwX' : 'sudo chown -R "$USER"'} ${shellQuote(folder)}\``;
 
-/** Like `readTextIfExists`, but returns only the text. */
+/** Like `readDecodedIfExists`, but returns only the text. */
 export const readIfExists = async (path: string): Promise<string | null> =>
-  (await readTextIfExists(path))?.text ?? null;
+  (await readDecodedIfExists(path))?.text ?? null;
 
 /** Reads a non-essential file. Returns null if the file is missing, corrupt or unreadable. */
 export const tryReadFile = (path: string): Promise<string | null> => readIfExists(path).catch(() => null);

@@ -48,7 +48,7 @@ export interface Home {
   readonly agentLogs: string;
   /** Files written by `peer service install`. Some contain keys. */
   readonly service: string;
-  /** The releases of issue-mesh that `peer update` has installed, and a record of which release runs. */
+  /** The folder with the issue-mesh releases that `peer update` has installed. Also records which release runs. */
   readonly programs: string;
   /** Temporary files. Any file found in this folder at startup was left by a killed peer. */
   readonly scratch: string;
@@ -160,7 +160,7 @@ async function rejectDanglingSymlink(folder: string): Promise<void> {
 
 /**
  * Checks the permissions of all files directly in the state folder and in the store folder. Without this early check,
- * each start would fail on a different file.
+ * the user would fix one file, only for the next start to fail on another.
  */
 async function checkPermissions({ folder, store }: Home): Promise<void> {
   const { R_OK, W_OK, X_OK } = constants;
@@ -215,8 +215,8 @@ export const notAFolderError = (folder: string, cause: unknown): HomeError =>
   new HomeError('not-a-folder', folder, `${folder} is not a folder: ${folderAdvice}`, { cause });
 
 /**
- * Creates a folder and its missing parents. Avoids `recursive`, with which Node loops forever if a parent fails with
- * ENOENT (as under /proc).
+ * Creates a folder and its missing parents. Avoids the `recursive` option: Node then loops forever if creating a parent
+ * fails with ENOENT (as under /proc).
  */
 async function makeFolder(folder: string): Promise<void> {
   const create = (): Promise<void> => mkdir(folder, { mode: 0o700 });

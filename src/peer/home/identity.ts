@@ -67,7 +67,7 @@ function parseIdentity(path: string, text: string): Identity {
     if (key.type !== 'Ed25519') throw new Error(`the key is of type ${key.type}, not Ed25519`);
     const identity = toIdentity(key);
     const testMessage = new Uint8Array(1);
-    if (!createVerify()(identity.peer, testMessage, identity.sign(testMessage)))
+    if (!createSignatureVerifier()(identity.peer, testMessage, identity.sign(testMessage)))
       throw new Error('its two halves do not match');
     return identity;
   } catch (cause) {
@@ -93,7 +93,7 @@ const maxCachedKeys = 1_000;
  * Creates a function that verifies a signature with the public key in a peer id. That function returns false for
  * invalid input and never throws.
  */
-export function createVerify(): Verify {
+export function createSignatureVerifier(): Verify {
   const publicKeyCache = new Map<PeerId, KeyObject | null>();
   return (peer, bytes, signature) => {
     let key = publicKeyCache.get(peer);

@@ -13,7 +13,7 @@ export interface MeshCredentials {
   readonly key: Uint8Array;
   /** Multiaddrs of peers at the time of the invitation, for networks without multicast. */
   readonly addresses: readonly string[];
-  /** The signed record of the key rotation that introduced `key`. Null or absent if the key was never rotated. */
+  /** The signed record of the key change (rotation) that introduced `key`. Null or absent if the key never changed. */
   readonly change?: MeshKey['change'];
   readonly members?: readonly SignedMember[];
   /** The keys that the mesh used before `key`, newest first. */

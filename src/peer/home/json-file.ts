@@ -16,7 +16,7 @@ export interface JsonFileSpec<T> {
   readonly maxErrors: number;
   /** Converts lenient user input to the form that the schema expects. */
   readonly normalize?: (raw: unknown) => unknown;
-  /** Formats an issue: what is wrong and what is expected. `raw` is the file's content. */
+  /** Formats an issue: what is wrong and what is expected. `raw` is the file's parsed and normalized value. */
   readonly formatIssue: (issue: SchemaIssue, raw: unknown) => string;
   /** Advice for the user that is appended to each error. */
   readonly fix: string;

@@ -11,7 +11,7 @@ import { createAtomically, readSecret, writeAtomically } from './files.ts';
 import type { Home } from './home.ts';
 import { addressesSchema, type MeshCredentials, maxAddresses } from './join-code.ts';
 import { type JsonFileSpec, parseJsonFile } from './json-file.ts';
-import { defaultName } from './name.ts';
+import { defaultPeerName } from './name.ts';
 
 const keySchema = z.string().regex(/^[0-9a-fA-F]{64}$/, '64 hex digits expected');
 const meshFileSchema = z.object({
@@ -19,7 +19,7 @@ const meshFileSchema = z.object({
   name: nameSchema,
   key: keySchema,
   addresses: addressesSchema.default([]),
-  /** The signed record of the key rotation that introduced `key`. Null if the key was never rotated. */
+  /** The signed record of the key change (rotation) that introduced `key`. Null if the key was never rotated. */
   change: editSchema.extend({ signature: z.base64() }).nullable().default(null),
   /** Pairs of a member entry and its signature, both in base64. */
   members: z.array(z.tuple([z.base64(), z.base64()])).default([]),
@@ -35,7 +35,7 @@ type MeshFile = z.infer<typeof meshFileSchema>;
 const maxFormerKeys = 20;
 
 /** The error message for each invalid field. The messages never quote the value, which may be the mesh key. */
-const expectedByField: Readonly<Record<string, string>> = {
+const errorMessageByField: Readonly<Record<string, string>> = {
   version: 'expected version 1',
   name: 'expected a name of 1 to 100 characters',
   key: 'expected 64 hex digits',
@@ -47,7 +47,7 @@ const meshFileSpec: JsonFileSpec<MeshFile> = {
   schema: meshFileSchema,
   maxErrors: 1,
   formatIssue: ({ path: [field] }) => {
-    const expectation = expectedByField[String(field)];
+    const expectation = errorMessageByField[String(field)];
     return expectation === undefined ? 'expected an object with the mesh' : `${String(field)}: ${expectation}`;
   },
   fix: 'fix it, or move it away and run `peer join CODE` with a code from another PC of the mesh',
@@ -119,7 +119,11 @@ export const commitSecretOf = (mesh: MeshCredentials): string =>
 const isSameMesh = (a: MeshCredentials, b: MeshCredentials): boolean => isSameKey(firstKeyOf(a), firstKeyOf(b));
 
 /** Creates credentials for a new mesh without saving them. */
-export const createMesh = (name = defaultName()): MeshCredentials => ({ name, key: randomBytes(32), addresses: [] });
+export const createMeshCredentials = (name = defaultPeerName()): MeshCredentials => ({
+  name,
+  key: randomBytes(32),
+  addresses: [],
+});
 
 /**
  * Creates a new mesh with this PC as its first member.
@@ -129,9 +133,9 @@ export async function initMesh(
   home: Home,
   options: { readonly name?: string | undefined } = {},
 ): Promise<MeshCredentials> {
-  const name = nameSchema.safeParse(options.name ?? defaultName());
+  const name = nameSchema.safeParse(options.name ?? defaultPeerName());
   if (!name.success) throw new HomeError('bad-mesh', 'name', 'a mesh name has 1 to 100 characters: choose another');
-  const mesh = createMesh(name.data);
+  const mesh = createMeshCredentials(name.data);
   if (await createAtomically(home.mesh, serializeMesh(mesh))) return mesh;
   const existing = await readMeshFile(home.mesh);
   if (existing?.removedBy !== undefined) {
@@ -172,7 +176,7 @@ export async function joinMesh(
 }
 
 /** Returns the credentials with a new member list and a possibly rotated key. */
-export function withMembers(
+export function withKeyAndMembers(
   mesh: MeshCredentials,
   { key, change: keyRotation }: MeshKey,
   members: readonly SignedMember[],

@@ -10,7 +10,7 @@ import type { Home } from './home.ts';
 export async function readSavedName({ name }: Home): Promise<string | null> {
   const [savedName, savedHostname] = (await tryReadFile(name))?.trim().split('\n') ?? [];
   const parsed = nameSchema.safeParse(savedName?.trim());
-  return parsed.success && (savedHostname === undefined || savedHostname === defaultName()) ? parsed.data : null;
+  return parsed.success && (savedHostname === undefined || savedHostname === defaultPeerName()) ? parsed.data : null;
 }
 
 /**
@@ -24,10 +24,10 @@ export const saveName = (home: Home, name: string): Promise<void> => writeAtomic
  * the hostname is saved on a second line, so that `readSavedName` can detect a renamed PC.
  */
 export const saveNameAfterConflict = (home: Home, name: string): Promise<void> =>
-  saveName(home, name.startsWith(`${defaultName()}-`) ? `${name}\n${defaultName()}` : name);
+  saveName(home, name.startsWith(`${defaultPeerName()}-`) ? `${name}\n${defaultPeerName()}` : name);
 
 /** The default name of a peer: the hostname without its domain. */
-export function defaultName(): string {
+export function defaultPeerName(): string {
   const [shortName = ''] = hostname().split('.');
   return shortName.slice(0, 100) || 'peer';
 }

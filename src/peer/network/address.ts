@@ -38,7 +38,7 @@ export function toTcpMultiaddr({ host, port }: SocketAddress): string {
   return `${zone === undefined ? '' : `/ip6zone/${zone}`}/${isIPv6(ip) ? 'ip6' : 'ip4'}/${ip}/tcp/${port}`;
 }
 
-/** Validates a peer id from a file or from another peer. */
+/** Whether the text is a well-formed peer id. */
 export function isPeerId(text: string): boolean {
   try {
     peerIdFromString(text);

@@ -29,8 +29,8 @@ interface HelloValidator {
 export class DuplicateDetector {
   readonly #startedAt: number;
   readonly #helloValidator: HelloValidator;
-  /** Neighbours that have accepted this process since they last reported a different process. */
-  readonly #acceptingNeighbours = new Map<PeerId, true>();
+  /** Neighbours that have accepted this process. A neighbour is removed when it reports a different process. */
+  readonly #neighboursThatAcceptedUs = new Map<PeerId, true>();
   /**
    * The start time of the suspected duplicate that each neighbour last reported. Only a neighbour's second report
    * counts as evidence: after this peer restarts, the first report may refer to its previous process.
@@ -64,7 +64,7 @@ export class DuplicateDetector {
     if (
       reportedProcess === undefined ||
       reportedProcess.startedAt === this.#startedAt ||
-      !this.#acceptingNeighbours.delete(from)
+      !this.#neighboursThatAcceptedUs.delete(from)
     )
       return refusal;
     if (this.#reportedStartTimes.get(from) === reportedProcess.startedAt)
@@ -74,7 +74,7 @@ export class DuplicateDetector {
   }
 
   onAcceptedBy(neighbour: PeerId): void {
-    setBounded(this.#acceptingNeighbours, neighbour, true, maxTrackedPeers);
+    setBounded(this.#neighboursThatAcceptedUs, neighbour, true, maxTrackedPeers);
   }
 
   /**

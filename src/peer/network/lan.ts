@@ -1,5 +1,5 @@
 import type { Connection } from '@libp2p/interface';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { toSocketAddress, toTcpMultiaddr } from './address.ts';
 import type { Dialer } from './dialing/dialer.ts';
@@ -34,7 +34,8 @@ export class LanConnector {
     this.discovery = new LanDiscovery({
       ...deps,
       onPeer: (announcement) => this.onAnnouncement(announcement),
-      onDuplicate: (announcement) => spawn('checking for a copy of this peer', () => this.checkDuplicate(announcement)),
+      onDuplicate: (announcement) =>
+        spawnJob('checking for a copy of this peer', () => this.checkDuplicateIdentity(announcement)),
       onOtherMesh: (name, from) => this.obstacleTracker.recordOtherMesh(name, from, performance.now()),
     });
   }
@@ -45,11 +46,11 @@ export class LanConnector {
 
   listObstacles(): readonly ConnectionObstacle[] {
     this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
-    this.recordNeighbourPresence();
+    this.updateHasHadNeighbour();
     const trackedObstacles = this.obstacleTracker.list(!this.hasHadNeighbour);
     // Report a multicast send error only if this peer has no neighbours. A peer with neighbours does not need the
     // failing interface.
-    const errorCode = this.deps.countNeighbours() === 0 ? this.discovery.sendErrorCode() : null;
+    const errorCode = this.deps.countNeighbours() === 0 ? this.discovery.multicastErrorCode() : null;
     return errorCode === null ? trackedObstacles : [{ type: 'sending-refused', code: errorCode }, ...trackedObstacles];
   }
 
@@ -59,20 +60,21 @@ export class LanConnector {
    */
   tick(interfaces: NetworkInterfaces): void {
     this.discovery.updateInterfaces(interfaces);
-    this.recordNeighbourPresence();
+    this.updateHasHadNeighbour();
     this.obstacleTracker.removeResolved((peer) => this.isUpOrRefused(peer));
-    for (const { peer, host, port } of this.obstacleTracker.findDueForDiagnosis(performance.now()))
-      spawn('examining a peer', () => this.diagnose(peer, host, port));
+    for (const { peer, host, port } of this.obstacleTracker.pruneAndListDuePeers(performance.now()))
+      spawnJob('examining a peer', () => this.diagnose(peer, host, port));
   }
 
-  private recordNeighbourPresence(): void {
+  private updateHasHadNeighbour(): void {
     this.hasHadNeighbour ||= this.deps.countNeighbours() > 0;
   }
 
   private onAnnouncement(announcement: PeerAnnouncement): void {
     const { peer, addresses } = announcement;
     const previous = this.lastAnnouncements.get(peer);
-    // Skip a repeated announcement only if the connection is direct: a relayed peer should still be dialled.
+    // Skip a repeated announcement if the peer is already connected directly. Still dial a peer that is connected
+    // through a relay.
     if (announcement === previous && this.deps.getNeighbour(peer)?.isUp() && this.deps.dialer.isDirectlyConnected(peer))
       return;
     // Dial the packet's source address first: only that address is known to reach the sender.
@@ -96,7 +98,7 @@ export class LanConnector {
    * Handles an announcement that claims this peer's identity. Records a duplicate only if the sender proves that it has
    * the private key, because anyone could replay an old announcement.
    */
-  private async checkDuplicate(announcement: PeerAnnouncement): Promise<void> {
+  private async checkDuplicateIdentity(announcement: PeerAnnouncement): Promise<void> {
     if (!(await this.deps.dialer.hasSameIdentityAt(sourceAddressesOf(announcement)))) return;
     this.obstacleTracker.recordDuplicate(
       announcement.host,

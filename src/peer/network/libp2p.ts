@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os';
 import type { Connection, PrivateKey, Stream } from '@libp2p/interface';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import type { PeerId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { announceableAddresses, assertDialable, peerIdInAddress, sortLoopbackLast } from './address.ts';
@@ -47,8 +47,8 @@ export interface Libp2pNetworkOptions {
    */
   readonly firstKey?: Uint8Array;
   /**
-   * The key that authenticates outgoing join requests. Defaults to `privateKey`. A short-lived client process passes
-   * the key of its PC's peer.
+   * The private key that authenticates outgoing join requests. Defaults to `privateKey`. A short-lived client process
+   * passes the key of the peer on the same PC.
    */
   readonly handshakeIdentity?: PrivateKey;
   /** The names of the peer and its mesh, which are announced on the local network. */
@@ -65,7 +65,7 @@ export interface Libp2pNetworkOptions {
    * interfaces.
    */
   readonly mdns?: boolean | readonly string[];
-  /** How long a lost neighbour has to reconnect before `onDown` is called. */
+  /** How long to wait for a lost neighbour to reconnect before calling `onDown`. */
   readonly graceMs?: number;
   /** Resolves host names. Defaults to the system's DNS resolver. */
   readonly lookup?: ResolveName;
@@ -106,7 +106,7 @@ class Libp2pNetwork implements Network {
       log: this.log,
       lookup: options.lookup ?? systemLookup,
       responsivePeers,
-      onKeyMismatch: (addresses) => spawn('asking for the key', () => this.syncMeshKey(addresses)),
+      onKeyMismatch: (addresses) => spawnJob('asking for the key', () => this.syncMeshKey(addresses)),
     });
   }
 
@@ -187,7 +187,7 @@ class Libp2pNetwork implements Network {
     return sortLoopbackLast(listenAddresses).map((address) => `${address}/p2p/${this.self}`);
   }
 
-  obstacles(): readonly ConnectionObstacle[] {
+  connectionObstacles(): readonly ConnectionObstacle[] {
     const lanObstacles = this.runningState?.lanConnector?.listObstacles() ?? [];
     if (this.countLinkedNeighbours() > 0) return lanObstacles;
     return [
@@ -227,7 +227,7 @@ class Libp2pNetwork implements Network {
     const neighbour = this.neighbours.get(peer);
     this.neighbours.delete(peer);
     this.dialer.remove(peer);
-    spawn('closing a link', () =>
+    spawnJob('closing a link', () =>
       neighbour?.disconnect().then(() => this.runningState && abortConnections(this.runningState.node, peer)),
     );
   }
@@ -335,7 +335,7 @@ class Libp2pNetwork implements Network {
     node.addEventListener('peer:identify', ({ detail }) => {
       const listenAddresses = detail.listenAddrs.map(String);
       this.addPeer(detail.peerId.toString() as PeerId, listenAddresses);
-      spawn('probing a port', () => this.openPorts.probe(detail.connection, listenAddresses));
+      spawnJob('probing a port', () => this.openPorts.probe(detail.connection, listenAddresses));
     });
     rateLimitGossip(node, handler, Topics.map(topicName));
     node.services.pubsub.addEventListener('message', ({ detail: message }) => {
@@ -366,7 +366,7 @@ class Libp2pNetwork implements Network {
   private onTransferStream(stream: Stream, from: PeerId, handler: NetworkHandler): void {
     if (this.admission.getMembershipStatus(from) !== 'member') return stream.abort(new Error('it is not a member'));
     const fileHandler = { onPut: handler.onPut.bind(handler, from), onGet: handler.onGet.bind(handler, from) };
-    spawn('serving a transfer', () => serveTransfer(stream, fileHandler));
+    spawnJob('serving a transfer', () => serveTransfer(stream, fileHandler));
   }
 
   private onIncomingStream(route: Route, from: PeerId): void {
@@ -393,7 +393,7 @@ class Libp2pNetwork implements Network {
       this.runningState === null ? [] : connectionsTo(this.runningState.node, peer).filter(isStale);
     const neighbour = this.neighbours.get(peer);
     if (neighbour?.isUp() && staleConnections.length > 0)
-      spawn('checking a link', () => neighbour.probeAfterAddressLoss());
+      spawnJob('checking a link', () => neighbour.probeAfterAddressLoss());
     else for (const connection of staleConnections) connection.abort(new Error('its address is gone'));
   }
 
@@ -403,7 +403,7 @@ class Libp2pNetwork implements Network {
     const interfaces = networkInterfaces();
     lanConnector?.tick(interfaces);
     const addresses = interfaceAddresses(interfaces);
-    this.dialer.checkNetworkChange(addresses);
+    this.dialer.redialIfAddressesChanged(addresses);
     const hasLostConnections = this.localEndpoints.hasLostConnections(addresses);
     for (const [peer, neighbour] of this.neighbours) {
       neighbour.checkSilence();

@@ -46,7 +46,7 @@ export interface Network {
   /** Opens an invitation: within `durationMs`, one PC that knows `secret` can join the mesh. */
   invite(secret: Uint8Array, durationMs: number): void;
   /** Returns the reasons why this peer cannot connect to known peers. The list is empty if there is no problem. */
-  obstacles(): readonly ConnectionObstacle[];
+  connectionObstacles(): readonly ConnectionObstacle[];
   /** Returns the number of bytes sent and received since the network started. */
   traffic(): { readonly sentBytes: number; readonly receivedBytes: number };
   stop(): Promise<void>;
@@ -98,8 +98,8 @@ export interface NetworkHandler {
 }
 
 /**
- * Thrown by a download when the remote peer confirms that it does not have the file. Any other error leaves open
- * whether the file exists.
+ * Thrown by a download when the remote peer explicitly refuses to send the file, for example because it does not have
+ * the file. Any other error leaves open whether the file exists.
  */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError';

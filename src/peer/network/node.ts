@@ -74,7 +74,7 @@ export async function createNode(options: NodeOptions): Promise<MeshNode> {
       addressDialTimeout: 3_000,
       outboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
       inboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
-      // Disable sorting: the dialer already puts the last working address first.
+      // Disable sorting: the dialer's list already starts with the address that worked most recently.
       addressSorter: () => 0,
     },
     // Disable libp2p's pings: a healthy peer misses them under load, and the mesh has its own, cheaper keep-alives.

@@ -63,7 +63,7 @@ interface ObservedObstacle {
 export class ObstacleTracker {
   private readonly unconnectedPeers = new Map<PeerId, UnconnectedPeer>();
   /** Other processes with this peer's identity, by host. */
-  private readonly duplicates = new Map<string, ObservedObstacle>();
+  private readonly identityDuplicates = new Map<string, ObservedObstacle>();
   /** Keyed by mesh name rather than host: a PC can run several meshes, and a mesh spans many PCs. */
   private readonly otherMeshes = new Map<string, ObservedObstacle>();
 
@@ -97,12 +97,12 @@ export class ObstacleTracker {
 
   recordDuplicate(host: string, mustStop: boolean, now: number): void {
     const obstacle = { type: 'copied-identity', host, mustStop } as const;
-    setBounded(this.duplicates, host, { lastSeenAt: now, obstacle }, maxDuplicateHosts);
+    setBounded(this.identityDuplicates, host, { lastSeenAt: now, obstacle }, maxDuplicateHosts);
   }
 
   /** Removes expired entries, and returns the peers that should have connected by now and are due for a diagnosis. */
-  findDueForDiagnosis(now: number): readonly Pick<UnconnectedPeer, 'peer' | 'host' | 'port'>[] {
-    for (const entries of [this.unconnectedPeers, this.duplicates, this.otherMeshes]) {
+  pruneAndListDuePeers(now: number): readonly Pick<UnconnectedPeer, 'peer' | 'host' | 'port'>[] {
+    for (const entries of [this.unconnectedPeers, this.identityDuplicates, this.otherMeshes]) {
       for (const [key, { lastSeenAt }] of entries)
         if (now - lastSeenAt >= entryTtlMs) (entries as Map<unknown, unknown>).delete(key);
     }
@@ -122,7 +122,10 @@ export class ObstacleTracker {
 
   /** Returns the current obstacles. Set `includeOtherMeshes` only if this peer may be in the wrong mesh. */
   list(includeOtherMeshes: boolean): readonly ConnectionObstacle[] {
-    const observedObstacles = [...this.duplicates.values(), ...(includeOtherMeshes ? this.otherMeshes.values() : [])];
+    const observedObstacles = [
+      ...this.identityDuplicates.values(),
+      ...(includeOtherMeshes ? this.otherMeshes.values() : []),
+    ];
     return [
       ...observedObstacles.map(({ obstacle }) => obstacle),
       ...[...this.unconnectedPeers.values()].flatMap(obstacleOf),

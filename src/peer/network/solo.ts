@@ -19,7 +19,7 @@ export const createSoloNetwork = (self: PeerId): Network => ({
   disconnect: () => {},
   changeKey: () => {},
   invite: () => {},
-  obstacles: () => [],
+  connectionObstacles: () => [],
   traffic: () => ({ sentBytes: 0, receivedBytes: 0 }),
   stop: async () => {},
 });

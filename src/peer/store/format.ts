@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { ballotSchema, versionSchema } from '../../protocol/ballot.ts';
-import { originId } from '../../protocol/generation.ts';
+import { originGenerationId } from '../../protocol/generation.ts';
 import { unavailableSchema } from '../../protocol/mesh/hello.ts';
 import { signedRecordSchema } from '../../protocol/record.ts';
 import { resolutionSchema } from '../../protocol/resolution.ts';
@@ -30,9 +30,9 @@ import { StoreError, type UnreadableRecord } from './store.ts';
  * 1. the initial format
  * 2. adds long user notes, and union variants that older releases do not know
  *
- * Increment the version only for a new record kind, or for data that an older release could misread. An older release
- * refuses to open such a store and leaves it untouched, so no votes are lost. `test/released/store.test.ts` has a store
- * of each released format.
+ * Increment the version only for a new record kind, or for data that an older release could misread. A release refuses
+ * to open a store with a newer format and leaves it untouched, so no votes are lost. `test/released/store.test.ts` has
+ * a store of each released format.
  *
  * No format needs a migration yet. A future migration belongs in `migrations/`. It should rewrite a copy of the store
  * before the peer starts, and then atomically replace the original.
@@ -55,7 +55,7 @@ export type BatchOperation =
 const countsKey = 'meta!counts';
 const quarantinePrefix = 'aside!';
 
-/** How many times the store was started, and how many batches were written to it since it was created. */
+/** The number of peer starts and of written batches since the store was created. */
 export interface StoreCounts {
   readonly starts: number;
   readonly writes: number;
@@ -103,9 +103,9 @@ const perTaskRecordKinds = ['task', 'knowledge', 'submission'] as const;
  */
 export function batchToOperations(records: readonly DurableRecord[]): readonly BatchOperation[] {
   const latestRegisters = new Map<string, DurableRecord>();
-  for (const record of records) if (record.kind === 'register') latestRegisters.set(registerKey(record), record);
+  for (const record of records) if (record.kind === 'register') latestRegisters.set(registerRecordKey(record), record);
   const isSuperseded = (record: DurableRecord): boolean =>
-    record.kind === 'register' && latestRegisters.get(registerKey(record)) !== record;
+    record.kind === 'register' && latestRegisters.get(registerRecordKey(record)) !== record;
   return records.flatMap((record) => (isSuperseded(record) ? [] : recordToOperations(record)));
 }
 
@@ -113,9 +113,9 @@ export function batchToOperations(records: readonly DurableRecord[]): readonly B
 export function recordToOperations(record: DurableRecord): readonly BatchOperation[] {
   switch (record.kind) {
     case 'task':
-      return [createPutOperation(taskKey(record.task), signedRecordSchema, record.record)];
+      return [createPutOperation(taskRecordKey(record.task), signedRecordSchema, record.record)];
     case 'register':
-      return [createPutOperation(registerKey(record), registerSchema, record.register)];
+      return [createPutOperation(registerRecordKey(record), registerSchema, record.register)];
     case 'knowledge':
       return [createPutOperation(`knowledge!${record.task}`, knownTaskStateSchema, record.knowledge)];
     case 'submission':
@@ -137,7 +137,7 @@ export function recordToOperations(record: DurableRecord): readonly BatchOperati
     case 'forget':
       return [
         ...perTaskRecordKinds.map((kind) => `${kind}!${record.task}`),
-        ...record.generations.map((generation) => registerKeyFor(record.task, generation)),
+        ...record.generations.map((generation) => registerRecordKeyFor(record.task, generation)),
       ].map((key) => ({ type: 'del', key }));
     case 'tombstone':
       return [createPutOperation(`tombstone!${record.tombstone.task}`, tombstoneSchema, record.tombstone)];
@@ -150,17 +150,17 @@ export function recordToOperations(record: DurableRecord): readonly BatchOperati
   }
 }
 
-export const taskKey = (task: TaskId): string => `task!${task}`;
+export const taskRecordKey = (task: TaskId): string => `task!${task}`;
 
-export const registerKey = ({ task, register }: StoredState['registers'][number]): string =>
-  registerKeyFor(task, register.initial?.generation?.id);
+export const registerRecordKey = ({ task, register }: StoredState['registers'][number]): string =>
+  registerRecordKeyFor(task, register.initial?.generation?.id);
 
 /**
  * Returns the key of a register. A task gets a new register, called a generation, whenever it moves to other electors.
  * The key of the first generation has no suffix.
  */
-const registerKeyFor = (task: TaskId, generation: GenerationId = originId): string =>
-  generation === originId ? `register!${task}` : `register!${task}.${generation}`;
+const registerRecordKeyFor = (task: TaskId, generation: GenerationId = originGenerationId): string =>
+  generation === originGenerationId ? `register!${task}` : `register!${task}.${generation}`;
 
 export const createCountsOperation = (counts: StoreCounts): BatchOperation =>
   createPutOperation(countsKey, countsSchema, counts);
@@ -195,7 +195,7 @@ export interface ParsedStore {
  * Parses all entries of a store folder. The entries must be sorted by key.
  * @throws StoreError `newer-format`.
  */
-export async function readContents(
+export async function parseStoreEntries(
   folder: string,
   entries: AsyncIterable<readonly [string, Uint8Array]>,
 ): Promise<ParsedStore> {

@@ -10,7 +10,7 @@ import {
   batchToOperations,
   createCountsOperation,
   createQuarantineOperations,
-  readContents,
+  parseStoreEntries,
   type StoreCounts,
 } from './format.ts';
 import { type DataLoss, type Store, type StoreContents, StoreError } from './store.ts';
@@ -75,10 +75,10 @@ class LevelStore implements Store {
     }
   }
 
-  async recordStart(quarantineKeys: readonly string[]): Promise<number> {
-    const values = await this.#requireDatabase().getMany([...quarantineKeys]);
+  async recordStart(keysToQuarantine: readonly string[]): Promise<number> {
+    const values = await this.#requireDatabase().getMany([...keysToQuarantine]);
     this.#counts = { ...this.#counts, starts: this.#counts.starts + 1 };
-    await this.#writeBatch(quarantineKeys.flatMap((key, index) => createQuarantineOperations(key, values[index])));
+    await this.#writeBatch(keysToQuarantine.flatMap((key, index) => createQuarantineOperations(key, values[index])));
     return this.#counts.starts;
   }
 
@@ -114,9 +114,9 @@ class LevelStore implements Store {
     this.#database = db;
     await db.open();
     try {
-      const { stored, unreadable, counts } = await readContents(this.#folder, db.iterator());
-      // Continue from the higher of the two write counts. Otherwise, a store that lost writes once would report that
-      // loss at every later start.
+      const { stored, unreadable, counts } = await parseStoreEntries(this.#folder, db.iterator());
+      // Continue from the write count in the database or in the count file, whichever is higher. Otherwise, a store
+      // that lost writes once would report that loss at every later start.
       this.#counts = { ...counts, writes: Math.max(counts.writes, expectedWrites ?? 0) };
       return { stored, unreadable, dataLoss: detectLoss(counts.writes, expectedWrites) };
     } catch (error) {

@@ -9,7 +9,7 @@ export interface UnreadableRecord {
 /** Describes how a store may have lost data, including this peer's election votes. */
 export type DataLoss =
   | { readonly type: 'missing' }
-  /** The store lacks its last `writes` writes: it is an older copy, or its log was truncated. */
+  /** The store is an older copy, or its log was truncated. `writes` is the number of lost writes. */
   | { readonly type: 'behind'; readonly writes: number }
   | { readonly type: 'damaged'; readonly movedTo: string }
   /** The file that counts the store's writes is missing, so the store's completeness cannot be verified. */

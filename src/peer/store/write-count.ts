@@ -26,7 +26,8 @@ export class WriteCountFile {
 
   /** Returns null if the file is missing or corrupt. */
   async read(): Promise<number | null> {
-    // Treat a corrupt file as missing, but throw on an I/O error: the error may be gone at the next start.
+    // Read as latin1, so that corrupt bytes cannot make the read fail. If the read fails anyway, `readIfExists` returns
+    // null for a missing file and throws on an I/O error, which may be gone at the next start.
     const text = await readFile(this.#path, 'latin1').catch(() => readIfExists(this.#path));
     return text !== null && /^\d+\n$/.test(text) ? Number(text) : null;
   }

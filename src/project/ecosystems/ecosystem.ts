@@ -11,8 +11,8 @@ export interface ProjectCommand {
   /** The executable that must be installed on this PC, or null if unknown. */
   readonly program: string | null;
   /**
-   * A shell test that succeeds if a substitute for the executable `program` is available. The test runs outside the
-   * clone.
+   * A shell command that succeeds if a substitute for the executable `program` is available. The command runs outside
+   * the clone.
    */
   readonly substituteCheck?: string;
 }

@@ -28,7 +28,7 @@ export const javascript: Ecosystem = {
   name: 'JavaScript',
   markerFilePattern: /^package\.json$/,
   sources: /\.(?:[cm]?[jt]sx?|vue|svelte)$/,
-  // Includes the sources of native addons, because the install compiles them.
+  // The pattern also matches the sources of native addons, because the install command compiles them.
   inputs:
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
   isSeparateProject: async (inner, outer) =>
@@ -138,7 +138,7 @@ async function findSuites(root: NodePackage, changedPaths: readonly string[] | n
 }
 
 /** Commands that build all workspace members in dependency order. npm uses the order of `workspaces`. */
-const buildAllCommands: Readonly<Record<PackageManager, string>> = {
+const workspaceBuildCommands: Readonly<Record<PackageManager, string>> = {
   npm: 'npm run build --workspaces --if-present',
   pnpm: 'pnpm --recursive run build',
   yarn: 'npm run build --workspaces --if-present',
@@ -152,7 +152,7 @@ async function findBuildCommand(
 ): Promise<ProjectCommand | null> {
   const hasBuildScript = ({ manifest }: NodePackage): boolean => manifest.scripts.build !== undefined;
   const isNeeded = [pkg, ...members].some(hasBuildScript) && (await needsBuild(pkg, members));
-  if (isNeeded && !hasBuildScript(pkg)) return createCommand(pkg.tree, buildAllCommands[manager]);
+  if (isNeeded && !hasBuildScript(pkg)) return createCommand(pkg.tree, workspaceBuildCommands[manager]);
   return createRunScriptsCommand(pkg, manager, [...findCodegenScripts(pkg.manifest), ...(isNeeded ? ['build'] : [])]);
 }
 
@@ -167,8 +167,8 @@ const testFileExpressions = [
 
 /**
  * Builds a shell check that succeeds if there are no tests. jest and vitest exit with code 1 both for a failing test
- * and for no tests, so the check reruns them with `--passWithNoTests`. The check skips the slow rerun if test files
- * exist.
+ * and for no tests. To tell these apart, the check reruns the test command with `--passWithNoTests`. The rerun is slow,
+ * so the check fails without it if test files exist.
  */
 function createNoTestsCheck(testCommand: string): string {
   const findCommand = `find . -name node_modules -prune -o -type f '(' ${testFileExpressions.join(' -o ')} ')' -print`;

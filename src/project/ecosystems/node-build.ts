@@ -30,7 +30,7 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
   )
     return false;
   return (
-    members.some(isBuiltDependencyOf(members)) ||
+    members.some(createMustBuildPredicate(members)) ||
     (await ciBuildsBeforeTests(pkg.tree.root)) ||
     (await testsUseBuildOutput(pkg))
   );
@@ -44,7 +44,7 @@ function hasGeneratedEntryPoint({ tree, manifest: { main, exports } }: NodePacka
 }
 
 /** Creates a predicate for workspace members that must be built because another member depends on them. */
-const isBuiltDependencyOf =
+const createMustBuildPredicate =
   (members: readonly NodePackage[]) =>
   (member: NodePackage): boolean =>
     hasGeneratedEntryPoint(member) &&

@@ -77,9 +77,9 @@ export function findAffectedMembers(
   members: readonly NodePackage[],
   changedPaths: readonly string[],
 ): readonly NodePackage[] {
-  const ownersByPath = changedPaths.map((path) => members.filter(({ tree }) => isInFolder(path, tree.folder)));
-  if (ownersByPath.some((pathOwners) => pathOwners.length === 0)) return members;
-  const affected = new Set(ownersByPath.flat());
+  const ownerLists = changedPaths.map((path) => members.filter(({ tree }) => isInFolder(path, tree.folder)));
+  if (ownerLists.some((pathOwners) => pathOwners.length === 0)) return members;
+  const affected = new Set(ownerLists.flat());
   // A Set iterator also visits elements added during the loop, so this finds transitive dependents.
   for (const { manifest } of affected) {
     for (const member of members) if (manifest.name in dependenciesOf(member.manifest)) affected.add(member);

@@ -29,10 +29,10 @@ export const python: Ecosystem = {
 };
 
 /** A dependency group as defined in PEP 735. */
-const groupSchema = z.array(z.union([z.string(), z.object({ 'include-group': z.string() })]));
+const dependencyGroupSchema = z.array(z.union([z.string(), z.object({ 'include-group': z.string() })]));
 const pyprojectSchema = z.object({
   project: z.object({ 'optional-dependencies': z.record(z.string(), z.unknown()).catch({}) }).optional(),
-  'dependency-groups': z.record(z.string(), groupSchema).catch({}),
+  'dependency-groups': z.record(z.string(), dependencyGroupSchema).catch({}),
   'build-system': z.unknown().optional(),
 });
 type Pyproject = z.infer<typeof pyprojectSchema>;
@@ -40,7 +40,7 @@ type Pyproject = z.infer<typeof pyprojectSchema>;
 const readPyproject = async (project: Tree): Promise<Pyproject> =>
   pyprojectSchema.safeParse(await project.readToml('pyproject.toml')).data ?? pyprojectSchema.parse({});
 
-/** Selects the dependency groups or extras for tests. Falls back to `dev` if there is no test group. */
+/** Selects the test-related names from a list of dependency groups or extras. Falls back to `dev` if there are none. */
 function selectTestGroups(names: readonly string[]): readonly string[] {
   const testGroups = names.filter((name) => /^test(?:s|ing)?$/.test(name));
   return testGroups.length > 0 ? testGroups : names.filter((name) => name === 'dev');

@@ -107,8 +107,8 @@ const gradle: Ecosystem = {
 };
 
 /**
- * The CMake build folder. No project uses this name, and commits leave out folders whose name starts with a dot and
- * ends in `cache`.
+ * The CMake build folder. No project uses this name. The folder is never committed, because its name starts with a dot
+ * and ends in `cache`.
  */
 const cmakeBuildFolder = '.cmake-cache';
 const cmake: Ecosystem = {

@@ -50,10 +50,7 @@ interface InstallState {
   /** Hash of the files that the install depended on, such as manifests and lock files. */
   readonly inputHash: string;
   readonly failure: CommandFailure | null;
-  /**
-   * The number of fallback commands that were needed to install the project before the agent changed it. Zero if the
-   * primary command worked.
-   */
+  /** How many fallback commands the install needed with the original manifests. Zero if the primary command worked. */
   readonly neededFallbackCount: number;
 }
 
@@ -77,7 +74,7 @@ export class Installer {
 
   /** Prepares a clone before the agent runs. Installs only `projectsToInstall`. */
   async setUp(
-    root: Tree,
+    rootTree: Tree,
     allProjects: readonly Project[],
     projectsToInstall: readonly Project[],
     warmCache: WarmCacheContext | null,
@@ -85,7 +82,8 @@ export class Installer {
   ): Promise<readonly SetupStep[]> {
     const { customCommand, canRun } = this.#options;
     if (customCommand === false) return [];
-    if (customCommand !== null) return [await this.#setUpCustom(customCommand, root, allProjects, warmCache, deadline)];
+    if (customCommand !== null)
+      return [await this.#setUpCustom(customCommand, rootTree, allProjects, warmCache, deadline)];
     const steps: SetupStep[] = [];
     const runnableInstalls: (readonly [Project, InstallCommand])[] = [];
     for (const project of projectsToInstall) {
@@ -95,7 +93,7 @@ export class Installer {
     }
     return runnableInstalls.length === 0
       ? steps
-      : [...steps, ...(await this.#setUpDetected(runnableInstalls, root, warmCache, deadline))];
+      : [...steps, ...(await this.#setUpDetected(runnableInstalls, rootTree, warmCache, deadline))];
   }
 
   /**
@@ -104,7 +102,7 @@ export class Installer {
    */
   async #setUpCustom(
     command: ProjectCommand,
-    root: Tree,
+    rootTree: Tree,
     allProjects: readonly Project[],
     warmCache: WarmCacheContext | null,
     deadline: Deadline,
@@ -117,7 +115,7 @@ export class Installer {
     if (warmCache?.canSave)
       await warmCache.cache.save(
         warmCache.repository,
-        { key: null, sources: root.hash(), outputs: [], fallbacks: {} },
+        { key: null, sources: rootTree.hash(), outputs: [], fallbacks: {} },
         warmCache.attemptFolders,
       );
     return { type: 'ran', command };
@@ -130,8 +128,8 @@ export class Installer {
   ): Promise<CommandFailure | null> {
     await this.#options.shell.cleanUp();
     const failure = await this.#options.shell.run('install', command, deadline, true);
-    // Record the hashes after a failed first run too, because the agent's changes did not cause that failure. After a
-    // later failure, keep the old hashes so that the command is retried.
+    // Recording the hashes prevents a rerun until a manifest changes. Record them even if the first run fails, because
+    // the agent did not cause that failure. After a later failure, keep the old hashes so that the command is retried.
     if (failure === null || this.#customCommandInputHashes === '')
       this.#customCommandInputHashes = `of ${allProjects.map(hashInputs)}`;
     return failure;
@@ -139,7 +137,7 @@ export class Installer {
 
   async #setUpDetected(
     runnableInstalls: readonly (readonly [Project, InstallCommand])[],
-    root: Tree,
+    rootTree: Tree,
     warmCache: WarmCacheContext | null,
     deadline: Deadline,
   ) {
@@ -148,7 +146,7 @@ export class Installer {
       ...runnableInstalls.flatMap(([project, { line }]) => [project.id, line, hashInputs(project)]),
     ];
     const key = createHash('sha256').update(JSON.stringify(keyParts)).digest('hex');
-    const untrackedBefore = warmCache?.canSave ? await listUntracked(root) : [];
+    const untrackedBefore = warmCache?.canSave ? await listUntracked(rootTree) : [];
     const restoredEntry = (await warmCache?.cache.restore(warmCache.repository, key, warmCache.attemptFolders)) ?? null;
     const steps: SetupStep[] = [];
     for (const [project, install] of runnableInstalls) {
@@ -159,7 +157,7 @@ export class Installer {
           neededFallbackCount: restoredEntry.fallbacks[project.id] ?? 0,
         });
         // Ignore a failed refresh: the build step before the tests repeats this command and reports the failure.
-        if (install.refresh && restoredEntry.sources !== root.hash())
+        if (install.refresh && restoredEntry.sources !== rootTree.hash())
           await this.#options.shell.run('install', install.refresh, deadline);
         steps.push({ type: 'restored', command: install });
         continue;
@@ -170,13 +168,13 @@ export class Installer {
       steps.push(failure === null ? { type: 'ran', command } : { type: 'failed', command: install, failure });
     }
     if (warmCache?.canSave && restoredEntry === null && steps.every(({ type }) => type === 'ran')) {
-      const outputs = (await listUntracked(root)).filter((path) => !untrackedBefore.includes(path));
+      const outputs = (await listUntracked(rootTree)).filter((path) => !untrackedBefore.includes(path));
       const fallbacks = Object.fromEntries(
         [...this.#installStates].map(([id, state]) => [id, state.neededFallbackCount]),
       );
       await warmCache.cache.save(
         warmCache.repository,
-        { key, sources: root.hash(), outputs, fallbacks },
+        { key, sources: rootTree.hash(), outputs, fallbacks },
         warmCache.attemptFolders,
       );
     }
@@ -192,8 +190,8 @@ export class Installer {
   }
 
   /**
-   * Whether the project needs a reinstall: its manifests changed since the last install, or the last install failed
-   * with manifests that the agent had changed.
+   * Whether the project needs a reinstall: its manifests changed since the last install, or that install failed after
+   * the agent had changed the manifests.
    */
   isStale(project: Project): boolean {
     const state = this.#installStates.get(project.id);
@@ -263,19 +261,19 @@ const hasInstallOutput = ({ tree, install }: Project): boolean =>
   install?.outputPath !== undefined && existsSync(join(tree.clone, tree.folder, install.outputPath));
 
 /** Lists the untracked paths of a clone. A fully untracked folder is listed as one entry. */
-async function listUntracked(root: Tree): Promise<readonly string[]> {
+async function listUntracked(rootTree: Tree): Promise<readonly string[]> {
   const trackedFolders = new Set(['']);
-  for (const path of root.paths)
+  for (const path of rootTree.paths)
     for (let parent = folderOf(path); !trackedFolders.has(parent); parent = folderOf(parent))
       trackedFolders.add(parent);
   const untracked: string[] = [];
   // Descend only into real directories: the setup may have replaced a tracked folder with a symlink.
   const pendingFolders = [''];
   for (const folder of pendingFolders) {
-    for (const entry of await readdir(join(root.clone, folder), { withFileTypes: true }).catch(() => [])) {
+    for (const entry of await readdir(join(rootTree.clone, folder), { withFileTypes: true }).catch(() => [])) {
       const path = posix.join(folder, entry.name);
       if (trackedFolders.has(path)) pendingFolders.push(...(entry.isDirectory() ? [path] : []));
-      else if (!root.has(path) && path !== '.git') untracked.push(path);
+      else if (!rootTree.has(path) && path !== '.git') untracked.push(path);
     }
   }
   return untracked;

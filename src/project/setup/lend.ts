@@ -25,14 +25,14 @@ export async function lendFiles(
   sourcePathsByClonePath: Readonly<Record<string, string>>,
 ): Promise<LendResult> {
   const files: LentFile[] = [];
-  const missing: { readonly path: string; readonly why: string }[] = [];
+  const uncopiedFiles: { readonly path: string; readonly why: string }[] = [];
   for (const [path, sourcePath] of Object.entries(sourcePathsByClonePath)) {
     const failureReason = await lendFile(clone, path, sourcePath.replace(/^~(?=\/)/, homedir()), files);
-    if (failureReason !== null) missing.push({ path, why: failureReason });
+    if (failureReason !== null) uncopiedFiles.push({ path, why: failureReason });
   }
   const excludePatterns = files.map(({ path }) => `/${path.replaceAll(/[\\*?[\]!# ]/g, '\\$&')}\n`);
   if (excludePatterns.length > 0) await appendFile(join(clone, '.git', 'info', 'exclude'), excludePatterns.join(''));
-  return { files, missing };
+  return { files, missing: uncopiedFiles };
 }
 
 /** Copies one file and appends it to `files`. Returns null on success, or the reason for the failure. */

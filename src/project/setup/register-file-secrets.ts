@@ -12,6 +12,7 @@ export function registerFileSecrets(fileName: string, text: string): void {
   for (const [key] of text.matchAll(privateKeyPattern)) secrets.register(fileName, key);
   for (const [, variable = '', value = ''] of text.matchAll(settingPattern))
     secrets.registerVariables({ [variable]: value });
-  // A single-line file may be a bare token. The `_KEY` suffix makes its content look like a secret variable.
+  // A single-line file may be a bare token. Register the line under a name that ends in `_KEY`, so that it is judged
+  // like a secret variable.
   if (!text.trim().includes('\n')) secrets.registerVariables({ [`${fileName}_KEY`]: text.trim() });
 }

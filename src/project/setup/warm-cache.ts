@@ -44,11 +44,11 @@ const copyTimeoutMs = 10 * 60_000;
 const entrySchema = z.object({
   /** Hash of everything that `outputs` depend on. Null if the entry has no outputs, only package manager caches. */
   key: z.string().nullable(),
-  /** Hash of all tracked files at the time of the setup. */
+  /** Hash of all files that git tracked at the time of the setup. */
   sources: z.string(),
   /** The paths that the setup added to the clone. */
   outputs: z.array(z.string()),
-  /** By project id, the number of fallback install commands that the project needed. */
+  /** Maps each project id to the number of fallback install commands that the project needed. */
   fallbacks: z.record(z.string(), z.int()),
   bytes: z.number(),
 });
@@ -146,19 +146,19 @@ export class WarmCache {
 
   /** Removes expired caches, then the least recently used caches until the rest fit the size limit. Never throws. */
   async prune(): Promise<void> {
-    const caches: { readonly name: string; readonly bytes: number; readonly atMs: number }[] = [];
+    const caches: { readonly name: string; readonly bytes: number; readonly lastUsedAtMs: number }[] = [];
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const path = join(this.#folder, name);
       const stats = await stat(path).catch(() => null);
       const entry = await readEntry(path);
-      // A folder without an entry was written by an older version. Treat it as expired.
+      // A folder without a valid `entry.json` was written by an older version. Treat the folder as expired.
       if (stats !== null)
-        caches.push({ name, bytes: 2 * (entry?.bytes ?? 0), atMs: entry === null ? 0 : stats.mtimeMs });
+        caches.push({ name, bytes: 2 * (entry?.bytes ?? 0), lastUsedAtMs: entry === null ? 0 : stats.mtimeMs });
     }
     let remainingBytes = maxBytes.all;
-    for (const { name, bytes, atMs } of caches.toSorted((a, b) => b.atMs - a.atMs)) {
+    for (const { name, bytes, lastUsedAtMs } of caches.toSorted((a, b) => b.lastUsedAtMs - a.lastUsedAtMs)) {
       remainingBytes -= bytes;
-      if (remainingBytes < 0 || Date.now() - atMs > maxAgeMs) await this.#runExclusive(name, removeFolder);
+      if (remainingBytes < 0 || Date.now() - lastUsedAtMs > maxAgeMs) await this.#runExclusive(name, removeFolder);
     }
   }
 

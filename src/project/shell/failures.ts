@@ -3,7 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 
 /** The output of a failed run, normalized for comparison with another run. */
 export interface FailureSummary {
-  /** Maps each normalized failure line to the lines as they were printed. */
+  /** The failure lines as they were printed, grouped by their normalized text. */
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
   /** Hash of the whole output, with durations and temporary paths removed. */
   readonly digest: string;

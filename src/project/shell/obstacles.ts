@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
-import { findHiddenHomePath } from '../../sandbox/sharing.ts';
+import { findUnsharedHomePath } from '../../sandbox/sharing.ts';
 
 const localPortPattern = /(?:localhost|127\.0\.0\.1|::1\]?|\bport|PGSQL)\W{1,3}(\d{2,5})\b/gi;
 const maxLinesWithPaths = 2_000;
@@ -41,7 +41,7 @@ export class ObstacleFinder {
     const [host] = this.#mentionedHosts;
     const listeningPorts = this.#mentionedPorts.size === 0 ? [] : await readListeningPorts();
     const port = [...this.#mentionedPorts].find((candidate) => listeningPorts.includes(candidate));
-    const path = await findHiddenHomePath(this.#linesWithPaths, visiblePaths);
+    const path = await findUnsharedHomePath(this.#linesWithPaths, visiblePaths);
     // A path that also exists in the sandbox's home is not hidden. For example, compilers print cache paths that exist
     // in both homes.
     const isHidden = path !== null && !existsSync(join(sandboxHome, path.slice(this.#home.length)));

@@ -8,8 +8,8 @@ import { tryRemoveFolder } from '../../git/folders.ts';
 import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
 import {
   formatElapsed,
-  type LimitedExit,
   runWithTimeLimits,
+  type TimedCommandExit,
   type TimeLimits,
 } from '../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
@@ -57,7 +57,7 @@ export type ShellEvent = { readonly stage: CommandStage; readonly command: Proje
       readonly type: 'ended';
       readonly durationMs: number;
       readonly failure: CommandFailure | null;
-      /** Whether the command left background processes running. */
+      /** Whether background processes of the command, such as servers, are still running. */
       readonly hasLeftServers: boolean;
     }
 );
@@ -72,7 +72,7 @@ export interface ShellOptions {
   readonly onEvent: (event: ShellEvent) => void;
 }
 
-/** Supplies the remaining time limits for a command, and the signal that aborts the command. */
+/** A time budget for one or more commands: the remaining time limits, and the signal that aborts the commands. */
 export interface Deadline {
   readonly remainingLimits: () => TimeLimits;
   readonly signal: AbortSignal;
@@ -193,7 +193,7 @@ export class Shell {
     return failure;
   }
 
-  /** Resumes the suspended servers while `action` runs. */
+  /** Resumes the suspended servers, runs `action`, and suspends the servers again. */
   async withServersResumed<T>(action: () => Promise<T>): Promise<T> {
     this.#servers?.resume();
     try {
@@ -212,7 +212,10 @@ export class Shell {
   }
 }
 
-function describeFailedExit(exit: Exclude<LimitedExit, { type: 'interrupted' }>, limits: TimeLimits): string | null {
+function describeFailedExit(
+  exit: Exclude<TimedCommandExit, { type: 'interrupted' }>,
+  limits: TimeLimits,
+): string | null {
   switch (exit.type) {
     case 'exited':
       return exit.code === 0 ? null : `ended with ${exit.signal ?? `exit code ${exit.code}`}`;

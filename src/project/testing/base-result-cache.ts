@@ -8,7 +8,7 @@ const maxResults = 200;
  * Caches test suite results for the base commit, keyed by commit and command. `get` returns the failure, null for a
  * successful run, or undefined on a cache miss.
  */
-export class BaseResultCache {
+export class BaseCommitResultCache {
   readonly #results = new Map<string, { readonly failure: CommandFailure | null; readonly atMs: number }>();
 
   get(key: string): CommandFailure | null | undefined {

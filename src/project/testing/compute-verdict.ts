@@ -103,12 +103,12 @@ function computeSuiteVerdict(
       ? compareFailures(failure.summary, baseFailure.summary)
       : ({ type: 'unclear' } as const);
   if (comparison.type === 'worse') return toSuiteVerdict('failed', { ...failedVerdict, newFailures: comparison.added });
-  const isNotFound = failure.exitCode === commandNotFoundCode && baseFailure.exitCode === commandNotFoundCode;
+  const isCommandNotFound = failure.exitCode === commandNotFoundCode && baseFailure.exitCode === commandNotFoundCode;
   const obstacle =
     failure.obstacle ??
     baseFailure.obstacle ??
     baseFailure.suspectedObstacle ??
-    (isNotFound ? missingExecutable : suspectedObstacle);
+    (isCommandNotFound ? missingExecutable : suspectedObstacle);
   if (obstacle !== null) return toObstructedVerdict(obstacle);
   const baseComparison = comparison.type === 'same' ? 'fails-on-base' : 'not-comparable';
   return toSuiteVerdict(baseComparison, { ...failedVerdict, baseComparison });

@@ -59,7 +59,10 @@ export async function createTestPlan(projects: readonly Project[], changedPaths:
 
 const idOf = ({ folder, name }: TestSuite): string => `${folder} ${name}`;
 
-/** Returns the suites that a change removed from a folder that still exists. Removed tests must not count as passed. */
+/**
+ * Returns the suites that the change removed, unless their whole folder is gone. Removed tests must not count as
+ * passed.
+ */
 export function findRemovedSuites(
   projectsBefore: readonly Project[],
   projectsAfter: readonly Project[],

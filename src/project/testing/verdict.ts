@@ -40,7 +40,7 @@ export type Verdict = {
  * Returns true if the tests passed, false if they failed, and null if none ran. Commits and task results store this
  * flag.
  */
-export const isVerified = (verdict: Verdict): boolean | null =>
+export const toVerifiedFlag = (verdict: Verdict): boolean | null =>
   verdict.type === 'not-run' ? null : verdict.type === 'passed';
 
 /** Rebuilds a verdict from the `verified` flag in a commit trailer. The trailer does not record the test command. */

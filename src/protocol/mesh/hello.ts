@@ -77,9 +77,9 @@ export const advertSchema = extensible({
    */
   spentToday: daySpendSchema.optional(),
   /**
-   * The membership hash: a hash of this peer's id and the ids of all peers connected to it. If all of these peers
-   * report the same hash, they are fully connected and need no gossip. Absent in a large mesh, and in the oldest
-   * issue-mesh release.
+   * The membership hash, computed from the ids of this peer and of all peers connected to it. Matching hashes prove
+   * that the peers are fully connected, so they can broadcast directly instead of by gossip. Absent in a large mesh,
+   * and in the oldest issue-mesh release.
    */
   circle: z.string().max(16).optional(),
   /**
@@ -117,15 +117,15 @@ export const helloSchema = extensible({
   role: z.enum(Roles).or(z.string().transform(() => 'client' as const)),
   advert: advertSchema,
   /**
-   * A member's signature that proves that this client belongs to the member. Absent if the client's PC has no identity
-   * yet or runs the oldest issue-mesh release.
+   * A member's signature, which proves that this client belongs to the member. Absent if the client's PC has no
+   * identity yet or runs the oldest issue-mesh release.
    */
   voucher: voucherSchema.optional(),
-  /** Identifies the sender's running process. */
+  /** Identifies the sender's current process. Unrelated to an agent's run. */
   run: processInstanceSchema.optional(),
   /**
-   * The last process that the sender accepted under the receiver's peer id. Lets the receiver detect that another
-   * process uses its identity.
+   * The receiver's process, as the sender last saw it when accepting a connection. Lets the receiver detect that
+   * another process uses its peer id.
    */
   met: processInstanceSchema.optional(),
 });
@@ -152,8 +152,8 @@ export const introductionSchema = z.object({
 export interface IncompatiblePeer extends ProtocolRange {
   readonly role: string;
   /**
-   * Whether the remote peer stops polling watched repositories when it meets a newer peer. The oldest issue-mesh
-   * release does not.
+   * Whether the remote peer leaves the polling of watched repositories to a newer peer. False for the oldest issue-mesh
+   * release.
    */
   readonly givesWay: boolean;
   readonly name: string | null;

@@ -33,19 +33,19 @@ export const signedMemberSchema = z.object({
 });
 export type SignedMember = Readonly<z.infer<typeof signedMemberSchema>>;
 
-/** A decoded entry of the member list. */
-export interface Member {
+/** A decoded entry of the member list: an admission or a removal. */
+export interface MemberListEntry {
   readonly body: MemberBody;
   readonly signed: SignedMember;
 }
 
-export function signMember(body: MemberBody, sign: Sign): Member {
+export function signMember(body: MemberBody, sign: Sign): MemberListEntry {
   const bytes = encodeCbor(memberSchema.parse(body));
   return { body, signed: { bytes, signature: sign(bytes) } };
 }
 
 /** Decodes and verifies a member entry. Returns null if it is corrupt or forged. */
-export function verifyMember(signed: SignedMember, verify: Verify, now: WallMs): Member | null {
+export function verifyMember(signed: SignedMember, verify: Verify, now: WallMs): MemberListEntry | null {
   const value = decodeCbor(signed.bytes);
   const body = isBounded(value, maxAcceptedNumber(now)) ? memberSchema.safeParse(value).data : undefined;
   return body !== undefined && verify(body.edit.by, signed.bytes, signed.signature) ? { body, signed } : null;
@@ -57,16 +57,19 @@ export function verifyMember(signed: SignedMember, verify: Verify, now: WallMs):
  */
 export type MembershipStatus = 'member' | 'removed' | 'unknown';
 
-/** The signed record of a mesh key rotation. The signature keeps a faulty member from rotating the key by accident. */
+/**
+ * The signed record of a mesh key rotation. Peers ignore a rotation with an invalid signature, so a faulty member
+ * cannot replace the key by accident.
+ */
 const keyRotationSchema = z.object({ edit: editSchema, signature: signatureSchema });
 
 /**
- * The mesh's shared secret key. `change` records the last rotation, and is null for the first key. With the first key,
- * every peer that has the key is a member unless it was removed. After a rotation, only peers on the member list are
- * members.
+ * The mesh's shared secret key. With the first key, every peer that has the key is a member unless it was removed.
+ * After a rotation, only peers on the member list are members.
  */
 export const meshKeySchema = z.object({
   key: bytesSchema.refine((key) => key.length === 32, 'not 32 bytes'),
+  /** The last key rotation. Null for the mesh's first key. */
   change: keyRotationSchema.nullable(),
 });
 export type MeshKey = Readonly<z.infer<typeof meshKeySchema>>;

@@ -1,8 +1,8 @@
 import type { WallMs } from './ids.ts';
 
 /**
- * Limits on external input. Sizes in KiB or MiB are bytes, limits on short texts are string lengths, and limits on
- * lists are counts. Decoding checks these limits before any handler runs.
+ * Limits on external input. A limit written with `* 1024` is a size in bytes, a limit on a short text is a string
+ * length, and a limit on a list counts items. Decoding checks these limits before any handler runs.
  *
  * A peer must be able to store and forward everything that it accepts. So every text and list has its own limit, and
  * the largest possible message fits in a frame. `maxAcceptedNumber` limits numbers.
@@ -35,7 +35,10 @@ export const Limits = {
   newerValue: 2 * 1024,
   /** Maximum nesting depth of objects and lists. */
   nestingDepth: 32,
-  /** One chunk of an attempt's log. Each byte of invalid UTF-8 expands to three bytes. */
+  /**
+   * One chunk of an attempt's log. The chunk can be three times as large when sent, because each invalid UTF-8 byte
+   * becomes a three-byte replacement character.
+   */
   logChunk: 256 * 1024,
   /** Timestamps per log chunk: enough for one per second for nine hours. */
   logTimestamps: 32_768,
@@ -74,7 +77,8 @@ export const Limits = {
   /** Entries in the member list, including removed members. */
   members: 500,
   /**
-   * The number of earlier removals that one readmission of a peer can cancel. Their hashes must fit in `unknownFields`.
+   * When a removed peer is readmitted, the new member entry can cancel this many earlier removals. The hashes of those
+   * removals must fit in `unknownFields`.
    */
   overriddenRemovals: 16,
   /** The size of a checkpoint: a git bundle with the agent's commits, and the agent's session. */

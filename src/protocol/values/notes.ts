@@ -19,8 +19,8 @@ export const noteSchema = z.object({
 export type Note = Readonly<z.infer<typeof noteSchema>>;
 
 /**
- * Notes as stored in a task's state. An entry may be only a key: older peers without note support accept only small
- * unknown fields, so the text is stripped for them.
+ * Notes as stored in a task's state. An entry may be only a key. The text is stripped for older peers, which treat
+ * `notes` as an unknown field and reject it if it is large.
  */
 export const storedNotesSchema = z.array(z.union([noteSchema, z.object({ key: noteKeySchema })])).max(Limits.notes);
 export const noteKeysSchema = z.array(noteKeySchema).max(Limits.notes);

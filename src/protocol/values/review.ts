@@ -15,7 +15,10 @@ export const reviewRequestSchema = z.object({
   prompt: z.string().max(2 * Limits.prompt),
   limits: z.object({ wallMs: durationSchema, idleMs: durationSchema, costUsd: costSchema.nullable() }),
 });
-/** A review request. The receiving PC adds `leftTodayUsd`, its own remaining daily budget, if it has a daily budget. */
+/**
+ * A review request. `leftTodayUsd` is the remaining daily budget of the receiving PC, which adds the field if it has
+ * such a budget.
+ */
 export type ReviewRequest = z.infer<typeof reviewRequestSchema> & { readonly leftTodayUsd?: number };
 
 /**

@@ -3,8 +3,8 @@ import { Limits } from './limits.ts';
 import { modelNameHint, modelPattern, namePattern, specialtyPattern } from './names.ts';
 
 /**
- * A specialty name, such as `backend`. The patterns for these schemas are in `names.ts`, so that shell completion can
- * use them without loading zod.
+ * A specialty name, such as `backend`. This file's regular expressions are defined in `names.ts`, so that shell
+ * completion can use them without loading zod.
  */
 
 export const specialtySchema = z.string().regex(specialtyPattern);

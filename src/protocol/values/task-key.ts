@@ -11,8 +11,8 @@ export type ParsedTaskKey =
   | { readonly type: 'pull'; readonly repository: string; readonly number: number; readonly event: PullEvent };
 
 /**
- * A pull request event that needs a follow-up task. `id` is the review's id, or the head commit that has failed checks
- * or a conflict.
+ * A pull request event that needs a follow-up task. For a review, `id` is the review's id. For failed checks or a
+ * conflict, `id` is the head commit.
  */
 export interface PullEvent {
   readonly kind: (typeof PullEventKinds)[number];

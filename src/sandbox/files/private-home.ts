@@ -8,8 +8,8 @@ import type { RegistrySettings } from './registry-settings.ts';
  * sandbox.
  */
 export async function populateHome(sandboxHome: string, userHome: string, registries: RegistrySettings): Promise<void> {
-  // Set pnpm's store path. By default, pnpm would see the project on another file system and create a store next to the
-  // project. pnpm 11 reads `config.yaml`, and older versions read `rc`.
+  // Set pnpm's store path. Otherwise pnpm would create a store next to the project, because the project and the home
+  // folder appear to be on different file systems. pnpm 11 reads `config.yaml`, and older versions read `rc`.
   const pnpmStore = join(userHome, '.local', 'share', 'pnpm', 'store');
   const files = {
     ...registries.files,

@@ -75,8 +75,8 @@ const findPrivateUrl = (urls: string, netrcHosts: readonly string[]): string | u
   urls.match(urlPattern)?.find((url) => /:\/\/[^/]*@/.test(url) || netrcHosts.includes(URL.parse(url)?.hostname ?? ''));
 
 /**
- * Filters pip's config. If an extra index is private, it becomes the only index. Otherwise pip would fall back to a
- * PyPI package of the same name when the private index rejects the login.
+ * Filters pip's config. If an extra index is private, it becomes the only index. Its token is removed, so the index may
+ * reject pip's requests, and pip must not then fall back to a PyPI package of the same name.
  */
 const pipFilter: ConfigFilter = (text, netrcHosts) => {
   const textWithJoinedLines = text.replaceAll(/\r?\n[ \t]+(?=[a-z+]+:\/\/)/g, ' ');

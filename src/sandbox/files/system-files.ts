@@ -40,8 +40,8 @@ export const isSystemPath = (path: string): boolean =>
 export async function systemMounts(): Promise<readonly Mount[]> {
   const [mountsPerFolder, ...maskingMounts] = await Promise.all([
     Promise.all([...systemFolders, certificatesDir, configDir].map(mountsForSystemFolder)),
-    maskNonPublicFiles([configDir]),
-    maskNonPublicFiles(localInstallFolders, localInstallScanDepth),
+    mountsMaskingNonPublicFiles([configDir]),
+    mountsMaskingNonPublicFiles(localInstallFolders, localInstallScanDepth),
   ]);
   return [
     ...mountsPerFolder.flat(),
@@ -74,7 +74,10 @@ const nonPublicFindExpression = [
  * Returns mounts that hide everything that is not world-readable, such as `shadow` and private keys. Agents must not
  * see these files even if the peer runs as root. Uses `find`, because there are thousands of files.
  */
-export async function maskNonPublicFiles(folders: readonly string[], maxDepth = 1_000): Promise<readonly Mount[]> {
+export async function mountsMaskingNonPublicFiles(
+  folders: readonly string[],
+  maxDepth = 1_000,
+): Promise<readonly Mount[]> {
   const existingFolders = folders.filter((folder) => existsSync(folder));
   if (existingFolders.length === 0) return [];
   // `-H` follows symlinks in the arguments: /opt may be a symlink to another disk.

@@ -38,8 +38,8 @@ const toolInstallDirs = [
 ];
 
 /**
- * Globs for downloads that tools manage themselves. Each match is one downloaded version. Only the matches are mounted
- * read-only, so a tool can still add another version next to them.
+ * Globs for downloads that tools manage themselves. Each match is one downloaded version, and is mounted read-only. Its
+ * parent folder is not, so a tool can still add another version there.
  */
 const toolDownloadGlobs = [
   '.cache/node/corepack/v1/*/*',
@@ -109,9 +109,11 @@ export async function findPathTools(
 }
 
 /**
- * Returns `folder`, an entry of PATH. If `folder` holds the shims of the version manager mise, also returns the bin
- * folders of the user's default versions. The sandbox hides mise's config files, which may contain tokens. Without its
- * config, a shim runs the next match on PATH, so these folders must follow.
+ * Expands one PATH entry. Returns only `folder`, unless it holds the shims of the version manager mise. In that case,
+ * appends the bin folders of the user's default versions.
+ *
+ * The sandbox hides mise's config files, which may contain tokens. Without its config, a shim runs the next match on
+ * PATH, so the bin folders must come right after the shims.
  */
 async function expandMiseShims(folder: string, home: string): Promise<readonly string[]> {
   if (!/\/\.?mise\/shims\/?$/.test(folder)) return [folder];

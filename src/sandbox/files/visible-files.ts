@@ -7,7 +7,7 @@ export type Mount =
       readonly type: 'read-only' | 'writable';
       readonly path: string;
       readonly source: string;
-      /** Set if `path` resolves to `source` through symlinks on the host. */
+      /** Set if the host's `path` contains a symlink. `source` is then the real path. */
       readonly isLinked?: true;
     }
   | { readonly type: 'link'; readonly path: string; readonly target: string }

@@ -45,7 +45,7 @@ export class LimitMonitor {
     this.#oomCounters = readOomCounters();
     setInterval(() => {
       const memory = readSystemMemory();
-      if (memory !== null && isLowOnMemory(memory)) this.check();
+      if (memory !== null && isLowOnMemory(memory)) this.enforceLimits();
     }, memoryCheckIntervalMs);
   }
 
@@ -60,7 +60,7 @@ export class LimitMonitor {
     }
   }
 
-  check(): void {
+  enforceLimits(): void {
     if (this.#hasKilledAll) return;
     this.#recordOomKills();
     const pids = this.#tree.scan();
@@ -77,10 +77,10 @@ export class LimitMonitor {
   }
 
   /**
-   * Whether the last OOM kill was caused by a memory shortage on the whole PC, for which this command is not to blame.
-   * Also logs new OOM kills.
+   * Records and logs new OOM kills. Returns true if the last kill was caused by a memory shortage on the whole PC, and
+   * this command is not to blame for the shortage.
    */
-  isOomVictim(): boolean {
+  checkForHostOomKill(): boolean {
     const memory = readSystemMemory();
     this.#recordOomKills();
     return memory !== null && this.#wasHostOutOfMemory && !isCausingShortage(this.#usages, memory);
@@ -88,7 +88,8 @@ export class LimitMonitor {
 
   #recordOomKills(): void {
     const counters = this.#readOomCounters();
-    // Keep the old counters until a kill appears: the kernel increments the cgroup's limit counter before it kills.
+    // Keep the old counters until a kill appears. The kernel increments `limitHitCount` before it kills, so an earlier
+    // update would hide that a cgroup limit caused the kill.
     if (counters.killCount === this.#oomCounters.killCount) return;
     this.#wasHostOutOfMemory = counters.limitHitCount === this.#oomCounters.limitHitCount;
     this.#oomCounters = counters;

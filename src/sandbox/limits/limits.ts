@@ -5,7 +5,9 @@ import { countUserThreads, type ProcessUsage, readProportionalMemory, type Syste
 
 /** Resource limits for the whole process tree of one command. */
 export interface ProcessLimits {
-  /** Maximum number of processes and threads, which Linux calls tasks. */
+  /**
+   * Maximum number of processes and threads. "Tasks" is the Linux term for both, and is unrelated to the mesh's tasks.
+   */
   readonly tasks: number;
   /** Maximum total memory. If null, only the PC's available memory is the limit. */
   readonly memoryBytes: number | null;
@@ -34,7 +36,7 @@ const gib = 1024 ** 3;
 /** Safety margin, because memory can fill up between two checks. */
 const minFreeBytes = 2 * gib;
 /** A command that uses less than this fraction of the PC's memory is not blamed for a shortage. */
-const blameThreshold = 1 / 4;
+const minMemoryFractionToBlame = 1 / 4;
 
 /** Whether the PC is so low on memory that it slows down and will soon kill processes. */
 export const isLowOnMemory = ({ totalBytes, availableBytes, swapBytes, freeSwapBytes }: SystemMemory): boolean =>
@@ -42,7 +44,7 @@ export const isLowOnMemory = ({ totalBytes, availableBytes, swapBytes, freeSwapB
 
 /** Whether these processes use enough memory to be the cause of a shortage. */
 export const isCausingShortage = (processes: readonly ProcessUsage[], systemMemory: SystemMemory): boolean =>
-  totalMemory(processes) > systemMemory.totalBytes * blameThreshold;
+  totalMemory(processes) > systemMemory.totalBytes * minMemoryFractionToBlame;
 
 /** Returns the limit violation, or null if there is none. `systemMemory` is null on systems that do not report it. */
 export function findViolation(

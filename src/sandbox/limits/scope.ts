@@ -10,8 +10,8 @@ import { parseCgroup } from './usage.ts';
 const runtimeDirVariable = 'XDG_RUNTIME_DIR';
 
 /**
- * Extra `systemd-run` options to try, newest systemd first. Version 254 and later may expand `$NAME` in the command.
- * Version 253 and later stop the whole scope after an OOM kill.
+ * Extra `systemd-run` options to try, newest systemd first. The options disable two behaviours: expanding `$NAME` in
+ * the command (version 254 and later), and stopping the whole scope after an OOM kill (253 and later).
  */
 const optionVariants: readonly (readonly string[])[] = [
   ['--expand-environment=no', '--property=OOMPolicy=continue'],
@@ -31,8 +31,9 @@ export interface SystemdScope {
 /**
  * Prepares a systemd scope in which the kernel enforces the limits. Under memory pressure, systemd kills whole scopes,
  * so a separate scope also protects the terminal and the peer.
- * Returns null if the peer runs outside the user's systemd instance. That instance may stop at logout and would kill
- * the agents while the peer runs on.
+ *
+ * Returns null unless the peer runs in the user's systemd instance. Otherwise a logout could stop that instance and
+ * kill the agents while the peer keeps running.
  */
 export async function prepareSystemdScope(
   limits: ProcessLimits,
@@ -51,11 +52,11 @@ export async function prepareSystemdScope(
   const env = { [runtimeDirVariable]: runtimeDir };
   for (const extraOptions of optionVariants) {
     const scopeArgs = [...args, ...extraOptions, '--'];
-    const trial = await run('systemd-run', [...scopeArgs, 'cat', '/proc/self/cgroup'], {
+    const probeResult = await run('systemd-run', [...scopeArgs, 'cat', '/proc/self/cgroup'], {
       env: { ...process.env, ...env },
     });
-    if (trial.failed) continue;
-    const slice = dirname(parseCgroup(trial.stdout));
+    if (probeResult.failed) continue;
+    const slice = dirname(parseCgroup(probeResult.stdout));
     return {
       commandPrefix: ['systemd-run', ...scopeArgs, ...buildRestorePrefix(commandEnv[runtimeDirVariable])],
       env,

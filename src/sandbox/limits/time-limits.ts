@@ -1,12 +1,12 @@
 import { TailBuffer } from '../../base/lines.ts';
-import { spawn } from '../../base/supervisor.ts';
+import { spawnJob } from '../../base/supervisor.ts';
 import { HostFaultError } from '../host-fault-error.ts';
 import type { CommandExit } from '../processes/exit.ts';
 import { type OutputStream, type SupervisedCommand, supervise } from '../processes/supervised.ts';
 import { AwakeClock } from './awake-clock.ts';
 
 export interface TimeLimits {
-  /** Maximum total running time. Time in which the PC sleeps does not count. */
+  /** Maximum total running time, as a duration. Time in which the PC sleeps does not count. */
   readonly wallMs: number;
   /** Maximum time without a line of output. */
   readonly idleMs: number;
@@ -16,7 +16,7 @@ export interface TimeLimits {
  * How a command with time limits ended: by itself, by an abort (`interrupted`), by reaching `wallMs` (`over-time`), or
  * by reaching `idleMs` (`silent`).
  */
-export type LimitedExit =
+export type TimedCommandExit =
   | CommandExit
   | { readonly type: 'interrupted' }
   | { readonly type: 'over-time' }
@@ -27,8 +27,8 @@ const proxyWarningPattern = /^\(node:\d+\) \[UNDICI-EHPA\]|^\(Use `node --trace-
 
 /**
  * Runs a supervised command until it exits, reaches a time limit or is aborted. When this resolves, all its processes
- * are gone. `isProgress` is called after each line and returns whether the line resets the idle timer. `isActive` is
- * polled every second for progress that produces no output.
+ * are gone. `wasLineProgress` is called after each line and returns whether the line resets the idle timer.
+ * `isSilentlyActive` is polled every second for progress that produces no output.
  * @throws HostFaultError if the OOM killer ended the command because other processes used up the memory.
  */
 export async function runWithTimeLimits(
@@ -36,21 +36,21 @@ export async function runWithTimeLimits(
   limits: TimeLimits,
   signal: AbortSignal,
   onLine: (line: string, stream: OutputStream) => void,
-  isProgress: () => boolean = () => true,
-  isActive: () => boolean = () => false,
-): Promise<LimitedExit> {
+  wasLineProgress: () => boolean = () => true,
+  isSilentlyActive: () => boolean = () => false,
+): Promise<TimedCommandExit> {
   if (signal.aborted) return { type: 'interrupted' };
-  let forcedExit: LimitedExit | null = null;
+  let forcedExit: TimedCommandExit | null = null;
   const clock = new AwakeClock();
   let lastProgressMs = 0;
   const supervised = await supervise(command, (line, stream) => {
     if (stream === 'stderr' && proxyWarningPattern.test(line)) return;
     onLine(line, stream);
-    if (isProgress()) lastProgressMs = clock.tick();
+    if (wasLineProgress()) lastProgressMs = clock.tick();
   });
-  const kill = (reason: LimitedExit): void => {
+  const kill = (reason: TimedCommandExit): void => {
     forcedExit ??= reason;
-    spawn('ending a program', () => supervised.kill());
+    spawnJob('ending a program', () => supervised.kill());
   };
   const onAbort = (): void => kill({ type: 'interrupted' });
   signal.addEventListener('abort', onAbort);
@@ -58,7 +58,7 @@ export async function runWithTimeLimits(
   const timer = setInterval(
     () => {
       const elapsedMs = clock.tick();
-      if (isActive()) lastProgressMs = elapsedMs;
+      if (isSilentlyActive()) lastProgressMs = elapsedMs;
       if (elapsedMs >= limits.wallMs) kill({ type: 'over-time' });
       if (elapsedMs - lastProgressMs >= limits.idleMs) kill({ type: 'silent' });
     },

@@ -58,16 +58,16 @@ export function readSystemMemory(): SystemMemory | null {
   const parseBytes = (name: string): number => 1024 * parseField(info, name);
   // Count the ZFS cache (ARC) as available: it shrinks when processes need memory.
   const arcStats = readOrNull('/proc/spl/kstat/zfs/arcstats') ?? '';
-  const cacheBytes = Math.max(0, parseField(arcStats, 'size +\\d+') - parseField(arcStats, 'c_min +\\d+'));
+  const reclaimableArcBytes = Math.max(0, parseField(arcStats, 'size +\\d+') - parseField(arcStats, 'c_min +\\d+'));
   return {
     totalBytes: parseBytes('MemTotal'),
-    availableBytes: parseBytes('MemAvailable') + cacheBytes,
+    availableBytes: parseBytes('MemAvailable') + reclaimableArcBytes,
     swapBytes: parseBytes('SwapTotal'),
     freeSwapBytes: parseBytes('SwapFree'),
   };
 }
 
-/** Out-of-memory counters since boot. */
+/** Cumulative out-of-memory counters. */
 export interface OomCounters {
   /** Processes that the OOM killer has killed. */
   readonly killCount: number;
@@ -77,8 +77,8 @@ export interface OomCounters {
 
 /**
  * Reads the system-wide OOM kill count, and how often `cgroup` and its descendants hit a memory limit. Together they
- * show whether a kill came from a cgroup limit or from a shortage on the whole PC. The limit count is read last,
- * because the kernel increments it before it kills.
+ * show whether a kill came from a cgroup limit or from a shortage on the whole PC. The kernel counts a limit hit before
+ * it kills. Reading the limit count last therefore never yields a kill without its limit hit.
  */
 export function readOomCounters(cgroup: string): OomCounters {
   const killCount = parseField(readOrNull('/proc/vmstat') ?? '', 'oom_kill');

@@ -9,7 +9,7 @@ export interface NetworkTarget {
 /**
  * Says which addresses an allowed target may resolve to.
  * - `public`: only public internet addresses.
- * - `named`: any address, because the user or an executor listed this exact machine.
+ * - `named`: any address, because the user or an executor listed the target by IP address or with a port.
  * - `registry`: any address, because the target is one of the user's package registries. The user's proxy is used if
  *   there is one.
  */
@@ -69,8 +69,8 @@ const matchesHost = (entry: AllowListEntry, host: string): boolean =>
 const portsOf = ({ port }: AllowListEntry): readonly number[] => (port === null ? defaultPorts : [port]);
 
 /**
- * Whether the entry names one specific service, by a port or an IP address. A bare host name does not qualify, because
- * the domain's owner can point it at any address.
+ * Whether the entry names one specific service, by a port or an IP address. Only these entries may reach private
+ * addresses. A bare host name must not, because the domain's owner can point it at any address.
  */
 const isSpecificService = ({ host, port, isWildcard }: AllowListEntry): boolean =>
   !isWildcard && (port !== null || ipaddr.isValid(host));

@@ -23,8 +23,8 @@ export class DenialTracker {
     );
   }
 
-  /** Call this when a new command starts. Resets the list of blocked hosts. */
-  startCommand(): void {
+  /** Call this when a new command starts. */
+  clearBlockedHosts(): void {
     this.#blockedHosts.clear();
   }
 

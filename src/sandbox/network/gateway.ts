@@ -19,7 +19,7 @@ export const resolverAddress = '127.0.0.1';
 
 /**
  * Limits that protect the peer from running out of file descriptors. Every host name and connection uses descriptors,
- * and a wildcard entry allows any number of names.
+ * and a wildcard in the allow-list matches any number of names.
  */
 const maxHostNames = 100;
 const maxConnections = 256;
@@ -105,18 +105,20 @@ export class Gateway {
     if (!this.#addressByHost.has(host) && this.#addressByHost.size >= maxHostNames) return null;
     const address = this.#addressByHost.get(host) ?? `127.77.0.${this.#addressByHost.size + 1}`;
     this.#addressByHost.set(host, address);
-    await Promise.all([...ports, ...defaultPorts, sshPort].map((port) => this.#forward(address, { host, port })));
+    await Promise.all(
+      [...ports, ...defaultPorts, sshPort].map((port) => this.#ensureListener(address, { host, port })),
+    );
     return address;
   }
 
   /** Processes do no DNS lookup for an IP address or `localhost`, so listen on that exact address. */
   async #exposeLiteralTarget(target: NetworkTarget): Promise<void> {
     const addresses = target.host === 'localhost' ? ['127.0.0.1', '::1'] : [target.host];
-    const listenResults = await Promise.all(addresses.map((address) => this.#forward(address, target)));
+    const listenResults = await Promise.all(addresses.map((address) => this.#ensureListener(address, target)));
     if (!listenResults.includes(true) && !isLoopback(target.host)) this.#isTransparent = false;
   }
 
-  #forward(address: string, target: NetworkTarget): Promise<boolean> {
+  #ensureListener(address: string, target: NetworkTarget): Promise<boolean> {
     const key = `${address} ${target.port}`;
     const listener = this.#listeners.get(key) ?? this.#listen(address, target);
     this.#listeners.set(key, listener);
@@ -124,10 +126,11 @@ export class Gateway {
   }
 
   async #listen(address: string, target: NetworkTarget): Promise<boolean> {
-    // Ignore errors: the address may already exist. If it is really missing, listening fails too.
+    // Ignore errors: the namespace may already have this address. If the address is still missing, `listen` fails
+    // below.
     if (isIP(target.host) !== 0 && !isLoopback(address)) await this.namespace.addAddress(address).catch(() => {});
     const server = await this.namespace.listen(address, target.port).catch(() => null);
-    if (server !== null) this.#accept(server, (client) => this.#relay(client, target));
+    if (server !== null) this.#serveConnections(server, (client) => this.#relay(client, target));
     return server !== null;
   }
 
@@ -145,7 +148,7 @@ export class Gateway {
   #serveProxy(): Promise<number> {
     this.#proxyPort ??= this.namespace.listen('127.0.0.1', 0).then((server) => {
       const proxy = new ForwardProxy({
-        dialFor: (authorization) =>
+        selectDialer: (authorization) =>
           this.#createDialer(
             this.#proxyAuth !== null && authorization === this.#proxyAuth.authorization
               ? this.#proxyAuth.allowed
@@ -153,7 +156,7 @@ export class Gateway {
           ),
         onDenied: (target, error) => this.#options.onDenied(formatTarget(target), error),
       });
-      this.#accept(server, (client) => proxy.serve(client));
+      this.#serveConnections(server, (client) => proxy.serve(client));
       const address = server.address();
       return typeof address === 'object' && address !== null ? address.port : 0;
     });
@@ -164,7 +167,7 @@ export class Gateway {
     return createDialer(allowList, this.#options.lookup);
   }
 
-  #accept(server: Server, serve: (client: Socket) => void): void {
+  #serveConnections(server: Server, serve: (client: Socket) => void): void {
     this.#closeCallbacks.push(() => server.close());
     server.on('error', () => {});
     server.on('connection', (client) => {

@@ -36,7 +36,10 @@ export class NetworkNamespace {
     this.#pid = pid;
   }
 
-  /** @throws SandboxError with bubblewrap's stderr. */
+  /**
+   * Creates the namespace and starts its binder.
+   * @throws SandboxError with bubblewrap's stderr if the binder does not start.
+   */
   static async open(bubblewrapPath: string): Promise<NetworkNamespace> {
     const binder = spawn(
       bubblewrapPath,

@@ -1,15 +1,15 @@
-const proxyUrlNames = ['HTTP_PROXY', 'HTTPS_PROXY', 'ALL_PROXY', 'http_proxy', 'https_proxy', 'all_proxy'];
-const noProxyNames = ['NO_PROXY', 'no_proxy'];
+const proxyUrlVariables = ['HTTP_PROXY', 'HTTPS_PROXY', 'ALL_PROXY', 'http_proxy', 'https_proxy', 'all_proxy'];
+const noProxyVariables = ['NO_PROXY', 'no_proxy'];
 /** Yarn 2 and later read only their own variables. */
-const yarnNames = ['YARN_HTTP_PROXY', 'YARN_HTTPS_PROXY'];
+const yarnProxyVariables = ['YARN_HTTP_PROXY', 'YARN_HTTPS_PROXY'];
 
 /** The names of all variables that `proxyVariables` sets. */
-export const proxyVariableNames: readonly string[] = [...proxyUrlNames, ...noProxyNames, 'NODE_USE_ENV_PROXY'];
+export const proxyVariableNames: readonly string[] = [...proxyUrlVariables, ...noProxyVariables, 'NODE_USE_ENV_PROXY'];
 
 /** Returns environment variables that route all traffic through this proxy, except loopback traffic in the sandbox. */
 export const proxyVariables = (url: string): Readonly<Record<string, string>> => ({
-  ...Object.fromEntries(proxyUrlNames.map((name) => [name, url])),
-  ...Object.fromEntries(noProxyNames.map((name) => [name, 'localhost,127.0.0.1,::1'])),
+  ...Object.fromEntries(proxyUrlVariables.map((name) => [name, url])),
+  ...Object.fromEntries(noProxyVariables.map((name) => [name, 'localhost,127.0.0.1,::1'])),
   NODE_USE_ENV_PROXY: '1',
 });
 
@@ -20,7 +20,7 @@ export function proxyVariablesForBuildTools(url: string): Readonly<Record<string
     (scheme) => `-D${scheme}.proxyHost=${hostname} -D${scheme}.proxyPort=${port}`,
   );
   return {
-    ...Object.fromEntries(yarnNames.map((name) => [name, url])),
+    ...Object.fromEntries(yarnProxyVariables.map((name) => [name, url])),
     MAVEN_OPTS: javaOptions.join(' '),
     GRADLE_OPTS: javaOptions.join(' '),
   };

@@ -18,7 +18,7 @@ export interface ProxyOptions {
    * Returns the dial function for a request. The `Proxy-Authorization` header selects which allow-list the function
    * enforces.
    */
-  readonly dialFor: (authorization: string | undefined) => Dial;
+  readonly selectDialer: (authorization: string | undefined) => Dial;
   readonly onDenied: (target: NetworkTarget, error: DeniedError) => void;
 }
 
@@ -97,7 +97,7 @@ export class ForwardProxy {
 
   /** Opens a connection that closes when the client closes. */
   async #dial({ headers }: IncomingMessage, target: NetworkTarget, client: Duplex | ServerResponse): Promise<Socket> {
-    const socket = await this.#options.dialFor(headers['proxy-authorization'])(target);
+    const socket = await this.#options.selectDialer(headers['proxy-authorization'])(target);
     socket.on('error', () => socket.destroy());
     client.once('close', () => socket.destroy());
     if (client.destroyed) socket.destroy();

@@ -5,7 +5,7 @@ import { decode, encode, type Packet, RECURSION_AVAILABLE, RECURSION_DESIRED } f
 export type ResolveHost = (name: string) => Promise<string | null>;
 
 /** The NXDOMAIN response code (RFC 1035, 4.1.1). */
-const nameErrorCode = 3;
+const nxDomainCode = 3;
 const hostNamePattern = /^[a-z0-9_][a-z0-9_.-]{0,252}$/;
 
 /** Answers DNS queries locally. No query leaves the sandbox, so DNS cannot be used to exfiltrate data. */
@@ -28,7 +28,7 @@ async function buildResponse(query: Buffer, resolve: ResolveHost): Promise<Buffe
   const response: Packet = {
     type: 'response',
     id,
-    flags: RECURSION_DESIRED | RECURSION_AVAILABLE | (address === null ? nameErrorCode : 0),
+    flags: RECURSION_DESIRED | RECURSION_AVAILABLE | (address === null ? nxDomainCode : 0),
     questions: [question],
     answers: address !== null && question.type === 'A' ? [{ type: 'A', name: question.name, data: address }] : [],
   };

@@ -15,7 +15,7 @@ export const certificateVariables: readonly string[] = [
 ];
 const proxyVariablePattern = /^(?:https?|all|no)_proxy$/i;
 /** Loopback addresses must bypass any proxy, because the peer serves the agent's model API there. */
-const loopbackHosts = '127.0.0.1,localhost,::1';
+const loopbackNoProxyValue = '127.0.0.1,localhost,::1';
 
 const isInherited = (name: string): boolean =>
   inheritedNames.has(name) ||
@@ -33,7 +33,7 @@ export function buildAgentEnvironment(
   );
   const inheritedEnv: Readonly<Record<string, string>> = Object.fromEntries(inheritedEntries);
   const hasProxy = inheritedEntries.some(([name]) => proxyVariablePattern.test(name));
-  const noProxy = [inheritedEnv.no_proxy ?? inheritedEnv.NO_PROXY, loopbackHosts].filter(Boolean).join(',');
+  const noProxy = [inheritedEnv.no_proxy ?? inheritedEnv.NO_PROXY, loopbackNoProxyValue].filter(Boolean).join(',');
   // Git must not prompt, because nobody can answer. Git must store refs as files, because the peer reads the branches
   // of the repositories that agents clone.
   const gitEnv = { GIT_TERMINAL_PROMPT: '0', GIT_DEFAULT_REF_FORMAT: 'files' };

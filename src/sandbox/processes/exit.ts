@@ -6,11 +6,11 @@ export type CommandExit =
       readonly signal: string | null;
       /** How long the command ran, excluding the startup of its supervisor. */
       readonly ranMs: number;
-      /** True if the OOM killer killed the command because other processes had used up the PC's memory. */
+      /** True if the command was a casualty of the OOM killer: other processes had used up the PC's memory. */
       readonly isCasualty?: boolean;
       /**
-       * Set if background processes of the command, such as servers, are still running. Only a command started with
-       * `mayLeaveServers` can leave any.
+       * Set if the command left background processes running, such as servers. Only a command started with
+       * `mayLeaveServers` can do so.
        */
       readonly hasLeftServers?: true;
     }

@@ -13,8 +13,9 @@ const inhibitors: readonly (readonly [file: string, ...args: string[]])[] = [
 ];
 
 /**
- * Keeps this PC awake until the returned function is called or this process exits, even by SIGKILL. The inhibitor runs
- * `cat`, which exits when its stdin closes. Calls `onUnsupported` if no inhibitor works.
+ * Keeps this PC awake until the returned function is called or this process exits, even by SIGKILL. Either event closes
+ * the stdin pipe of `cat`, the inhibitor's child command, which ends the inhibitor. Calls `onUnsupported` if no
+ * inhibitor works.
  */
 export function keepAwake(onUnsupported: () => void): () => void {
   let isActive = true;

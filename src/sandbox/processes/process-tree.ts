@@ -17,7 +17,7 @@ const forkBombThresholdMs = 40;
 export class ProcessTree {
   readonly #processTag: string;
   readonly #listProcesses: typeof listProcesses;
-  /** Start time by pid, for all members and for exited members whose pid cannot be reused yet. */
+  /** The start time of each member, by pid. An exited member stays until its pid is free for reuse. */
   readonly #startTimes = new Map<number, string>();
   /**
    * Pids of exited members that were no longer in use at the last scan, even as a group or session id. A pid is dropped
@@ -63,16 +63,16 @@ export class ProcessTree {
     let emptyScans = 0;
     const suspendedPids = new Set<number>();
     // Require two empty scans: a process that forks and exits during a scan hides its child from that scan.
-    for (let pauseMs = 5; emptyScans < 2; pauseMs = Math.min(2 * pauseMs, 200)) {
+    for (let retryDelayMs = 5; emptyScans < 2; retryDelayMs = Math.min(2 * retryDelayMs, 200)) {
       const livePids = this.scan();
       emptyScans = livePids.length === 0 ? emptyScans + 1 : 0;
       // A fork bomb can outrun SIGKILL. In that case, first suspend all processes until no new ones appear.
       const runningPids = livePids.filter((pid) => !suspendedPids.has(pid));
-      const isForkBomb = pauseMs >= forkBombThresholdMs && runningPids.length > 0;
+      const isForkBomb = retryDelayMs >= forkBombThresholdMs && runningPids.length > 0;
       for (const pid of isForkBomb ? runningPids : livePids) sendSignal(pid, isForkBomb ? 'SIGSTOP' : 'SIGKILL');
       suspendedPids.clear();
       if (isForkBomb) for (const pid of livePids) suspendedPids.add(pid);
-      if (livePids.length > 0) await sleep(isForkBomb ? 0 : pauseMs);
+      if (livePids.length > 0) await sleep(isForkBomb ? 0 : retryDelayMs);
     }
   }
 

@@ -20,7 +20,7 @@ export interface ProcessInfo {
   readonly isTagged: boolean;
 }
 
-/** Lists all live processes, excluding zombies. `processTag` may be a prefix. */
+/** Lists all live processes, excluding zombies. Sets `isTagged` on each process whose tag starts with `processTag`. */
 export const listProcesses = (processTag: string): readonly ProcessInfo[] =>
   isLinux ? listFromProc(processTag) : listFromPs(processTag);
 

@@ -34,14 +34,17 @@ export interface SupervisedCommand {
    * process that carries the id is killed.
    */
   readonly processTag: string;
-  /** Path of the file or named pipe to use as stdin. The peer needs write permission for this path. */
+  /**
+   * Path of the file or named pipe to use as stdin. Must be writable, because the supervisor first opens it read-write.
+   */
   readonly stdin: string;
   /** The host paths that the command's sandbox exposes. */
   readonly visiblePaths?: readonly string[];
   /** Resource limits. By default there are none. */
   readonly limits?: ProcessLimits;
   /**
-   * If true and the command succeeds, its background processes keep running. The caller must kill them by process tag.
+   * Whether the command may leave servers (background processes) running after it succeeds. The caller must then kill
+   * them by process tag.
    */
   readonly mayLeaveServers?: boolean;
 }
@@ -196,7 +199,7 @@ export function assertExecutableExists(name: string, file: string): void {
 function awaitOutcome(supervisor: ChildProcess, exitReason: Promise<string>, processTag: string): Promise<CommandExit> {
   let exit: CommandExit | null = null;
   let isTreeEmpty = false;
-  const { promise: exitWithServers, resolve } = Promise.withResolvers<CommandExit>();
+  const { promise: exitLeavingServersRunning, resolve } = Promise.withResolvers<CommandExit>();
   supervisor.on('message', (message: SupervisorMessage) => {
     if (message.type === 'empty') isTreeEmpty = true;
     else exit = message;
@@ -207,7 +210,7 @@ function awaitOutcome(supervisor: ChildProcess, exitReason: Promise<string>, pro
     if (!isTreeEmpty) await new ProcessTree(processTag).kill();
     return exit ?? { type: 'not-started', reason };
   });
-  return Promise.race([exitWithServers, exitAfterCleanup]);
+  return Promise.race([exitLeavingServersRunning, exitAfterCleanup]);
 }
 
 function awaitSupervisorExit(supervisor: ChildProcess): Promise<string> {

@@ -69,7 +69,7 @@ function start(message: Extract<SupervisorRequest, { type: 'start' }>): void {
   const child = monitor === null ? launch() : monitor.launch(launch);
   if (isNamedPipe && child.pid !== undefined) relayStdin(inputFd, child, env.PATH);
   closeSync(inputFd);
-  setInterval(() => (monitor === null ? processTree.scan() : monitor.check()), scanIntervalMs);
+  setInterval(() => (monitor === null ? processTree.scan() : monitor.enforceLimits()), scanIntervalMs);
   exitReported = reportExit(child, startedAt, monitor, () => message.mayLeaveServers && processTree.scan().length > 0);
 }
 
@@ -85,8 +85,8 @@ function openInput(path: string): number {
 }
 
 /**
- * Relays a named pipe to the child's stdin through `cat`. On macOS, kqueue never reports EOF on a named pipe, but the
- * blocking `read` in `cat` does. A thread could do the same, but would keep this process from exiting.
+ * Relays a named pipe to the child's stdin through `cat`. On macOS, kqueue never reports EOF on a named pipe, so only a
+ * blocking `read` detects it. A blocking `read` in a thread would keep this process from exiting.
  */
 function relayStdin(inputFd: number, { stdin }: ChildProcess, searchPath = ''): void {
   if (!stdin) return;
@@ -101,7 +101,7 @@ function reportExit(
   child: ChildProcess,
   startedAt: number,
   monitor: LimitMonitor | null,
-  hasServers: () => boolean,
+  hasServersToKeep: () => boolean,
 ): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   child.once('error', (error) => {
@@ -111,8 +111,8 @@ function reportExit(
   });
   child.once('exit', (code, signal) => {
     const isKilled = signal === 'SIGKILL' || code === killedExitCode;
-    // Always call `isOomVictim`, because it also logs OOM kills of the command's other processes.
-    const wasOomKilled = monitor?.isOomVictim() === true && isKilled && !isShuttingDown;
+    // Always call `checkForHostOomKill`, because it also logs OOM kills of the command's other processes.
+    const wasOomKilled = monitor?.checkForHostOomKill() === true && isKilled && !isShuttingDown;
     const exit = {
       type: 'exited',
       code,
@@ -120,10 +120,10 @@ function reportExit(
       ranMs: performance.now() - startedAt,
       isCasualty: wasOomKilled,
     } as const;
-    const keepsServers = code === 0 && !isShuttingDown && hasServers();
+    const keepsServers = code === 0 && !isShuttingDown && hasServersToKeep();
     sendToPeer(keepsServers ? { ...exit, hasLeftServers: true } : exit);
     resolve();
-    if (keepsServers) setInterval(() => hasServers() || beginShutdown(), scanIntervalMs);
+    if (keepsServers) setInterval(() => hasServersToKeep() || beginShutdown(), scanIntervalMs);
     else beginShutdown();
   });
   return promise;

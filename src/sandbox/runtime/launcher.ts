@@ -14,9 +14,11 @@ const envPrefix = 'PEER_INNER_';
 
 /**
  * Builds the script that starts a command inside sandbox-runtime.
+ *
  * The runtime process itself is not sandboxed, so the command's working directory, `PATH` and `NODE_OPTIONS` must not
- * apply to that process. The command's variables therefore get a prefix, which the script removes. Passing the
- * variables in a file or in arguments would expose secrets to other processes.
+ * apply to that process. The command's variables pass through the runtime under prefixed names, and the script restores
+ * the real names. Passing the variables in a file or in arguments would expose secrets to other processes.
+ *
  * `forwardedTargets` lists the host services to expose on the sandbox's loopback interface.
  */
 export function createLauncher(

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { maskNonPublicFiles } from '../files/system-files.ts';
+import { mountsMaskingNonPublicFiles } from '../files/system-files.ts';
 import { tryRealpath } from '../files/visible-files.ts';
 import { SandboxError } from '../sandbox.ts';
 
@@ -22,8 +22,8 @@ const privateRoots = [
 ];
 
 /**
- * Folders that sandbox-runtime makes writable for every command by default. Writes are denied, so that attempts cannot
- * change each other's files.
+ * Folders that sandbox-runtime makes writable for every command by default. The peer's settings deny writes there, so
+ * that attempts cannot change each other's files.
  */
 const runtimeSharedDirs = ['/tmp/claude', '/private/tmp/claude'];
 
@@ -32,8 +32,8 @@ const runtimeSharedDirs = ['/tmp/claude', '/private/tmp/claude'];
  * @throws SandboxError if a path contains glob characters, because the runtime would then hide something else.
  */
 export async function findHiddenPaths(extraPaths: readonly string[]): Promise<readonly string[]> {
-  const restrictedMounts = process.getuid?.() === 0 ? await maskNonPublicFiles(['/etc']) : [];
-  const paths = [...privateRoots, tmpdir(), ...extraPaths, ...restrictedMounts.map(({ path }) => path)];
+  const nonPublicFileMasks = process.getuid?.() === 0 ? await mountsMaskingNonPublicFiles(['/etc']) : [];
+  const paths = [...privateRoots, tmpdir(), ...extraPaths, ...nonPublicFileMasks.map(({ path }) => path)];
   const realPaths = await existingRealPaths(paths);
   const globLikePath = realPaths.find((path) => /[*?[\]]/.test(path));
   if (globLikePath !== undefined)

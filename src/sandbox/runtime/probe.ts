@@ -32,8 +32,8 @@ socket.on('error', () => {}).on('close', () => fs.writeFileSync('ran', ''));
 export async function probeRuntime(deps: RuntimeSandboxDeps): Promise<string | null> {
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'peer-probe-')));
   const server = createServer((client) => client.destroy());
-  // Forbid servers inside the sandbox. If they were allowed, macOS would let commands reach every localhost port,
-  // including the port of the test server above.
+  // Set `allowsServers` to false. Otherwise macOS would let the probe script reach every localhost port, including the
+  // port of `server`, which must be unreachable.
   const sandbox = new RuntimeSandbox({ ...deps, peerHome: folder, allowHosts: [], allowsServers: false }, () => {});
   try {
     const clone = join(folder, 'clone');

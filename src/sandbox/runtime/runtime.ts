@@ -47,7 +47,7 @@ interface AttemptSetup {
   readonly hiddenPaths: readonly string[];
   readonly readablePaths: readonly string[];
   readonly variables: Readonly<Record<string, string>>;
-  readonly userRegistries: readonly string[];
+  readonly userRegistryHosts: readonly string[];
 }
 
 interface RuntimeResources {
@@ -86,7 +86,7 @@ export class RuntimeSandbox implements Sandbox {
     this.#onDenied = onDenied;
     this.#denials = new DenialTracker(onDenied);
     const proxy = new ForwardProxy({
-      dialFor: () => createDialer(this.#allowList, deps.lookup),
+      selectDialer: () => createDialer(this.#allowList, deps.lookup),
       onDenied: (target, error) => this.#denials.report(formatTarget(target), error),
     });
     this.#server.maxConnections = maxConnections;
@@ -104,23 +104,23 @@ export class RuntimeSandbox implements Sandbox {
   ): Promise<SupervisedCommand> {
     const { runtimePath, userHome, allowHosts, allowsServers } = this.#deps;
     assertExecutableExists(this.name, runtimePath);
-    if (needs.login !== undefined) this.#checkLogin(needs.login);
-    this.#denials.startCommand();
+    if (needs.login !== undefined) this.#rejectOrWarnAboutLogin(needs.login);
+    this.#denials.clearBlockedHosts();
     this.#resources ??= this.#openResources();
     const { controlDir, tmpDir, proxyPort } = await this.#resources;
     const setup = await this.#getOrCreateSetup(attemptPaths);
-    this.#allowList = new AllowList([...defaultRegistryHosts, ...allowHosts, ...needs.hosts], setup.userRegistries);
+    this.#allowList = new AllowList([...defaultRegistryHosts, ...allowHosts, ...needs.hosts], setup.userRegistryHosts);
     const tools = await findPathTools(command.env.PATH ?? '', await tryRealpath(userHome));
     // Skip paths inside the agent's writable folders: the agent may have replaced them with symlinks.
     const agentFolders = [attemptPaths.clone, ...attemptPaths.writableDirs];
     const isOutsideAgentFolders = (path: string): boolean => !agentFolders.some((folder) => isWithin(path, folder));
-    const sharedPaths = [
+    const readOnlyHostPaths = [
       ...setup.readablePaths,
       ...tools.roots,
       ...attemptPaths.readableDirs,
       ...needs.readablePaths.filter(isOutsideAgentFolders),
     ];
-    const readablePaths = await existingRealPaths([controlDir, ...sharedPaths]);
+    const readablePaths = await existingRealPaths([controlDir, ...readOnlyHostPaths]);
     const writablePaths = await existingRealPaths([
       ...agentFolders,
       sandboxHomeOf(attemptPaths),
@@ -188,7 +188,7 @@ export class RuntimeSandbox implements Sandbox {
    * token. An agent could use that access to plant hooks that run as the user. A login in an environment variable only
    * causes a warning.
    */
-  #checkLogin({ folder, names }: LoginNeeds): void {
+  #rejectOrWarnAboutLogin({ folder, names }: LoginNeeds): void {
     if (folder === null) {
       this.#onDenied(
         `the agent can read the login of ${names.program} in ${this.name}: to prevent this, set ${names.key}`,
@@ -236,14 +236,14 @@ export class RuntimeSandbox implements Sandbox {
       // The runtime's own package must be readable, because the runtime starts helpers from it inside the sandbox.
       readablePaths: [dirname(dirname(runtimePath)), ...mountSources(mountsForNode), ...toolchains.roots],
       variables: { ...registrySettings.variables, ...toolchains.variables },
-      userRegistries: registrySettings.hosts,
+      userRegistryHosts: registrySettings.hosts,
     };
   }
 }
 
 /**
  * Symlinks tool folders into the sandbox home, because version managers look for them in `HOME`. Links only the
- * outermost folders: a nested link would be created in the user's real home.
+ * outermost folders. Creating a nested link would follow the outer link and write to the user's real home.
  */
 async function linkTools(roots: readonly string[], home: string, sandboxHome: string): Promise<void> {
   const outermostRoots = roots.filter(

@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { withAttachments, withPullDescription } from '../../../src/agents/attempt/attachments.ts';
-import { buildPrompt, formatOriginTask } from '../../../src/agents/attempt/prompt.ts';
+import { downloadAttachments, withPullDescription } from '../../../src/agents/attempt/attachments.ts';
+import { buildPrompt, formatOriginalTask } from '../../../src/agents/attempt/prompt.ts';
 import { findPullTemplate } from '../../../src/agents/attempt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
@@ -137,7 +137,7 @@ test('pictures reach the agent as files', async () => {
       asked === id ? { bytes: new Uint8Array([1]), extension: 'png' } : null,
     fetchAttachment: async () => null,
   };
-  const { body } = await withAttachments(task, forge, join(folder.path, 'pictures'));
+  const { body } = await downloadAttachments(task, forge, join(folder.path, 'pictures'));
   const file = join(folder.path, 'pictures/picture-1.png');
   expect(body.prompt).toBe(`See [image: ${file}] and [an image that could not be loaded].`);
   expect(readFileSync(file)).toEqual(Buffer.from([1]));
@@ -157,7 +157,7 @@ test('attached files reach the agent under their own names, and other links and 
   };
   const task = taskFor('/r', { source, prompt: prompt.join('\n') });
   const files = join(folder.path, 'files');
-  const { body } = await withAttachments(task, { fetchImage: async () => null, fetchAttachment: file }, files);
+  const { body } = await downloadAttachments(task, { fetchImage: async () => null, fetchAttachment: file }, files);
   expect(body.prompt.split('\n')).toEqual([
     `[the log](${files}/file-1-crash.log), again: [log](${files}/file-1-crash.log) and <${files}/file-2-a.b_c.zip>`,
     `[gone](${at}/3/gone.txt "this file could not be loaded") [diff](https://github.com/acme/widgets/pull/12/files/4)`,
@@ -169,7 +169,7 @@ test('attached files reach the agent under their own names, and other links and 
 
 test('a follow-up knows the issue and the description of its pull request, both as data', async () => {
   const issue = { type: 'issue', number: 7, url: 'u', author: 'ann', labels: [] as string[] } as const;
-  const origin = formatOriginTask(taskFor('/r', { source: issue, title: 'Greet', prompt: 'Say hello.' }).body);
+  const origin = formatOriginalTask(taskFor('/r', { source: issue, title: 'Greet', prompt: 'Say hello.' }).body);
   const source = {
     type: 'pull',
     number: 9,

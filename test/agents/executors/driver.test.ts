@@ -18,7 +18,7 @@ function agentWith(...outcomes: LaunchOutcome[]) {
     name: 'It',
     backoffMs: [20, 20],
     findSavedSessionId: async () => 'one',
-    start: async (start, { limits: { wallMs } }) => {
+    launch: async (start, { limits: { wallMs } }) => {
       starts.push({ ...start, wallMs });
       return outcomes.shift() ?? { type: 'finished', summary: null };
     },

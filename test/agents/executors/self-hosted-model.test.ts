@@ -6,8 +6,8 @@ import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/ex
 import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import {
   checkServerReachable,
+  findSystemMessageError,
   isFreeModel,
-  rejectSystemMessages,
   selfHostedModelFromEnv,
 } from '../../../src/agents/executors/self-hosted-model.ts';
 import { useBench } from '../../contracts/executor.ts';
@@ -77,12 +77,12 @@ test('Claude Code gets the same model for everything, and neither a budget nor t
 
 test('a system message is refused in the middle of a conversation, in words that Claude Code understands', () => {
   const objection = (...roles: string[]): string | null =>
-    rejectSystemMessages(
+    findSystemMessageError(
       Buffer.from(JSON.stringify({ system: 'Be brief.', messages: roles.map((role) => ({ role })) })),
     );
   expect(objection('user', 'assistant', 'user')).toBeNull();
   expect(objection('user', 'system')).toMatch(/^Unexpected role "system"/);
-  expect(rejectSystemMessages(Buffer.from('no JSON'))).toBeNull();
+  expect(findSystemMessageError(Buffer.from('no JSON'))).toBeNull();
 });
 
 test('a server that is switched off is no failure of the task, and people are told to start it', async () => {

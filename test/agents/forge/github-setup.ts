@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { PullRequestDraft } from '../../../src/agents/forge/forge.ts';
+import type { NewPullRequest } from '../../../src/agents/forge/forge.ts';
 import { GitHubForge } from '../../../src/agents/forge/github-forge.ts';
 import { GitHub } from '../../../src/github/api/github.ts';
 import { type Environment, gitHubSettings } from '../../../src/github/api/settings.ts';
@@ -71,13 +71,13 @@ export class Setup implements AsyncDisposable {
   }
 
   /** The pull request to open for a commit. */
-  draft(commit: CommitId): PullRequestDraft {
+  draft(commit: CommitId): NewPullRequest {
     const work = { branch, candidateBranches: [branch, `${branch}-0a1b2c3d`], task: taskOf('a'), event, commit };
     return { ...work, base: null, title: 'Mend it', body: 'Closes #7.', isDraft: false, labels: [] };
   }
 
   /** Pushes a commit and gives the pull request to open for it. */
-  async pushed(commit: CommitId, expectedTip: CommitId | null = null): Promise<PullRequestDraft> {
+  async pushed(commit: CommitId, expectedTip: CommitId | null = null): Promise<NewPullRequest> {
     const pushed = await this.forge().push({ gitDir: this.publisher.gitDir, commit, branch, expectedTip });
     if (pushed.type !== 'pushed') throw new Error('the branch has moved');
     return this.draft(commit);

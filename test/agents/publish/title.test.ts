@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { titleFor } from '../../../src/agents/publish/title.ts';
+import { toRepositoryStyleTitle } from '../../../src/agents/publish/title.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, person } from '../support.ts';
 
@@ -12,7 +12,9 @@ test.each([
   ['commits have free titles', ['Add a door', 'Mend the window', 'fix: a leak']],
   ['only half of them follow Conventional Commits', ['Add a door', 'fix: a leak']],
 ])('the title of a change stays as it is if %s', (_, subjects) => {
-  expect(titleFor({ title: '[Bug]: The door squeaks', labels: [] }, subjects)).toBe('[Bug]: The door squeaks');
+  expect(toRepositoryStyleTitle({ title: '[Bug]: The door squeaks', labels: [] }, subjects)).toBe(
+    '[Bug]: The door squeaks',
+  );
 });
 
 describe('in a repository with Conventional Commits', () => {
@@ -30,7 +32,7 @@ describe('in a repository with Conventional Commits', () => {
     ['chore(deps): bump zod', [], 'chore(deps): bump zod'],
     ['Fix', [], 'fix: fix'],
   ])('a title gets a type: %s %j', (title, labels, expected) => {
-    expect(titleFor({ title, labels }, usual)).toBe(expected);
+    expect(toRepositoryStyleTitle({ title, labels }, usual)).toBe(expected);
   });
 });
 

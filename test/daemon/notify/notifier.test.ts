@@ -42,7 +42,7 @@ async function start(service: FakeService, channels: Partial<Channels>, self: Pe
     path: join(folder, 'notifications.json'),
     channels: { desktop: null, custom: null, ...channels },
     log: (level, _, { reason }) => logged.push(`${level} ${reason}`),
-    waitingMs,
+    waitNoticeDelayMs: waitingMs,
   });
   stops.push(stop);
   return stop;

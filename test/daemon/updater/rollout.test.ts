@@ -11,7 +11,7 @@ import { isStaleManifest, signManifest } from '../../../src/daemon/updater/updat
 import { buildIdOf, readVersionChoice, writeVersionChoice } from '../../../src/daemon/updater/version-choice.ts';
 import type { Log } from '../../../src/peer/driver.ts';
 import { type Home, locateHome } from '../../../src/peer/home/home.ts';
-import { createTemporaryIdentity, createVerify, type Identity } from '../../../src/peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity, type Identity } from '../../../src/peer/home/identity.ts';
 import { type Network, RefusedError } from '../../../src/peer/network/network.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
@@ -77,7 +77,7 @@ class Pc {
   async start(): Promise<void> {
     this.isUp = true;
     if (this.isOld) return;
-    const parts = { identity: { ...this.identity, verify: createVerify() }, network: this.#network() };
+    const parts = { identity: { ...this.identity, verify: createSignatureVerifier() }, network: this.#network() };
     const log: Log = (_level, _event, { reason }) => void this.logged.push(reason);
     this.rollout = new Rollout({ ...parts, home: this.home, log, timing: { intervalMs: 100, soakMs: this.soakMs } });
     // Others may be connected before it has begun.

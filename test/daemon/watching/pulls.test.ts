@@ -88,7 +88,7 @@ test('a stop on GitHub ends no work that a person has asked for later', async ()
   const retry = makeView('Fix it', {}, { ...draft, round: 2 }, 5_000);
   const service = new FakeService(asked, retry);
   const stop = (at: number): Promise<void> =>
-    issuesOf(service).stop(key, { type: 'stop', event: 'comment', by: null, at: wallMs(at) } as TriggerEvent);
+    issuesOf(service).cancelTasks(key, { type: 'stop', event: 'comment', by: null, at: wallMs(at) } as TriggerEvent);
   await stop(4_000);
   expect(service.commands).toEqual([]);
   await stop(6_000);
@@ -102,7 +102,7 @@ test('nobody has to look at a failure after a stop on GitHub', async () => {
   const stop = { type: 'stop', event: 'closed', by: null, at: wallMs(4_000), isVague: false } as TriggerEvent;
   const isUnsettled = (): boolean => isUnhandled(stop, issuesOf(service).rounds(draft.key));
   expect(isUnsettled()).toBe(true);
-  await issuesOf(service).stop(draft.key, stop);
+  await issuesOf(service).cancelTasks(draft.key, stop);
   const [command] = service.commands;
   if (command?.type !== 'resolve') throw new Error('the mesh was told nothing');
   expect(command).toMatchObject({ task: failed.task.id, resolution: { state: 'dismissed' } });

@@ -1,6 +1,6 @@
 import { type AcceptorState, initialAcceptorState } from '../../../src/election/acceptor.ts';
 import type { Ballot, Owner, Version } from '../../../src/protocol/ballot.ts';
-import { originId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/generation.ts';
 import type { MessageOf } from '../../../src/protocol/messages.ts';
 import { assign, initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { type MonoMs, monoMs, type Now, type PeerId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -8,7 +8,7 @@ import { type MonoMs, monoMs, type Now, type PeerId, type TaskId, wallMs } from 
 export const task = 'a'.repeat(64) as TaskId;
 export const [anna, bert, carl] = ['anna', 'bert', 'carL'] as unknown as readonly [PeerId, PeerId, PeerId];
 export const electors = [anna, bert, carl];
-export const generation = originId;
+export const generation = originGenerationId;
 /** The register that the proposers in these tests ask for. */
 export const register = { task, generation, electors, initial: initialState };
 

@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { gitHubSettings } from '../../../src/github/api/settings.ts';
 import { Follower } from '../../../src/github/follow-up/follower.ts';
-import type { FollowUpDraft, FollowUpTask, PullMesh, TrackedPull } from '../../../src/github/follow-up/pull-mesh.ts';
+import type {
+  FollowUpDraft,
+  FollowUpMesh,
+  FollowUpTask,
+  TrackedPull,
+} from '../../../src/github/follow-up/pull-mesh.ts';
 import { WatchClient } from '../../../src/github/watch/client.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
@@ -51,7 +56,7 @@ beforeEach(async () => {
   [tasks, told, warnings, issue, others, heard] = [[], [], [], null, [], []];
   [isStopped, continuedAt] = [false, null];
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
-  const mesh: PullMesh = {
+  const mesh: FollowUpMesh = {
     isFull: () => false,
     listFollowUps: () => tasks,
     listMeshPulls: () =>
@@ -68,9 +73,9 @@ beforeEach(async () => {
     },
   };
   const client = new WatchClient(gitHubSettings(env), now).pulls;
-  const read = client.read.bind(client);
+  const read = client.fetchPull.bind(client);
   meanwhile = () => {};
-  client.read = async (...which) => {
+  client.fetchPull = async (...which) => {
     const found = await read(...which);
     meanwhile();
     return found;

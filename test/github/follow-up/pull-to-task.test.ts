@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { LineComment, OpenPull, PullCheck, PullReview } from '../../../src/github/follow-up/open-pull.ts';
+import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../src/github/follow-up/open-pull.ts';
 import { buildFollowUpPrompt } from '../../../src/github/follow-up/prompt.ts';
 import {
   type FollowUpContext,
@@ -48,7 +48,7 @@ const comment = (id: number, changes: Partial<LineComment> = {}): LineComment =>
   hunk: '@@\n+let a;',
   ...changes,
 });
-const review = (changes: Partial<PullReview> = {}): PullReview => ({
+const review = (changes: Partial<PullFeedback> = {}): PullFeedback => ({
   id: 900,
   by: 'ann',
   body: 'Please split it.',

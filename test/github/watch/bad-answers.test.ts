@@ -32,10 +32,10 @@ test.each([
   const issues = new IssueClient(github.octokit, name);
   const calls = [
     () => client.resolveRepository(name),
-    () => client.pulls.read(name, 1, () => false),
+    () => client.pulls.fetchPull(name, 1, () => false),
     () => client.pulls.wasOpenAt(name, 1, wallMs(0)),
     () => client.pulls.checks.listForBranch({ owner: 'acme', repo: 'widgets' }, 'main'),
-    () => client.blockedIssues.listLabelledIssues(name, 'peer'),
+    () => client.blockedIssues.listCommentedIssues(name, 'peer'),
     () => github.fetchPullTemplate(name),
     () => issues.listComments(1),
     () => issues.postComment(1, 'Hello'),

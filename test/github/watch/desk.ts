@@ -57,13 +57,13 @@ export class FakeDesk implements EventContext {
 
   now = () => day(20);
   isSpecialty = (name: string): boolean => name === 'backend';
-  rounds = (): readonly IssueRound[] => this.tasks;
+  listRounds = (): readonly IssueRound[] => this.tasks;
   async fetchPermission(login: string): Promise<Permission> {
     this.asked.push(login);
     return permissions[login] ?? 'none';
   }
-  isBlocked = async (): Promise<boolean> => false;
-  isFull = (): boolean => false;
+  reportIfBlocked = async (): Promise<boolean> => false;
+  isAtTaskLimit = (): boolean => false;
   postpone(): void {}
   async start(trigger: TriggerEvent): Promise<string | null> {
     this.started.push(trigger);
@@ -79,7 +79,7 @@ export class FakeDesk implements EventContext {
   }
   /** Issues that were closed by merging the mesh's own pull request. */
   solved = false;
-  isSolved = async (): Promise<boolean> => this.solved;
+  isSolvedByMesh = async (): Promise<boolean> => this.solved;
   /** Every pull request was merged on day 17. */
   async wasOpen(_pull: number, at: WallMs): Promise<boolean> {
     return at < day(17);

@@ -157,13 +157,13 @@ describe('an issue whose work was stopped after it had opened a pull request', (
   ])('%s', async (_, event, count) => {
     const desk = new FakeDesk([done]);
     await desk.handle(stop);
-    expect(desk.history.stoppedAt(7)).toBe(stop.at);
+    expect(desk.history.stoppedSince(7)).toBe(stop.at);
     await desk.handle(event);
-    expect([desk.started.length, desk.history.stoppedAt(7)]).toEqual([count, null]);
+    expect([desk.started.length, desk.history.stoppedSince(7)]).toEqual([count, null]);
     // Another PC sees both at once.
     const other = new FakeDesk([done]);
     await other.handle(event, stop);
-    expect([other.started.length, other.history.stoppedAt(7)]).toEqual([count, null]);
+    expect([other.started.length, other.history.stoppedSince(7)]).toEqual([count, null]);
     expect(other.reactions).toEqual(['eyes']);
   });
 });
@@ -177,7 +177,7 @@ describe('a label that was taken off and put back while the task ran', () => {
   ])('%s', async (_, round) => {
     const desk = new FakeDesk([round]);
     expect(await desk.handle(...events)).toEqual(nothing);
-    expect(desk.history.stoppedAt(7)).toBeNull();
+    expect(desk.history.stoppedSince(7)).toBeNull();
   });
 });
 
@@ -220,6 +220,6 @@ describe('closing an issue', () => {
     const desk = new FakeDesk([done, { ...open, requestedAt: day(14) }]);
     desk.solved = true;
     expect(await desk.handle(closed(owner))).toEqual(nothing);
-    expect(desk.history.stoppedAt(7)).toBeNull();
+    expect(desk.history.stoppedSince(7)).toBeNull();
   });
 });

@@ -74,19 +74,19 @@ export class WatchedWorld implements AsyncDisposable {
         refresh();
       },
       rounds: (key): readonly IssueRound[] => this.tasks.get(key) ?? [],
-      openIssues: (repository) =>
+      listIssuesWithOpenTask: (repository) =>
         [...this.tasks].flatMap(([key, tasks]) => {
           const issue = Number(key.slice(key.indexOf('#') + 1));
           return key === issueKey(repository, issue) && tasks.some(({ endedAt }) => endedAt === null) ? issue : [];
         }),
       isSpecialty: () => false,
       isFull: () => this.isFull,
-      start: async (repository, { issue, at }) => {
+      startTask: async (repository, { issue, at }) => {
         const key = issueKey(repository, issue);
         this.tasks.set(key, [...(this.tasks.get(key) ?? []), { requestedAt: at, endedAt: null, pull: null }]);
         return null;
       },
-      stop: async (key) => this.end(key),
+      cancelTasks: async (key) => this.end(key),
       sendNote: async () => {},
       listMeshPulls: () => [],
       listFollowUps: () => [],
@@ -107,7 +107,7 @@ export class WatchedWorld implements AsyncDisposable {
         return true;
       },
       onTrigger: (_, { issue }, refusal) => void this.told.push(refusal === null ? `${name} took #${issue}` : refusal),
-      warn: (_, problem) => void this.told.push(`${name}: ${problem ?? 'polls again'}`),
+      onProblemChange: (_, problem) => void this.told.push(`${name}: ${problem ?? 'polls again'}`),
     });
     refresh = () => watcher.refresh();
     this.#refresh.push(refresh);

@@ -4,7 +4,7 @@ import { peerJson, statusJson, taskJson, tasksJson } from '../../../src/peer/con
 import { statusJsonSchema } from '../../../src/peer/control/schemas.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
 import { formatRepository } from '../../../src/protocol/record.ts';
-import { assign, cancel, endAttempt, initialState, saveCheckpoint } from '../../../src/protocol/state.ts';
+import { assign, cancel, endAttempt, initialState, recordCheckpoint } from '../../../src/protocol/state.ts';
 import type { BlobId, CommitId, HostId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { peerJsonSchema } from '../../../src/view/peer-json.ts';
@@ -183,9 +183,9 @@ describe('a task as JSON', () => {
       session: 'command',
       at: wallMs(2_500),
     };
-    expect(taskJson(makeView('t', { state: saveCheckpoint(assigned, checkpoint) })).attempts[0]?.checkpoints).toEqual([
-      { commit, at: '1970-01-01T00:00:02.500Z', number: 1, finished: false },
-    ]);
+    expect(taskJson(makeView('t', { state: recordCheckpoint(assigned, checkpoint) })).attempts[0]?.checkpoints).toEqual(
+      [{ commit, at: '1970-01-01T00:00:02.500Z', number: 1, finished: false }],
+    );
   });
 
   it.each([

@@ -149,7 +149,8 @@ describe('if more peers have joined than the limit', () => {
   it('one that joins again is not the next to be forgotten', () => {
     const { knownPeers } = new Membership(config, { peers: [] }, monoMs(0));
     const step = new Step({ monoMs: monoMs(0), wallMs: wallMs(0) });
-    const meet = (index: number): void => knownPeers.add(helloOf(heardOf(index), `pc ${index}`, 'peer').advert, step);
+    const meet = (index: number): void =>
+      knownPeers.recordAdvert(helloOf(heardOf(index), `pc ${index}`, 'peer').advert, step);
     for (let index = 1; index <= 1_000; index += 1) meet(index);
     meet(1);
     meet(1_001);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { originId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/generation.ts';
 import { initialState, type Phase } from '../../../src/protocol/state.ts';
 import type { TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import type { Outgoing } from '../../sim/records.ts';
@@ -20,7 +20,7 @@ function left(phase: Phase, ...names: readonly string[]): { readonly world: Worl
   const from = peerIdOf(newer);
   const ballot = { number: 99, peer: from, incarnation: 1 };
   const version = { ballot, seq: 0 };
-  const about = { task, generation: originId };
+  const about = { task, generation: originGenerationId };
   const said: readonly Outgoing[] = [
     { type: 'prepare', ...about, ballot },
     { type: 'accept', ...about, version, valueVersion: version, value: { ...initialState, phase } },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { originId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/generation.ts';
 import { enterGeneration, initialState } from '../../../src/protocol/state.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Outgoing } from '../../sim/records.ts';
@@ -46,7 +46,7 @@ describe('A5, a register', () => {
     const prepareOf = (name: string): Outgoing => ({
       type: 'prepare',
       task,
-      generation: originId,
+      generation: originGenerationId,
       ballot: { number: held.number + 1, peer: peerIdOf(name), incarnation: 1 },
     });
     return { world, task, ask, leader, elector, rival, stranger, held, prepareOf };
@@ -56,10 +56,10 @@ describe('A5, a register', () => {
     const { world, task, ask, elector, rival, stranger, held, prepareOf } = led();
     const before = world.stored(elector).registers;
     const version = { ballot: { ...held, peer: peerIdOf(stranger), number: held.number + 1 }, seq: 0 };
-    const accept = { type: 'accept', task, generation: originId, version, valueVersion: version } as const;
+    const accept = { type: 'accept', task, generation: originGenerationId, version, valueVersion: version } as const;
     expect(ask(stranger, prepareOf(stranger))).toEqual([]);
     expect(ask(stranger, { ...accept, value: initialState })).toEqual([]);
-    expect(ask(stranger, { type: 'release', task, generation: originId, ballot: held })).toEqual([]);
+    expect(ask(stranger, { type: 'release', task, generation: originGenerationId, ballot: held })).toEqual([]);
     expect(world.stored(elector).registers).toEqual(before);
     expect(ask(rival, prepareOf(rival))).toMatchObject([{ type: 'prepare-reject', holder: { peer: held.peer } }]);
   });
@@ -67,9 +67,9 @@ describe('A5, a register', () => {
   it('ignores an elector that uses the ballot of another peer', () => {
     const { task, ask, leader, rival, held, prepareOf } = led();
     expect(ask(rival, prepareOf(leader))).toEqual([]);
-    ask(rival, { type: 'release', task, generation: originId, ballot: held });
+    ask(rival, { type: 'release', task, generation: originGenerationId, ballot: held });
     expect(ask(rival, prepareOf(rival))).toMatchObject([{ type: 'prepare-reject', holder: { peer: held.peer } }]);
-    ask(leader, { type: 'release', task, generation: originId, ballot: held });
+    ask(leader, { type: 'release', task, generation: originGenerationId, ballot: held });
     expect(ask(rival, prepareOf(rival))).toMatchObject([{ type: 'promise' }]);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits, maxAcceptedNumber } from '../../../src/protocol/values/limits.ts';
-import { pollIdOf, type Watch, type WatchEntry, watchKeyOf } from '../../../src/protocol/watch.ts';
+import { type Watch, type WatchEntry, watchKeyHashOf, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { goodConditions } from '../../sim/network.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import { five, names, others } from './support.ts';
@@ -246,14 +246,14 @@ describe('the poller of a watched repository', () => {
 
     it('is that program, for all peers, even if it has greeted only one of them', () => {
       const world = polled();
-      greet(world, [pollIdOf(key)]);
+      greet(world, [watchKeyHashOf(key)]);
       expect(new Set(pollers(world))).toEqual(new Set(['newer']));
       expect(world.watches('beta')).toMatchObject([{ isOurs: false, isLeft: true }]);
     });
 
     it('is that program for a restarted peer too, although it greets only another one', () => {
       const world = polled();
-      greet(world, [pollIdOf(key)]);
+      greet(world, [watchKeyHashOf(key)]);
       world.kill('beta');
       world.runFor(2_000);
       world.start('beta');
@@ -263,9 +263,9 @@ describe('the poller of a watched repository', () => {
 
     it('is a peer of this mesh again once the newer one is gone for long', () => {
       const world = polled();
-      greet(world, [pollIdOf(key)]);
+      greet(world, [watchKeyHashOf(key)]);
       world.runFor(75 * minuteMs);
-      greet(world, [pollIdOf(key)]);
+      greet(world, [watchKeyHashOf(key)]);
       world.runFor(75 * minuteMs);
       expect(new Set(pollers(world))).toEqual(new Set(['newer']));
       world.runFor(16 * minuteMs);

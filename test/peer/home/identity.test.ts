@@ -2,7 +2,7 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { describe, expect, test } from 'vitest';
-import { createTemporaryIdentity, createVerify, loadIdentity } from '../../../src/peer/home/identity.ts';
+import { createSignatureVerifier, createTemporaryIdentity, loadIdentity } from '../../../src/peer/home/identity.ts';
 import { type PeerId, peerIdSchema } from '../../../src/protocol/values/ids.ts';
 import { modeOf, useTemporaryHome } from './temporary.ts';
 
@@ -68,7 +68,7 @@ describe('identity', () => {
 });
 
 describe('signatures', () => {
-  const verify = createVerify();
+  const verify = createSignatureVerifier();
 
   test('are compatible with those of libp2p', async () => {
     const { peer, privateKey, sign } = await createTemporaryIdentity();
@@ -100,7 +100,7 @@ describe('signatures', () => {
   });
 
   test('are still verified after more peers than the cache holds', async () => {
-    const small = createVerify();
+    const small = createSignatureVerifier();
     const { peer, sign } = await createTemporaryIdentity();
     expect(small(peer, bytes, sign(bytes))).toBe(true);
     for (let id = 0; id < 1_100; id++) small(`nobody${id}` as PeerId, bytes, sign(bytes));

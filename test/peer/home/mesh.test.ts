@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { type Home, openHome } from '../../../src/peer/home/home.ts';
 import { createTemporaryIdentity } from '../../../src/peer/home/identity.ts';
 import { decodeJoinCode, encodeKeyJoinCode, parseKeyPayload } from '../../../src/peer/home/join-code.ts';
-import { allKeysOf, initMesh, loadMesh, meshId, saveMesh, withMembers } from '../../../src/peer/home/mesh.ts';
+import { allKeysOf, initMesh, loadMesh, meshId, saveMesh, withKeyAndMembers } from '../../../src/peer/home/mesh.ts';
 import { join as joinWith } from '../../../src/peer/join.ts';
 import { signKey, signMember } from '../../../src/protocol/mesh/member.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
@@ -129,7 +129,7 @@ describe('PEER_MESH_KEY', () => {
     const { signed } = signMember({ peer, name: 'lost', isMember: false, edit: { count: 1, by }, at: wallMs(1) }, sign);
     let mesh = await loadMesh(temporary.home, { PEER_MESH_KEY: given });
     for (let count = 1; mesh !== null && count <= changes; count += 1)
-      mesh = withMembers(mesh, signKey(Buffer.alloc(32, count), { count, by }, sign), [signed]);
+      mesh = withKeyAndMembers(mesh, signKey(Buffer.alloc(32, count), { count, by }, sign), [signed]);
     if (mesh !== null) await saveMesh(temporary.home, mesh);
     return hex(signed.bytes);
   }

@@ -1,7 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import os, { hostname } from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defaultName, readSavedName, saveName, saveNameAfterConflict } from '../../../src/peer/home/name.ts';
+import { defaultPeerName, readSavedName, saveName, saveNameAfterConflict } from '../../../src/peer/home/name.ts';
 import { nameSchema } from '../../../src/protocol/values/schemas.ts';
 import { useTemporaryHome } from './temporary.ts';
 
@@ -17,8 +17,8 @@ function callThisPc(name: string): void {
 }
 
 test('a peer is named after its PC', () => {
-  expect(hostname().startsWith(defaultName()) || defaultName() === 'peer').toBe(true);
-  expect(nameSchema.parse(defaultName())).not.toContain('.');
+  expect(hostname().startsWith(defaultPeerName()) || defaultPeerName() === 'peer').toBe(true);
+  expect(nameSchema.parse(defaultPeerName())).not.toContain('.');
 });
 
 test('a peer that was called `ubuntu-2` beside another `ubuntu` follows when a person renames its PC', async () => {

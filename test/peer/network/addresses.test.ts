@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { createSubnetMatcher, sortForDialing } from '../../../src/peer/network/dialing/dial-order.ts';
 import { raceDials } from '../../../src/peer/network/dialing/race.ts';
 import type { DialOptions } from '../../../src/peer/network/dialing/transports.ts';
-import { LanSocket, lanInterfaces } from '../../../src/peer/network/discovery/multicast.ts';
+import { LanSocket, lanSourceAddresses } from '../../../src/peer/network/discovery/multicast.ts';
 
 const entry = (cidr: string): NetworkInterfaceInfo =>
   ({
@@ -40,9 +40,9 @@ describe('mDNS', () => {
   it('uses each interface that leads to other machines, with IPv6 if there is no IPv4', () => {
     const veth = [entry('fe80::1/64')];
     const lan = { eth0: [entry('10.0.0.5/24'), entry('fd00::5/64')], wlan0: [entry('fd01::5/64'), ...veth] };
-    expect(lanInterfaces({ lo, veth, ...lan })).toEqual(['10.0.0.5', '::%wlan0']);
-    expect(lanInterfaces({ lo, eth0: veth })).toEqual(['::%eth0']);
-    expect(lanInterfaces({ lo })).toEqual(['127.0.0.1']);
+    expect(lanSourceAddresses({ lo, veth, ...lan })).toEqual(['10.0.0.5', '::%wlan0']);
+    expect(lanSourceAddresses({ lo, eth0: veth })).toEqual(['::%eth0']);
+    expect(lanSourceAddresses({ lo })).toEqual(['127.0.0.1']);
   });
 
   it('has no problem with an interface that gets another address', async () => {

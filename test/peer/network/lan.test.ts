@@ -49,7 +49,7 @@ describe('on the local network', () => {
   }
 
   const meshesAt = (network: Network): readonly string[] =>
-    network.obstacles().flatMap((one) => (one.type === 'other-mesh' ? [one.mesh] : []));
+    network.connectionObstacles().flatMap((one) => (one.type === 'other-mesh' ? [one.mesh] : []));
 
   it('two meshes with the same name hear each other, and both report it', async () => {
     const recorder = new Recorder('hello');
@@ -72,7 +72,7 @@ describe('on the local network', () => {
       await start('home', meshKey, { privateKey }),
     ];
     const mustStop = (network: Network): readonly boolean[] =>
-      network.obstacles().flatMap((one) => (one.type === 'copied-identity' ? [one.mustStop] : []));
+      network.connectionObstacles().flatMap((one) => (one.type === 'copied-identity' ? [one.mustStop] : []));
     await until('both know', () => mustStop(first).length > 0 && mustStop(second).length > 0);
     expect([...mustStop(first), ...mustStop(second)]).toEqual([false, true]);
   });

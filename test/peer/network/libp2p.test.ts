@@ -160,7 +160,7 @@ describe('the libp2p network', () => {
     const later = performance.now() + 60_000;
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => later);
     try {
-      expect(a.network.obstacles()).toEqual([{ type: 'no-answer', address: empty }]);
+      expect(a.network.connectionObstacles()).toEqual([{ type: 'no-answer', address: empty }]);
     } finally {
       clock.mockRestore();
     }

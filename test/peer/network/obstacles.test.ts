@@ -18,12 +18,12 @@ describe('a peer that is heard but cannot be connected to', () => {
   };
 
   it('is examined after 10 s, and reported with the reason', () => {
-    expect(heardFor(8_000).findDueForDiagnosis(8_000)).toEqual([]);
+    expect(heardFor(8_000).pruneAndListDuePeers(8_000)).toEqual([]);
     const obstacles = heardFor(10_000);
-    expect(obstacles.findDueForDiagnosis(10_000)).toMatchObject([{ host: '10.0.0.7', port: 4001 }]);
+    expect(obstacles.pruneAndListDuePeers(10_000)).toMatchObject([{ host: '10.0.0.7', port: 4001 }]);
     expect(obstacles.list(true)).toEqual([]);
     obstacles.recordDiagnosis(laptop.peer, 'takes-no-connection', 10_000);
-    expect(obstacles.findDueForDiagnosis(12_000)).toEqual([]);
+    expect(obstacles.pruneAndListDuePeers(12_000)).toEqual([]);
     const where = { name: 'laptop', host: '10.0.0.7' };
     expect(obstacles.list(false)).toEqual([{ type: 'takes-no-connection', ...where, port: 4001 }]);
     obstacles.recordDiagnosis(laptop.peer, 'loses-large-packets', 20_000);
@@ -34,7 +34,7 @@ describe('a peer that is heard but cannot be connected to', () => {
     const obstacles = heardFor(30_000);
     obstacles.recordDiagnosis(laptop.peer, 'slow-to-answer', 20_000);
     expect(obstacles.list(false)).toEqual([]);
-    expect(obstacles.findDueForDiagnosis(30_000)).toHaveLength(1);
+    expect(obstacles.pruneAndListDuePeers(30_000)).toHaveLength(1);
     obstacles.recordDiagnosis(laptop.peer, 'slow-to-answer', 30_000);
     expect(obstacles.list(false)).toEqual([{ type: 'slow-to-answer', name: 'laptop', host: '10.0.0.7' }]);
   });
@@ -46,7 +46,7 @@ describe('a peer that is heard but cannot be connected to', () => {
     expect(met.list(true)).toEqual([]);
     const off = heardFor(10_000);
     off.recordDiagnosis(laptop.peer, 'takes-no-connection', 10_000);
-    expect(off.findDueForDiagnosis(40_000)).toEqual([]);
+    expect(off.pruneAndListDuePeers(40_000)).toEqual([]);
     expect(off.list(true)).toEqual([]);
   });
 });
@@ -63,7 +63,7 @@ it('the list of other meshes stays the same as long as they are heard, from what
   const obstacles = new ObstacleTracker();
   const hear = (meshes: readonly string[], host: string, at: number): readonly string[] => {
     for (const mesh of meshes) obstacles.recordOtherMesh(mesh, host, at);
-    obstacles.findDueForDiagnosis(at);
+    obstacles.pruneAndListDuePeers(at);
     return obstacles.list(true).map((one) => JSON.stringify(one));
   };
   const first = hear(['maple', 'birch'], '10.0.0.7', 0);

@@ -97,13 +97,13 @@ describe.skipIf(!isLinux)('a command that was killed', () => {
   }
 
   test('is a casualty if the PC was out of memory', () => {
-    expect(watchWith([{ killCount: 4, limitHitCount: 5 }]).isOomVictim()).toBe(true);
+    expect(watchWith([{ killCount: 4, limitHitCount: 5 }]).checkForHostOomKill()).toBe(true);
     expect(said).toEqual(['[mesh] this PC was out of memory, and the system has ended a program']);
-    expect(watchWith([]).isOomVictim()).toBe(false);
+    expect(watchWith([]).checkForHostOomKill()).toBe(false);
   });
 
   test('is to blame if it has reached its own limit, however much memory the PC has', () => {
-    expect(watchWith([{ killCount: 4, limitHitCount: 6 }]).isOomVictim()).toBe(false);
+    expect(watchWith([{ killCount: 4, limitHitCount: 6 }]).checkForHostOomKill()).toBe(false);
     expect(said).toEqual(['[mesh] a memory limit was reached, and the system has ended a program']);
   });
 
@@ -116,17 +116,17 @@ describe.skipIf(!isLinux)('a command that was killed', () => {
     ['even if the PC was out of memory before', { killCount: 4, limitHitCount: 5 }, { killCount: 5, limitHitCount: 6 }],
   ])('is to blame at its own limit, %s', (_, ...kills) => {
     const watch = watchWith(kills);
-    watch.check();
-    expect(watch.isOomVictim()).toBe(false);
+    watch.enforceLimits();
+    expect(watch.checkForHostOomKill()).toBe(false);
   });
 
   test('is to blame if the watch has ended it, even if the PC was out of memory before', async () => {
     const child = spawn('sleep', ['300'], { env: { ...process.env, [ProcessTagVariable]: mark } });
     await untilSeen(child);
     const watch = watchWith([{ killCount: 4, limitHitCount: 5 }], 1);
-    watch.check();
+    watch.enforceLimits();
     expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
-    expect(watch.isOomVictim()).toBe(false);
+    expect(watch.checkForHostOomKill()).toBe(false);
   });
 });
 

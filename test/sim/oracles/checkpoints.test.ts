@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
-import { endAttempt, initialState, saveCheckpoint, type TaskState } from '../../../src/protocol/state.ts';
+import { endAttempt, initialState, recordCheckpoint, type TaskState } from '../../../src/protocol/state.ts';
 import { type BlobId, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Observation } from '../observation.ts';
 import { assignedTo, commits, found, majorityAccepts, recorded, starts, task, versionOf } from './histories.ts';
@@ -26,8 +26,8 @@ describe('I10 (an attempt continues from the newest checkpoint)', () => {
   });
   const lapsed = (state: TaskState): TaskState => endAttempt(state, { type: 'lapsed', reason: 'gone' }, wallMs(6));
   const first = assignedTo('gamma');
-  const once = saveCheckpoint(first, saved(1));
-  const twice = saveCheckpoint(once, saved(2));
+  const once = recordCheckpoint(first, saved(1));
+  const twice = recordCheckpoint(once, saved(2));
   const states = [first, once, twice, assignedTo('beta', lapsed(twice))];
   const history = (...copies: readonly Observation[]): readonly Observation[] => [
     recorded(),

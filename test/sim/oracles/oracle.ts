@@ -1,4 +1,4 @@
-import { originId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/generation.ts';
 import { formatRepository, resultBranchOf, type Task } from '../../../src/protocol/record.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observation.ts';
@@ -51,7 +51,7 @@ export class Electorates implements Observer {
 }
 
 export const generationOfRegister = (register: Extract<Observation, { type: 'register' }>['register']): GenerationId =>
-  register.initial?.generation?.id ?? originId;
+  register.initial?.generation?.id ?? originGenerationId;
 
 /** A branch in the task's repository. The default is the one that its result gets if nobody else uses it. */
 export const placeOf = (task: Pick<Task, 'id' | 'body'>, branch: string = resultBranchOf(task)): string =>

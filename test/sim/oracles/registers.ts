@@ -1,7 +1,7 @@
 import { majorityOf } from '../../../src/election/majority.ts';
 import { compareVersions, describeVersion, type Version } from '../../../src/protocol/ballot.ts';
 import { isNewerCheckpoint } from '../../../src/protocol/checkpoint.ts';
-import { originId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/generation.ts';
 import type { AcceptedValue } from '../../../src/protocol/messages.ts';
 import { isTerminal, type TaskState } from '../../../src/protocol/state.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
@@ -59,7 +59,7 @@ export class GrowingRegisters implements Observer {
 
   /** A peer that missed a write must not take an older value for it. */
   #onSaid({ at, peer, task, version, state }: ObservationOf<'said'>): void {
-    const book = this.#books.get(task)?.get(state.generation?.id ?? originId);
+    const book = this.#books.get(task)?.get(state.generation?.id ?? originGenerationId);
     const written = book?.written.get(describeVersion(version))?.value;
     const lost = written && (lostSince(written, state) ?? lostSince(state, written));
     if (lost)

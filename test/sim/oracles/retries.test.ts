@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint, SavedWork } from '../../../src/protocol/checkpoint.ts';
 import { draftOf, signTask, type Task } from '../../../src/protocol/record.ts';
-import { endAttempt, enterGeneration, initialState, saveCheckpoint } from '../../../src/protocol/state.ts';
+import { endAttempt, enterGeneration, initialState, recordCheckpoint } from '../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { type BlobId, type CommandId, runIdOf, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Observation } from '../observation.ts';
@@ -32,7 +32,7 @@ const checkpoint: Checkpoint = {
 };
 const endedAt = wallMs(9);
 const state = endAttempt(
-  saveCheckpoint(assignedTo('alpha'), checkpoint),
+  recordCheckpoint(assignedTo('alpha'), checkpoint),
   { type: 'failed', reason: 'refused', final: true },
   endedAt,
 );

@@ -23,7 +23,7 @@ export const moneyMutants: readonly Mutant[] = [
     edits: [
       funds(
         'const agent = this.#chooseAgent(step.wallMs);\n    if (agent !== undefined) this.#agentByRun',
-        'const agent = this.#agents[0];\n    if (agent !== undefined) this.#agentByRun',
+        'const agent = this.#agentLimits[0];\n    if (agent !== undefined) this.#agentByRun',
       ),
     ],
   },

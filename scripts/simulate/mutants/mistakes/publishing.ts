@@ -60,7 +60,7 @@ export const publishingMutants: readonly Mutant[] = [
     breaks: ['I9'],
     edits: [
       supervision(
-        "if (runningAttempt.name === 'publishing' && this.#grantExpiresAt !== null && step.monoMs < this.#grantExpiresAt) {",
+        "if (activePhase.name === 'publishing' && this.#grantExpiresAt !== null && step.monoMs < this.#grantExpiresAt) {",
         'if (this.#grantExpiresAt !== null && step.monoMs < 0) {',
       ),
     ],
@@ -71,7 +71,7 @@ export const publishingMutants: readonly Mutant[] = [
     breaks: ['I9'],
     edits: [
       supervision(
-        "    if (runningAttempt.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);\n",
+        "    if (activePhase.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);\n",
         '',
       ),
     ],
@@ -105,7 +105,7 @@ export const publishingMutants: readonly Mutant[] = [
     mistake: 'Fence: the work of a duplicate counts as that of another mesh, so a second branch is used beside it',
     breaks: ['I3'],
     edits: [
-      tip("owningCommit.event === work.event ? 'duplicate' : 'others'", "'others'"),
+      tip("blockingCommit.event === work.event ? 'duplicate' : 'others'", "'others'"),
       { file: 'test/sim/forge/forge.ts', find: ' || at?.event === event', replace: '' },
     ],
   },

@@ -58,8 +58,8 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const isLatestRound = latestEntry?.task.body.round === body.round && endedWithoutResult(latestEntry.state);',
-        replace: 'const isLatestRound = latestEntry !== undefined;',
+        find: 'const isLatestWithoutResult = latestEntry?.task.body.round === body.round && endedWithoutResult(latestEntry.state);',
+        replace: 'const isLatestWithoutResult = latestEntry !== undefined;',
       },
     ],
   },
@@ -70,8 +70,8 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const isAwaitingAnswer = isLatestRound && this.#findPreflight(body.key) === undefined;',
-        replace: 'const isAwaitingAnswer = isLatestRound;',
+        find: 'const hasNoRetryYet = isLatestWithoutResult && this.#findPreflight(body.key) === undefined;',
+        replace: 'const hasNoRetryYet = isLatestWithoutResult;',
       },
     ],
   },

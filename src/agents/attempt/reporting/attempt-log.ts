@@ -45,7 +45,7 @@ export class AttemptLogs {
     if (chunk === null) return { unavailable: 'this PC has no log of that attempt' };
     const { data, isAtEnd } = chunk;
     // While the attempt runs, the file may end in the middle of a character.
-    const completeBytes = isAtEnd && !isOpen ? data : data.subarray(0, completeUtf8Length(data));
+    const completeBytes = isAtEnd && !isOpen ? data : data.subarray(0, lengthOfCompleteUtf8(data));
     const times = await readTimestamps(path, offset, completeBytes);
     return {
       attempt,
@@ -57,13 +57,13 @@ export class AttemptLogs {
   }
 
   /**
-   * Deletes expired logs, then the oldest logs until the total size is at most `maxBytes`. Skips tasks that are in
+   * Deletes expired logs, then the oldest logs until the total size is at most `maxTotalBytes`. Skips tasks that are in
    * progress.
    */
-  async prune(isInProgress: (task: string) => boolean, maxBytes: number = maxTotalLogBytes): Promise<void> {
+  async prune(isInProgress: (task: string) => boolean, maxTotalBytes: number = maxTotalLogBytes): Promise<void> {
     const tasks = await readdir(this.#folder).catch(() => []);
     const logs = await Promise.all(tasks.filter((task) => !isInProgress(task)).map((task) => this.#statTaskLogs(task)));
-    let remainingBytes = maxBytes;
+    let remainingBytes = maxTotalBytes;
     for (const { task, bytes, modifiedAtMs } of logs.toSorted(
       (a, b) => b.modifiedAtMs - a.modifiedAtMs || compareStrings(a.task, b.task),
     )) {
@@ -173,7 +173,7 @@ async function readChunk(
 }
 
 /** Returns the length of `bytes` without a trailing incomplete UTF-8 character. */
-function completeUtf8Length(bytes: Buffer): number {
+function lengthOfCompleteUtf8(bytes: Buffer): number {
   for (let distanceFromEnd = 1; distanceFromEnd <= Math.min(3, bytes.length); distanceFromEnd++) {
     const byte = bytes[bytes.length - distanceFromEnd] ?? 0;
     if ((byte & 0xc0) === 0x80) continue;

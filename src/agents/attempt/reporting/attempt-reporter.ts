@@ -16,7 +16,7 @@ export class AttemptReporter {
     this.#progress = new ProgressThrottle((text) => report({ type: 'progress', text, costUsd: this.usage.costUsd }));
   }
 
-  /** Starts writing to `log`. Lines that were written before this call are dropped. */
+  /** Starts writing to `log`. Until this call, the reporter discards all log lines. */
   attachLog(log: AttemptLog): void {
     this.#log = log;
   }

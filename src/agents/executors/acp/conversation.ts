@@ -6,7 +6,7 @@ import type { LaunchOptions, LaunchOutcome } from '../cli/driver.ts';
 import { meshLogEvent, outputEvent } from '../cli/output.ts';
 import { type ExecutorContext, type ExecutorEvent, failedOutcome } from '../executor.ts';
 import { outcomeOfError, outcomeOfTurn } from './outcome.ts';
-import { emitModel, findModelOption, SessionUpdateTracker } from './updates.ts';
+import { emitModelEvent, findModelOption, SessionUpdateTracker } from './updates.ts';
 
 export interface AcpConversationDeps {
   readonly context: ExecutorContext;
@@ -134,7 +134,7 @@ export class AcpConversation {
     this.#sessionId = session.sessionId;
     await onSession(session.sessionId);
     onEvent(outputEvent(`session ${session.sessionId}`, 'stdout'));
-    emitModel(await this.#chooseModel(session.configOptions), onEvent);
+    emitModelEvent(await this.#chooseModel(session.configOptions), onEvent);
     return null;
   }
 
@@ -146,8 +146,8 @@ export class AcpConversation {
       option?.options
         .flatMap((candidate) => ('options' in candidate ? candidate.options : [candidate]))
         .map(({ value }) => value) ?? [];
-    // Many agents use model ids like `provider/model`. Also try the current provider's prefix, because that is the
-    // provider the user pays for.
+    // Many agents use model ids like `provider/model`, so also try the name with a provider prefix. Use the current
+    // provider, because the user pays for that one.
     const provider = option?.currentValue.replace(/[^/]*$/, '') ?? '';
     const value = [model, `${provider}${model}`].find((candidate) => offeredModels.includes(candidate));
     if (option !== undefined && value !== undefined) {

@@ -39,7 +39,7 @@ const sessionFilePath = ({ sessionDir }: ExecutorContext): string => join(sessio
 const readSavedSession = async (context: ExecutorContext) =>
   parseJsonAs(savedSessionSchema, (await readRegularFile(sessionFilePath(context), 1_000)) ?? '');
 
-/** How long an agent gets to end its turn or exit, and so to save its session, before it is killed. */
+/** How long an agent gets to end its turn or exit before it is killed. The delay lets the agent save its session. */
 const graceMs = 3_000;
 
 /**
@@ -63,7 +63,11 @@ export class AcpExecutor implements Executor {
     const start = (launch: LaunchOptions, limitedContext: ExecutorContext) =>
       this.#start(launch, limitedContext, onEvent);
     return driveAgent(
-      { name: 'the agent', findSavedSessionId: async () => (await readSavedSession(context))?.id ?? null, start },
+      {
+        name: 'the agent',
+        findSavedSessionId: async () => (await readSavedSession(context))?.id ?? null,
+        launch: start,
+      },
       context,
       onEvent,
     );

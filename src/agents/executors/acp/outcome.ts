@@ -8,7 +8,8 @@ const authRequiredCode = -32_000;
 
 /**
  * Classifies an agent's error message. ACP has no error code for a usage limit or an outage, so both are detected from
- * the text. The model itself may have written that text, so a match pauses the agent only temporarily.
+ * the text. A match can be wrong, because the model itself may have written the text. The agent is therefore paused
+ * only temporarily.
  */
 export function outcomeOfError(text: string, code?: number): ExecutorOutcome {
   const excerpt = oneLine(text, 300);

@@ -26,7 +26,7 @@ export class SessionUpdateTracker {
           this.bufferedText = (this.bufferedText + update.content.text).slice(-Limits.prompt);
         return;
       case 'config_option_update':
-        return emitModel(update.configOptions, this.#onEvent);
+        return emitModelEvent(update.configOptions, this.#onEvent);
       case 'tool_call':
       case 'tool_call_update': {
         const { toolCallId: id, title, status, content } = update;
@@ -65,7 +65,7 @@ const linesOf = (item: ToolCallContent): readonly string[] =>
 export const findModelOption = (options: readonly SessionConfigOption[] | null | undefined) =>
   options?.filter((option) => option.type === 'select').find(({ category }) => category === 'model');
 
-export function emitModel(
+export function emitModelEvent(
   options: readonly SessionConfigOption[] | null | undefined,
   onEvent: (event: ExecutorEvent) => void,
 ): void {

@@ -3,7 +3,7 @@
  * can be sandboxed and killed.
  *
  * The only argument is the path of a JSON file with the `AgentRequest`. The process reads user notes from stdin and
- * reports on stdout, both as JSON lines (see `wire-protocol.ts`).
+ * writes its messages to stdout, both as JSON lines (see `wire-protocol.ts`).
  */
 import { readFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';

@@ -6,7 +6,7 @@ import type {
 } from '@anthropic-ai/sdk/resources/beta';
 import { loadSession, type Session, saveSession } from './session-file.ts';
 
-/** `compact` never removes tool results up to this length. */
+/** `compact` replaces only tool results that are longer than this. */
 const minElidedLength = 500;
 const elidedResultText = '[left out: this is long past, and the conversation had become too long]';
 const interruptedResultText = 'interrupted: the result is unknown. Check before you repeat it.';
@@ -64,7 +64,7 @@ export class Conversation {
   #resume({ opening: savedSetup }: Session): void {
     const { system, tools, followUp } = this.#setup;
     const updates: string[] = [];
-    if (savedSetup?.tools === hashOf(tools)) {
+    if (savedSetup?.tools === hashTools(tools)) {
       this.#systemPrompt = savedSetup.system;
       if (savedSetup.instructions !== system) updates.push(`${newInstructionsText}\n\n${system}`);
     } else {
@@ -148,7 +148,7 @@ export class Conversation {
 
   async #save(): Promise<void> {
     const { system: instructions, tools } = this.#setup;
-    const opening = { system: this.#systemPrompt, tools: hashOf(tools), instructions };
+    const opening = { system: this.#systemPrompt, tools: hashTools(tools), instructions };
     await saveSession(this.#folder, { id: this.id, messages: this.#messages, opening });
   }
 }
@@ -171,4 +171,5 @@ const withoutThinking = (message: BetaMessageParam): BetaMessageParam =>
     ? { ...message, content: blocksOf(message).filter((block) => !isThinking(block)) }
     : message;
 
-const hashOf = (tools: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(tools)).digest('hex');
+const hashTools = (tools: readonly unknown[]): string =>
+  createHash('sha256').update(JSON.stringify(tools)).digest('hex');

@@ -8,15 +8,15 @@ import {
   createStderrTail,
   describeTimeout,
   formatLastOutput,
-  type LimitedExit,
   runWithTimeLimits,
+  type TimedCommandExit,
 } from '../../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { resolveInstalledFile } from '../../../sandbox/processes/install-snapshot.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { PriceList } from '../api-proxy/prices.ts';
-import { runMeteredMessages } from '../api-proxy/run-metered.ts';
+import { runMeteredAnthropic } from '../api-proxy/run-metered.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import {
   commandTimeoutFraction,
@@ -36,7 +36,8 @@ const agentScriptPath = fileURLToPath(
 );
 
 /**
- * Runs an agent directly on the Anthropic API, using the SDK's tool runner and tools in a child process (`agent.ts`).
+ * Runs an agent directly on the Anthropic API. The agent is a child process (`agent.ts`) that uses the SDK's tool
+ * runner and tools.
  */
 export class AnthropicExecutor implements Executor {
   readonly name = 'anthropic';
@@ -73,7 +74,7 @@ export class AnthropicExecutor implements Executor {
       context,
       onEvent,
     };
-    return runMeteredMessages(billing, ({ proxy }, meteredContext) => this.#run(meteredContext, proxy, onEvent));
+    return runMeteredAnthropic(billing, ({ proxy }, meteredContext) => this.#run(meteredContext, proxy, onEvent));
   }
 
   async #run(
@@ -182,7 +183,7 @@ class AgentOutputReader {
   }
 }
 
-function describeExit(exit: Exclude<LimitedExit, { type: 'interrupted' }>, { limits }: ExecutorContext): string {
+function describeExit(exit: Exclude<TimedCommandExit, { type: 'interrupted' }>, { limits }: ExecutorContext): string {
   switch (exit.type) {
     case 'exited':
       return `the agent program ended with ${exit.signal ?? `exit code ${exit.code}`}`;

@@ -6,7 +6,9 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import { proxyMarkerHeader } from '../api-proxy/headers.ts';
 import { parseCreditRefusal } from '../api-proxy/refusals.ts';
 
-/** The classification of a failed API call. */
+/**
+ * The classification of a failed API call. `passing` means transient, and `final` means that the call is not retried.
+ */
 export type CallFailure =
   /** A transient failure: retry the call. `waitMs` is set if the API specified how long to wait. */
   | { readonly type: 'passing'; readonly reason: string; readonly waitMs: number | null }

@@ -112,6 +112,7 @@ export class AgentLoop {
     return true;
   }
 
+  /** Waits for the complete reply, then counts the turn and resets the failure count. */
   async #awaitReply(stream: BetaMessageStream): Promise<BetaMessage> {
     stream.on('streamEvent', () => this.#sendHeartbeat());
     try {
@@ -185,7 +186,7 @@ export class AgentLoop {
   }
 
   /**
-   * Starts a new conversation, at most once. The history may have caused the failure, and would then make every later
+   * Starts a new conversation, at most once. If the history caused the failure, keeping it would make every later
    * attempt fail too. Returns null after a restart, or a failure if the conversation cannot be restarted.
    */
   #restartConversation(reason: string): AgentLoopOutcome | null {

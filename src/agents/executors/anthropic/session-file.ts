@@ -34,6 +34,7 @@ const sessionSchema = z.object({
 export interface Session {
   readonly id: string;
   readonly messages: readonly BetaMessageParam[];
+  /** The system prompt and the hash of the tools that the conversation started with, and the current instructions. */
   readonly opening?: z.infer<typeof sessionSchema>['opening'];
 }
 

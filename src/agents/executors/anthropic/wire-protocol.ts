@@ -32,8 +32,8 @@ export const noteMessageSchema = z.object({ key: z.string(), text: z.string() })
 export type NoteMessage = z.infer<typeof noteMessageSchema>;
 
 /**
- * Maximum length of the text in one message. The parent process splits lines longer than 64 KiB, and JSON may need six
- * characters for one (`\u001b`). With this limit, no message is split.
+ * Maximum length of the text in one message. The parent process splits lines longer than 64 KiB, and JSON escaping can
+ * turn one character into six (`\u001b`). With this limit, no message is split.
  */
 export const maxTextLength = 8_000;
 const textSchema = z.string().max(64 * 1024);

@@ -28,7 +28,7 @@ export interface ApiCall {
   readonly dispatcher: EnvHttpProxyAgent;
   readonly onResponse?: UpstreamResponseListener | undefined;
   /** The meter entry and the cost estimate of the call. Null for a free call. */
-  readonly metering: { readonly metered: MeteredCall; readonly estimate: CallEstimate } | null;
+  readonly metering: { readonly meterEntry: MeteredCall; readonly estimate: CallEstimate } | null;
   /** Once the agent has disconnected, the call is aborted if the API sends nothing for this duration. */
   readonly idleTimeoutMs?: number | undefined;
   /** Aborted when the proxy stops waiting for in-flight calls. */
@@ -44,7 +44,7 @@ export interface ApiCall {
 export async function forwardCall(request: IncomingMessage, response: ServerResponse, call: ApiCall): Promise<void> {
   const { url, headers, body, dispatcher, metering } = call;
   const startedAt = performance.now();
-  const estimateOutputTokens = (): number => metering?.estimate.maxTokensAfter(performance.now() - startedAt) ?? 0;
+  const estimateOutputTokens = (): number => metering?.estimate.maxTokensWithin(performance.now() - startedAt) ?? 0;
   const clientMonitor = monitorClient(request.socket, call.idleTimeoutMs ?? defaultIdleTimeoutMs);
   const signal = AbortSignal.any([call.signal, clientMonitor.idleTimeoutSignal]);
   try {
@@ -52,7 +52,7 @@ export async function forwardCall(request: IncomingMessage, response: ServerResp
       (error: unknown) => error,
     );
     if (result instanceof Error) {
-      if (signal.aborted) metering?.metered.report(metering.estimate.estimateUsage(estimateOutputTokens()));
+      if (signal.aborted) metering?.meterEntry.report(metering.estimate.estimateUsage(estimateOutputTokens()));
       const [status, type, message] = describeRequestError(result, call);
       call.onResponse?.({ status, headers: {}, errorBody: JSON.stringify({ error: { type, message } }) });
       return sendProxyError(response, status, type, message);
@@ -71,7 +71,7 @@ export async function forwardCall(request: IncomingMessage, response: ServerResp
     response.end();
   } finally {
     clientMonitor.dispose();
-    metering?.metered.end();
+    metering?.meterEntry.end();
   }
 }
 
@@ -84,8 +84,8 @@ function describeRequestError(
   if (Object.values(headers).some((value) => invalidHeaderChars.test(value)))
     return [401, 'authentication_error', 'the key contains characters that no key has'];
   const { code } = error as { code?: unknown };
-  // Report an outage (502) only for a failure to connect. An agent's request can make the API drop a connection, so
-  // other errors must not count as outages.
+  // Report an outage (502) only for a failure to connect. A dropped connection is no outage: the agent's request may
+  // have caused it, and would cause it again in every attempt.
   const status = typeof code === 'string' && connectionErrorCodes.has(code) ? 502 : 500;
   return [status, 'api_error', `${new URL(url).host} cannot be reached: ${causeMessageOf(error)}`];
 }
@@ -164,7 +164,7 @@ function observeResponse(
   if (metering === null || status < 200 || status > 299) return null;
   const { 'content-type': type, 'content-encoding': encoding = 'identity' } = headers;
   return createObserver(encoding === 'identity' ? String(type) : 'compressed', {
-    report: metering.metered.report,
+    report: metering.meterEntry.report,
     priceUsage: metering.estimate.priceUsage,
     estimateUsage: metering.estimate.estimateUsage,
   });

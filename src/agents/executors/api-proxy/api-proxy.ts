@@ -29,8 +29,8 @@ export interface ApiDialect {
    */
   readonly allowedPaths: RegExp;
   /**
-   * The request headers that the proxy forwards. Other headers could let an agent trigger a login error, which would
-   * take its peer out of service.
+   * The request headers that the proxy forwards. With other headers, an agent could provoke a login error from the API.
+   * The peer would then consider its login broken and stop taking work.
    */
   readonly allowedHeaders: RegExp;
   /** Creates the observer that reads the usage from a response. */
@@ -119,7 +119,7 @@ class MeteringHandler implements ProxyHandler {
       body,
       dispatcher: this.calls.dispatcher,
       onResponse,
-      metering: meteredCall && { metered: meteredCall, estimate },
+      metering: meteredCall && { meterEntry: meteredCall, estimate },
       idleTimeoutMs,
       signal: this.calls.signal,
     });

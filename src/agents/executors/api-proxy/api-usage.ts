@@ -28,8 +28,8 @@ export const apiUsageSchema = tokensSchema.extend({
 export type ApiUsage = z.infer<typeof apiUsageSchema>;
 
 /**
- * Merges the usage in a stream's last event (`latest`) into the usage in its first event. Null and zero values in
- * `latest` are ignored, because the API may not repeat what it has already reported.
+ * Merges the usage from a stream's first event (`previous`) and last event (`latest`). Values in `latest` win unless
+ * they are null or zero, because the API may not repeat what it has already reported.
  */
 export const mergeApiUsage = (previous: ApiUsage, latest: ApiUsage): ApiUsage => ({
   ...previous,

@@ -9,7 +9,7 @@ export interface CallEstimate {
   /** The usage if the model generates as many tokens as the request allows. */
   readonly worstCase: Usage;
   /** Returns an upper bound on the number of output tokens generated within `ms` milliseconds. */
-  maxTokensAfter(ms: number): number;
+  maxTokensWithin(ms: number): number;
   /** Returns the estimated usage for this number of output tokens. */
   estimateUsage(outputTokens: number): Usage;
   /** Prices the usage that a response from `model` reported. */
@@ -35,7 +35,7 @@ type RequestInfo = z.infer<typeof requestSchema>;
 /** The fallback for an unparsable request. The empty model name is priced like the most expensive model. */
 const unknownRequest: RequestInfo = { model: '', max_tokens: fallbackMaxTokens };
 
-/** Deliberately low, so that the token count is overestimated: a token of text or code is rarely shorter. */
+/** Deliberately low, so that the token count is overestimated. Text and code rarely have fewer bytes per token. */
 const bytesPerToken = 3;
 /** An upper bound: no model generates tokens faster. */
 const tokensPerSecond = 250;
@@ -53,11 +53,11 @@ export function estimateCall(body: Buffer, prices: PriceList): CallEstimate {
   // A gateway may respond with its own model name. If that name has no known price, use the requested model's name.
   const modelForPricing = (responseModel: string): string =>
     model === '' || prices.hasPrice(responseModel) ? responseModel : model;
-  const maxTokensAfter = (ms: number): number =>
+  const maxTokensWithin = (ms: number): number =>
     stream === true ? Math.min(max_tokens, Math.ceil((ms / 1_000) * tokensPerSecond)) : max_tokens;
   return {
     worstCase: estimateUsage(max_tokens),
-    maxTokensAfter,
+    maxTokensWithin,
     estimateUsage,
     priceUsage: (responseModel, reported) => priceApiUsage(prices, modelForPricing(responseModel), reported),
   };

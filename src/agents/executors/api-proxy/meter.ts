@@ -30,7 +30,7 @@ export class Meter {
   #rejectionReason: string | null = null;
   /** Multiplier for the part of the cost that is based on guessed prices. */
   #correctionFactor = 1;
-  #isCostFinal: boolean;
+  #isCorrectionFinal: boolean;
   readonly #maxCalls: number;
   #callCount = 0;
 
@@ -49,7 +49,7 @@ export class Meter {
     this.#maxCalls = maxCalls;
     this.#limitUsd = limitUsd;
     this.#onEvent = onEvent;
-    this.#isCostFinal = !expectsPriceCorrection;
+    this.#isCorrectionFinal = !expectsPriceCorrection;
   }
 
   /** Sets the correction factor for guessed costs. Null means no correction. */
@@ -59,7 +59,7 @@ export class Meter {
 
   /** Reports the final cost. Call this when the run is over and all its calls are metered. */
   finalize(): void {
-    this.#isCostFinal = true;
+    this.#isCorrectionFinal = true;
     if (this.#usage.guessedUsd > 0) this.#emitUsage();
   }
 
@@ -99,7 +99,7 @@ export class Meter {
   #emitUsage(): void {
     const { costUsd, guessedUsd, ...tokens } = this.#usage;
     const reportedUsd =
-      costUsd - guessedUsd + guessedUsd * (this.#isCostFinal ? this.#correctionFactor : 1 / maxCorrectionFactor);
+      costUsd - guessedUsd + guessedUsd * (this.#isCorrectionFinal ? this.#correctionFactor : 1 / maxCorrectionFactor);
     this.#onEvent({ type: 'usage', ...tokens, costUsd: this.#limitUsd === null ? null : reportedUsd });
   }
 }

@@ -108,6 +108,7 @@ const fastModeFactor = (name: string | null): number => (name === 'opus-4-6' || 
 
 export interface Surcharges {
   readonly isFast: boolean;
+  /** Whether the call used US-only inference. */
   readonly isInUs: boolean;
 }
 
@@ -173,8 +174,8 @@ const scalePrice = ({ input, output, cacheRead }: Price, factor: number): Price 
 /**
  * Normalizes a model id to its family and version, such as `opus-5-6`. Strips the affixes of platforms and gateways:
  * `anthropic/claude-opus-5.6`, `eu.anthropic.claude-opus-5-6-v1:0`, `claude-opus-5-6@20261221`, `claude-opus-5-6[1m]`.
- * Early models have the version first: `claude-3-5-haiku-20241022`. OpenAI ids only lose their date. Returns null for
- * other ids.
+ * Early models have the version first: `claude-3-5-haiku-20241022`. From an OpenAI id, strips only the prefix and the
+ * date. Returns null for other ids.
  */
 function normalizeModelName(model: string): string | null {
   const [, gptName] = /(?:^|[/.])(gpt-\d.*?)(?:-\d{4}-\d\d-\d\d)?$/.exec(model) ?? [];

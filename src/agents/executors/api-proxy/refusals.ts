@@ -33,7 +33,7 @@ export interface RefusedCall {
   readonly resetsAt: WallMs | null;
 }
 
-/** Maximum pause for a reset time that only the agent reports, and that the API has not confirmed. */
+/** Maximum time that the peer pauses if the agent reports a reset time that the API has not confirmed. */
 const maxUnconfirmedPauseMs = 10 * 60_000;
 
 /** Reset times further ahead than this are ignored. 32 days is enough for a monthly limit. */

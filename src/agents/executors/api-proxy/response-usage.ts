@@ -103,8 +103,8 @@ function createBodyObserver({ report, priceUsage, estimateUsage }: UsageCallback
 }
 
 /**
- * Creates an observer for responses that the proxy cannot parse: those with another content type or unrequested
- * compression.
+ * Creates an observer for responses that the proxy cannot parse: they are neither JSON nor an event stream, or they use
+ * compression that was not requested.
  */
 const createEstimatingObserver = ({ report, estimateUsage }: UsageCallbacks): ResponseObserver => ({
   onChunk: () => {},

@@ -43,7 +43,7 @@ export async function runMetered(
  * Like `runMetered`, but for Anthropic's Messages API. If the agent reports a usage limit, also checks that the API
  * really refused a call.
  */
-export async function runMeteredMessages(
+export async function runMeteredAnthropic(
   { selfHostedModel, ...options }: MeteredRunOptions & { readonly selfHostedModel: SelfHostedModel | null },
   run: (
     meteredProxy: MeteredProxy & { readonly refusals: RefusalTracker },

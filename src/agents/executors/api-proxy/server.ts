@@ -96,12 +96,12 @@ export class InFlightCalls {
   }
 
   async close(): Promise<void> {
-    const cancelDelay = new AbortController();
+    const delayController = new AbortController();
     await Promise.race([
       Promise.allSettled(this.#calls),
-      delay(this.#closeTimeoutMs, undefined, { signal: cancelDelay.signal }).catch(() => {}),
+      delay(this.#closeTimeoutMs, undefined, { signal: delayController.signal }).catch(() => {}),
     ]);
-    cancelDelay.abort();
+    delayController.abort();
     this.#abortController.abort();
     await Promise.allSettled(this.#calls);
     await this.dispatcher.destroy();

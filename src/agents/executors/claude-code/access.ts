@@ -26,8 +26,9 @@ interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined'> {
 const noop = async (): Promise<void> => {};
 
 /**
- * Routes the CLI through the API proxy. The CLI gets the proxy's session token instead of the real key. The token
- * always goes into ANTHROPIC_API_KEY, even if the upstream is a gateway: in bare mode, the CLI reads no other variable.
+ * Routes the CLI through the API proxy. The CLI gets the proxy's session token instead of the real key. The token goes
+ * into ANTHROPIC_API_KEY even if the proxy forwards to a gateway, because the CLI's bare mode reads credentials from no
+ * other variable.
  */
 export async function setUpProxyAccess(
   { url, sessionToken }: Pick<ApiProxy, 'url' | 'sessionToken'>,
@@ -61,7 +62,7 @@ const anthropicHosts = ['api.anthropic.com', 'platform.claude.com'];
  *
  * Deny rules hide the login from the agent's file tools, and the sandbox hides it from the agent's shell.
  */
-export async function setUpPlanAccess(
+export async function setUpSubscriptionAccess(
   loginType: ClaudePlanLogin['type'],
   { userCli, baseUrl }: Pick<ClaudeCodeSettings, 'userCli' | 'baseUrl'>,
   paths: LaunchPaths,

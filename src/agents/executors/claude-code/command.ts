@@ -11,7 +11,7 @@ import type { ApiProxy } from '../api-proxy/server.ts';
 import { commandTimeoutFraction, costLimitOf, type ExecutorContext, type RunLimits } from '../executor.ts';
 import { findRepositoryRoot } from '../guidance.ts';
 import { type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
-import { type ClaudeModelAccess, setUpPlanAccess, setUpProxyAccess } from './access.ts';
+import { type ClaudeModelAccess, setUpProxyAccess, setUpSubscriptionAccess } from './access.ts';
 import type { CliCapabilities } from './capabilities.ts';
 import { prepareSession } from './session.ts';
 import type { ClaudeCodeSettings } from './settings.ts';
@@ -94,19 +94,19 @@ export async function buildClaudeCommand(
   const { cwd, processTag, sessionDir, specialist, limits, isConfined } = context;
   const { settings, proxy, supports, isFree, contextTokens } = cli;
   const folder = await mkdtemp(join(context.folder, 'claude-'));
-  const [stdin, systemPromptFile, tmp] = ['prompt.txt', 'system.txt', 'tmp'].map((name) => join(folder, name)) as [
+  const [promptFile, systemPromptFile, tmp] = ['prompt.txt', 'system.txt', 'tmp'].map((name) => join(folder, name)) as [
     string,
     string,
     string,
   ];
   await mkdir(tmp);
-  await writeFile(stdin, launch.text);
+  await writeFile(promptFile, launch.text);
   await writeFile(systemPromptFile, specialist.prompt);
   const paths = { folder, cwd, isConfined, projectsDir: await prepareSession(sessionDir, launch.id) };
   const access =
     proxy !== null
       ? await setUpProxyAccess(proxy, paths)
-      : await setUpPlanAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, paths);
+      : await setUpSubscriptionAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, paths);
   const root = await findRepositoryRoot(cwd);
   const mcpServerNames = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.mcpServers ?? {})];
   const tools = specialist.tools ?? [
@@ -130,11 +130,12 @@ export async function buildClaudeCommand(
   const env = {
     ...buildClaudeEnv({ tmp, access, retries: settings.retries, limits }),
     ...modelAliasEnv(settings.selfHostedModel),
-    // By default, the CLI compacts its conversation only at 200,000 tokens.
+    // Tell the CLI the self-hosted model's context window. By default, the CLI compacts its conversation only at
+    // 200,000 tokens.
     ...(contextTokens !== null && { CLAUDE_CODE_MAX_CONTEXT_TOKENS: String(contextTokens) }),
   };
   const { sandboxNeeds, cleanup } = access;
-  return { command: { file: cli.file, args, cwd, env, processTag, stdin }, sandboxNeeds, cleanup };
+  return { command: { file: cli.file, args, cwd, env, processTag, stdin: promptFile }, sandboxNeeds, cleanup };
 }
 
 /**

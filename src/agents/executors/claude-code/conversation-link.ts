@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 
 /**
  * Redirects the Claude Code conversations of `cwd` into `sessionProjectsDir`, so that they are saved with the attempt.
- * With the user's own login, the CLI stores conversations in the user's config folder, so this creates a symlink there.
- * Returns a function that removes the symlink.
+ * When the CLI uses the user's own login, it stores conversations in the user's config folder. This function creates a
+ * symlink in that folder, and returns a function that removes the symlink.
  */
 export async function linkConversations(
   configDir: string,

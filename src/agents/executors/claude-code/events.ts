@@ -16,7 +16,7 @@ const contentBlockSchema = z.object({
   is_error: z.boolean().optional(),
   content: z.unknown().optional(),
 });
-export type Block = z.infer<typeof contentBlockSchema>;
+export type ContentBlock = z.infer<typeof contentBlockSchema>;
 const contentBlocksSchema = z.array(contentBlockSchema).max(10_000);
 
 const assistantSchema = z.object({

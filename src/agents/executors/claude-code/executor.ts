@@ -7,11 +7,11 @@ import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { priceCorrectionFactor } from '../api-proxy/cli-usage-report.ts';
 import { PriceList } from '../api-proxy/prices.ts';
 import type { RefusalTracker } from '../api-proxy/refusals.ts';
-import { type MeteredProxy, runMeteredMessages } from '../api-proxy/run-metered.ts';
+import { type MeteredProxy, runMeteredAnthropic } from '../api-proxy/run-metered.ts';
 import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../cli/driver.ts';
 import { type AgentExecutable, findAgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent } from '../cli/output.ts';
-import { unsupportedVersionReason, untestedVersionWarnings } from '../cli/version.ts';
+import { takeUntestedVersionWarnings, unsupportedVersionReason } from '../cli/version.ts';
 import type {
   Executor,
   ExecutorContext,
@@ -20,7 +20,12 @@ import type {
   UnusableReason,
   Usability,
 } from '../executor.ts';
-import { fetchContextTokens, formatSelfHostedModel, isFreeModel, rejectSystemMessages } from '../self-hosted-model.ts';
+import {
+  fetchContextTokens,
+  findSystemMessageError,
+  formatSelfHostedModel,
+  isFreeModel,
+} from '../self-hosted-model.ts';
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, resolveClaudeLogin } from './login.ts';
@@ -87,13 +92,13 @@ export class ClaudeCodeExecutor implements Executor {
     if (context.signal.aborted) return { type: 'interrupted' };
     const cli = await this.#detectCli(false);
     if ('problem' in cli) return declineRun(cli, onEvent);
-    for (const text of untestedVersionWarnings(claudeCode, cli.capabilities.version, this.#warnedVersions))
+    for (const text of takeUntestedVersionWarnings(claudeCode, cli.capabilities.version, this.#warnedVersions))
       onEvent(meshLogEvent(text));
     const runAgent = (metering: RunState['metering'], meteredContext: ExecutorContext): Promise<ExecutorOutcome> => {
       const agent: DrivableAgent = {
         name: claudeCode.name,
         findSavedSessionId: () => findClaudeSessionId(context.sessionDir),
-        start: ({ resumedId, text }, limitedContext) =>
+        launch: ({ resumedId, text }, limitedContext) =>
           this.#launch(
             { ...cli, metering, context: limitedContext, onEvent },
             { id: resumedId ?? randomUUID(), isResumed: resumedId !== null, text },
@@ -108,10 +113,10 @@ export class ClaudeCodeExecutor implements Executor {
       login: { ...login, headers },
       baseUrl: baseUrl ?? anthropicUrl,
       selfHostedModel,
-      ...(selfHostedModel !== null && { validateRequest: rejectSystemMessages }),
+      ...(selfHostedModel !== null && { validateRequest: findSystemMessageError }),
     };
     const billing = { prices: this.#prices, isPrepaid: this.isPrepaid, expectsPriceCorrection: true };
-    return runMeteredMessages({ ...apiOptions, ...billing, context, onEvent }, runAgent);
+    return runMeteredAnthropic({ ...apiOptions, ...billing, context, onEvent }, runAgent);
   }
 
   async #detectCli(forceStatusCheck: boolean): Promise<InstalledCli | UnusableReason> {
@@ -184,7 +189,8 @@ export class ClaudeCodeExecutor implements Executor {
 
 /**
  * Opens a pipe for the CLI's stdin, writes the prompt to it, and forwards the notes that users send while the agent
- * works. Call `end` when the first result arrives. The CLI still answers every message that it has already read.
+ * works. Call `end` to close stdin when the first result arrives. The CLI answers the messages that it has already read
+ * before it exits.
  */
 async function openStreamingInput({ folder, noteChannel }: ExecutorContext, prompt: string) {
   const pipe = await openInputPipe(join(folder, 'input'));

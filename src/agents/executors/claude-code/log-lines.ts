@@ -1,5 +1,5 @@
 import { formatResultLines } from '../cli/output.ts';
-import type { Block, ClaudeEvent } from './events.ts';
+import type { ClaudeEvent, ContentBlock } from './events.ts';
 import { describeInput, formatInputDetails } from './tool-uses.ts';
 
 /** Formats an event for the attempt's log: the model's text, each tool call and its result. */
@@ -19,14 +19,14 @@ export function formatClaudeEvent(event: ClaudeEvent, cwd: string): readonly str
   }
 }
 
-function formatAssistantBlock({ type, text = '', name, input = {} }: Block, cwd: string): readonly string[] {
+function formatAssistantBlock({ type, text = '', name, input = {} }: ContentBlock, cwd: string): readonly string[] {
   if (type === 'text') return text.split('\n');
   return type === 'tool_use' && name !== undefined
     ? [`> ${name} ${describeInput(input, cwd)}`.trimEnd(), ...formatInputDetails(input)]
     : [];
 }
 
-const formatToolResult = ({ type, content }: Block): readonly string[] =>
+const formatToolResult = ({ type, content }: ContentBlock): readonly string[] =>
   type === 'tool_result' ? formatResultLines(textOf(content)) : [];
 
 /** Extracts the text of a tool result, which is a string or an array of blocks. */

@@ -29,8 +29,8 @@ export async function readStoredAccount({ home, configDir, isDefaultConfigDir }:
 }
 
 /**
- * Returns the login that agents use, or the reason why there is none. Rejects a pay-per-use login whose key the peer
- * cannot read, because the API proxy must meter all billed calls.
+ * Returns the login that agents use, or the reason why there is none. A pay-per-use login is unusable if the peer
+ * cannot read its key, because the API proxy must meter all billed calls.
  * Checks a stored login with `claude auth status` only if `forceStatusCheck` is set or the CLI has stored an API key.
  */
 export async function resolveClaudeLogin(
@@ -46,8 +46,8 @@ export async function resolveClaudeLogin(
   if (login.type !== 'plan') return login;
   const key = (await readStoredAccount(userCli))?.primaryApiKey;
   if (!forceStatusCheck && key === undefined) return login;
-  // Only Claude Code may use a subscription login, so ask the CLI for the status. An older CLI has no such command. In
-  // that case assume a valid login: the first run will reveal a missing one.
+  // Ask the CLI for the status: the peer cannot test a subscription login itself, because only Claude Code may use it.
+  // If an older CLI lacks the command, assume a valid login. The first run will reveal a missing login.
   const { stdout } = await run(executable, ['auth', 'status'], { cwd: userCli.home, env: userCli.env });
   const { loggedIn = true, authMethod = 'claude.ai' } = parseJsonAs(statusSchema, stdout) ?? {};
   // A missing login may be transient: a service can start before the user unlocks the macOS keychain.

@@ -1,6 +1,6 @@
 import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
-import { describeTimeout, formatLastOutput, type LimitedExit } from '../../../sandbox/limits/time-limits.ts';
+import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
 import { isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { failedOutcome, type RunLimits } from '../executor.ts';
@@ -9,8 +9,8 @@ import { type ClaudeLogin, isBilled } from './settings.ts';
 import type { ClaudeTranscript } from './transcript.ts';
 
 /** Everything that is known about one launch of the Claude Code CLI after it has ended. */
-export interface ClaudeExit {
-  readonly exit: LimitedExit;
+export interface EndedClaudeLaunch {
+  readonly exit: TimedCommandExit;
   readonly transcript: Pick<ClaudeTranscript, 'result' | 'apiError' | 'isLoginRejected' | 'planLimit'>;
   readonly stderrTail: readonly string[];
   readonly limits: RunLimits;
@@ -27,7 +27,7 @@ const defaultPauseMs = 10 * 60_000;
  * Derives the outcome of one CLI launch. Success requires a result event without `is_error`: exit code 0 or the subtype
  * `success` is not enough.
  */
-export function toClaudeOutcome(launch: ClaudeExit): LaunchOutcome {
+export function toClaudeOutcome(launch: EndedClaudeLaunch): LaunchOutcome {
   const { exit, transcript, limits } = launch;
   const { result } = transcript;
   if (transcript.isLoginRejected) return loginRejectedOutcome(launch);
@@ -45,7 +45,7 @@ export function toClaudeOutcome(launch: ClaudeExit): LaunchOutcome {
   );
 }
 
-function outcomeOfError(result: ResultEvent, launch: ClaudeExit): LaunchOutcome {
+function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchOutcome {
   const { transcript, limits } = launch;
   const message = oneLine(result.result ?? result.errors.join('; '), 500);
   const status = result.api_error_status ?? null;
@@ -66,7 +66,7 @@ function outcomeOfError(result: ResultEvent, launch: ClaudeExit): LaunchOutcome 
 
 function usageLimitOutcome(
   message: string,
-  { transcript: { planLimit }, rateLimitResetsAt, now }: ClaudeExit,
+  { transcript: { planLimit }, rateLimitResetsAt, now }: EndedClaudeLaunch,
 ): LaunchOutcome {
   const resetsAtSeconds = planLimit?.resetsAtSeconds ?? null;
   const resetsAt = resetsAtSeconds === null ? rateLimitResetsAt : wallMs(Math.ceil(resetsAtSeconds * 1_000));
@@ -81,7 +81,7 @@ function usageLimitOutcome(
  * Returns the outcome for a rejected login. A stored subscription login is reread for each run, so retry it later.
  * Other logins get no retry time, because they do not change until the peer restarts.
  */
-function loginRejectedOutcome({ login, transcript: { result }, now }: ClaudeExit): LaunchOutcome {
+function loginRejectedOutcome({ login, transcript: { result }, now }: EndedClaudeLaunch): LaunchOutcome {
   const message = result?.result === undefined ? '401' : oneLine(result.result, 300);
   const until = login.type === 'plan' ? wallMs(now + defaultPauseMs) : null;
   return {

@@ -1,5 +1,5 @@
 import { addUsage, mergeUsageByMax, type Usage, zeroUsage } from '../api-proxy/usage.ts';
-import { planUsageEvent } from '../cli/output.ts';
+import { subscriptionUsageEvent } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
 import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
 
@@ -7,7 +7,7 @@ import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
  * Counts the tokens of one run on a subscription plan. The peer sees none of the API calls, so it relies on the CLI's
  * events. Subagents are counted only at the end, when the CLI reports its total.
  */
-export class PlanUsage {
+export class PlanUsageCounter {
   #previousCallsUsage = zeroUsage;
   #currentCallUsage = zeroUsage;
 
@@ -16,7 +16,7 @@ export class PlanUsage {
     if (event.type === 'rate_limit_event') {
       const { rate_limit_info: limitInfo } = event;
       return [limitInfo, ...Object.values(limitInfo.unifiedWindows)].flatMap(({ utilization, resetsAt }) =>
-        utilization === undefined ? [] : planUsageEvent(utilization * 100, resetsAt),
+        utilization === undefined ? [] : subscriptionUsageEvent(utilization * 100, resetsAt),
       );
     }
     if (event.type !== 'stream_event') return [];

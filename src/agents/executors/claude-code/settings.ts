@@ -16,7 +16,7 @@ import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
 export type ClaudePlanLogin =
   /** A token from `claude setup-token`, in CLAUDE_CODE_OAUTH_TOKEN. */
   | { readonly type: 'oauth-token' }
-  /** The login that the CLI stored when the user logged in on this PC. */
+  /** The subscription login that the CLI stored when the user logged in on this PC. */
   | { readonly type: 'plan' };
 
 /** How the Claude Code CLI authenticates to the API. */
@@ -58,8 +58,8 @@ export type ClaudeCodeSettings = ReturnType<typeof readClaudeCodeSettings>;
 
 /**
  * Reads the settings of the `claude-code` executor from the environment and from the user's settings.json. The file
- * takes precedence, as it does in the CLI. Otherwise, if the file configures a gateway, the gateway's key would be sent
- * to Anthropic.
+ * takes precedence, as it does in the CLI. If the peer ignored a gateway URL in the file, it would send the gateway's
+ * key to Anthropic.
  */
 export function readClaudeCodeSettings(shellEnv: Env) {
   const { apiKeyHelper = null, env: settingsEnv = {} } = readUserSettings(shellEnv) ?? {};
@@ -76,7 +76,9 @@ export function readClaudeCodeSettings(shellEnv: Env) {
     path: env.CLAUDE_CODE_PATH || null,
     searchPath: env.PATH ?? '',
     login: loginFromEnv(env),
-    /** A command that prints an API key, and its environment. Takes precedence over a subscription plan. */
+    /**
+     * A command that prints an API key, and the environment to run it in. Takes precedence over a subscription plan.
+     */
     keyHelper: apiKeyHelper === null ? null : { command: apiKeyHelper, env },
     /**
      * The name of the variable that points the user's CLI at a cloud platform such as Bedrock, or null if none is set.

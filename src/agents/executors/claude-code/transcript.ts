@@ -4,9 +4,9 @@ import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import { JsonLineReader } from '../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
-import { type Block, type ClaudeEvent, parseEvent, type ResultEvent } from './events.ts';
+import { type ClaudeEvent, type ContentBlock, parseEvent, type ResultEvent } from './events.ts';
 import { formatClaudeEvent } from './log-lines.ts';
-import { PlanUsage } from './plan-usage.ts';
+import { PlanUsageCounter } from './plan-usage.ts';
 import { describeInput } from './tool-uses.ts';
 
 /** Maximum number of tool calls to remember. It exceeds the number of calls in any one message. */
@@ -16,6 +16,7 @@ type EventOf<T extends ClaudeEvent['type']> = Extract<ClaudeEvent, { type: T }>;
 
 /**
  * Parses the output of one Claude Code launch into executor events, and tracks the state that determines the outcome.
+ * The option `isPlan` means that the CLI uses a subscription plan instead of the API proxy.
  */
 export class ClaudeTranscript {
   /** The CLI's final `result` event. */
@@ -44,11 +45,11 @@ export class ClaudeTranscript {
   readonly #toolUseDescriptions = new Map<string, string>();
   readonly #deniedToolUseIds = new Set<string>();
   /** Counts tokens on a subscription plan. Null if the API proxy counts them instead. */
-  readonly #planUsage: PlanUsage | null;
+  readonly #planUsage: PlanUsageCounter | null;
 
   constructor(cwd: string, { isPlan = false } = {}) {
     this.#cwd = cwd;
-    this.#planUsage = isPlan ? new PlanUsage() : null;
+    this.#planUsage = isPlan ? new PlanUsageCounter() : null;
   }
 
   push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
@@ -91,7 +92,7 @@ export class ClaudeTranscript {
     }
   }
 
-  #onAssistantBlock({ type, text = '', id, name, input = {} }: Block): readonly ExecutorEvent[] {
+  #onAssistantBlock({ type, text = '', id, name, input = {} }: ContentBlock): readonly ExecutorEvent[] {
     if (type === 'text') return progressEvents(firstLine(text, maxProgressLength));
     if (type !== 'tool_use' || name === undefined) return [];
     const detail = describeInput(input, this.#cwd);
@@ -100,7 +101,7 @@ export class ClaudeTranscript {
   }
 
   /** Reports a call to an unavailable tool as a denial. The CLI reports such a call only as a failed tool result. */
-  #onToolResult({ type, is_error, content, tool_use_id }: Block): readonly ExecutorEvent[] {
+  #onToolResult({ type, is_error, content, tool_use_id }: ContentBlock): readonly ExecutorEvent[] {
     if (type !== 'tool_result' || is_error !== true || typeof content !== 'string') return [];
     const [, tool] = /No such tool available: ([\w-]+)/.exec(content) ?? [];
     return tool === undefined ? [] : this.#reportDenial(tool, tool_use_id, content);

@@ -29,7 +29,7 @@ export interface DrivableAgent {
   /** Returns the id of the saved conversation, or null if there is none. */
   findSavedSessionId(): Promise<string | null>;
   /** Launches the CLI once. `context.limits.wallMs` is the time that remains for the run. */
-  start(launch: LaunchOptions, context: ExecutorContext): Promise<LaunchOutcome>;
+  launch(launch: LaunchOptions, context: ExecutorContext): Promise<LaunchOutcome>;
 }
 
 const resumePrompt = 'The connection to the model was lost for a while. Go on with your task.';
@@ -45,7 +45,7 @@ export async function driveAgent(
 ): Promise<ExecutorOutcome> {
   const { prompt, followUp, limits, signal } = context;
   const freshLaunch: LaunchOptions = { resumedId: null, text: followUp === null ? prompt : `${prompt}\n\n${followUp}` };
-  const resumeOrRestart = async (text: string | null): Promise<LaunchOptions> => {
+  const chooseLaunchOptions = async (text: string | null): Promise<LaunchOptions> => {
     const resumedId = text === null ? null : await agent.findSavedSessionId();
     return resumedId === null || text === null ? freshLaunch : { resumedId, text };
   };
@@ -53,9 +53,9 @@ export async function driveAgent(
   const clock = new AwakeClock();
   const clockTimer = setInterval(() => clock.tick(), 1_000);
   try {
-    let launch = await resumeOrRestart(followUp);
+    let launch = await chooseLaunchOptions(followUp);
     for (let remainingMs = limits.wallMs; remainingMs > 0; remainingMs = limits.wallMs - clock.tick()) {
-      const outcome = await agent.start(launch, { ...context, limits: { ...limits, wallMs: remainingMs } });
+      const outcome = await agent.launch(launch, { ...context, limits: { ...limits, wallMs: remainingMs } });
       if (signal.aborted) return { type: 'interrupted' };
       if (outcome.type === 'no-session') {
         if (launch === freshLaunch) return failedOutcome(outcome.reason ?? `${agent.name} lost its session`);
@@ -69,7 +69,7 @@ export async function driveAgent(
       onEvent(meshLogEvent(`${outcome.reason}; another try follows`));
       await delay(delayMs, undefined, { signal }).catch(() => {});
       if (signal.aborted) return { type: 'interrupted' };
-      launch = await resumeOrRestart(resumePrompt);
+      launch = await chooseLaunchOptions(resumePrompt);
     }
     return failedOutcome(`the agent ${describeTimeout('over-time', limits)}`);
   } finally {

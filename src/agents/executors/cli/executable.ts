@@ -10,7 +10,8 @@ export interface AgentExecutable {
   /** An absolute path without symbolic links. */
   readonly file: string;
   /**
-   * The absolute paths that the sandbox must let the CLI read: its own folder and, for a script, its package and Node.
+   * The absolute paths that the sandbox must let the CLI read. Includes the CLI's folder. For a script, also includes
+   * its package folder and the Node executable.
    */
   readonly readablePaths: readonly string[];
 }
@@ -38,8 +39,8 @@ export async function findAgentExecutable(
 
 /**
  * Resolves symlinks and version manager shims (mise, Volta, asdf) to the real executable. Returns null if there is
- * none. A shim picks a version by the working directory, so inside a clone it could pick a different version than the
- * user's.
+ * none. A shim picks a version by the working directory, so inside a clone it might not run the version that the user
+ * normally runs.
  */
 async function resolveShim(candidate: string, executableName: string, searchPath: string): Promise<string | null> {
   const file = await realpath(candidate).catch(() => null);

@@ -18,7 +18,7 @@ export interface JsonLine {
 }
 
 /** A chunk of output that does not complete a JSON line. */
-export interface NonJsonOutput {
+export interface UnparsedOutput {
   /** Output events for the log. Empty while the line is incomplete. */
   readonly events: readonly ExecutorEvent[];
   readonly isIncomplete: boolean;
@@ -33,7 +33,7 @@ export class JsonLineReader {
   #bufferedLength = 0;
   #depthTracker = new DepthTracker();
 
-  push(chunk: string, stream: OutputStream): JsonLine | NonJsonOutput {
+  push(chunk: string, stream: OutputStream): JsonLine | UnparsedOutput {
     if (stream === 'stderr') return { events: [outputEvent(chunk, stream)], isIncomplete: false };
     const jsonLine = this.#tryCompleteLine(chunk);
     if (jsonLine !== undefined) return jsonLine;
@@ -45,7 +45,7 @@ export class JsonLineReader {
   #tryCompleteLine(chunk: string): JsonLine | undefined {
     this.#chunks.push(chunk);
     this.#bufferedLength += chunk.length;
-    if (this.#expectsMoreChunks(chunk)) return undefined;
+    if (this.#scanChunk(chunk)) return undefined;
     // Parse each line only once, and not after every chunk: parsing a long line blocks the event loop.
     const line = chunk.endsWith('}') ? this.#chunks.join('') : '';
     this.#chunks = [];
@@ -55,7 +55,8 @@ export class JsonLineReader {
     return json === undefined ? undefined : { json, line };
   }
 
-  #expectsMoreChunks(chunk: string): boolean {
+  /** Updates the nesting depth if the chunk is part of a split JSON line. Returns true if more chunks must follow. */
+  #scanChunk(chunk: string): boolean {
     if (
       chunk.length <= maxLineLength ||
       this.#bufferedLength > maxEventLength ||

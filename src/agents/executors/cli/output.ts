@@ -78,7 +78,7 @@ export function declineRun(
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [...fixes] } };
 }
 
-export const planUsageEvent = (usedPercent: number, resetsAtSeconds?: number | null): ExecutorEvent => ({
+export const subscriptionUsageEvent = (usedPercent: number, resetsAtSeconds?: number | null): ExecutorEvent => ({
   type: 'plan',
   usedPercent,
   resetsAt: resetsAtSeconds == null ? null : wallMs(Math.ceil(resetsAtSeconds * 1_000)),

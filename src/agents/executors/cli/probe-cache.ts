@@ -2,8 +2,8 @@ import { stat } from 'node:fs/promises';
 import type { UnusableReason } from '../executor.ts';
 
 /**
- * Caches the result of probing a CLI, such as its version. Probes again when the executable changes, because users
- * update a CLI while the peer runs.
+ * Caches the result of probing a CLI, such as its version. `Answer` is the result of a successful probe. Probes again
+ * when the executable changes, because users update a CLI while the peer runs.
  */
 export class ProbeCache<Answer extends object> {
   readonly #probe: (file: string) => Promise<Answer | UnusableReason>;

@@ -38,7 +38,7 @@ export const unsupportedVersionReason = ({ name, updateCommand }: CliProduct, pr
  * Returns a warning if the version is newer than all tested versions. Adds the version to `warnedVersions`, so that it
  * is reported only once.
  */
-export function untestedVersionWarnings(
+export function takeUntestedVersionWarnings(
   { name, maxTestedVersion }: CliProduct,
   version: string,
   warnedVersions: Set<string>,

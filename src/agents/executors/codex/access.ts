@@ -40,8 +40,8 @@ export const codexProxyAccess = ({ url, sessionToken }: Pick<ApiProxy, 'url' | '
 const openAiHosts = ['chatgpt.com', 'auth.openai.com'];
 
 /**
- * Lets the CLI call OpenAI directly with the user's login. Symlinks the login file into `codexHome` instead of copying
- * it: the CLI refreshes the login, and refreshing a copy would log the user out.
+ * Lets the CLI call OpenAI directly with the user's login. Symlinks the login file into `codexHome`, so that a token
+ * refresh updates the user's own file. With a copy, that file would go stale and the user would be logged out.
  */
 export async function setUpUserLoginAccess(
   { userCli, chatGptUrl }: Pick<CodexSettings, 'userCli' | 'chatGptUrl'>,

@@ -15,7 +15,7 @@ const responseSchema = z.object({
 
 /**
  * Returns the email of the ChatGPT account that the Codex CLI is logged in to, or null if unknown. Asks `codex
- * app-server`, because the peer must not use the login itself.
+ * app-server`, because only the CLI may use that login.
  */
 export async function readChatGptAccount(executable: string, { home, env }: UserCodexCli): Promise<string | null> {
   const child = spawn(executable, ['app-server'], {

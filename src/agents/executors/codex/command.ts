@@ -130,12 +130,15 @@ const disabledFeatures = [
   'image_generation',
 ];
 
-/** Disables the CLI's built-in sandbox, for when the peer's sandbox replaces it or it does not work on this PC. */
+/**
+ * Disables the CLI's built-in sandbox. Used if the peer's sandbox confines the CLI, or if the built-in sandbox does not
+ * work on this PC.
+ */
 const noSandboxConfig = { sandbox_mode: 'danger-full-access' } as const;
 
 /**
- * Configures the CLI's built-in sandbox. The agent must be able to write and commit in its clone. It needs network
- * access even to test a local server.
+ * Configures the CLI's built-in sandbox. The agent must be able to write and commit in its clone. Network access is on,
+ * because even a test against a local server needs it.
  */
 async function builtInSandboxConfig(cwd: string): Promise<Readonly<Record<string, TomlValue>>> {
   const root = await findRepositoryRoot(cwd);

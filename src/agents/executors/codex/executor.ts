@@ -7,9 +7,9 @@ import { runMetered } from '../api-proxy/run-metered.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import { type DrivableAgent, driveAgent, type LaunchOptions, type LaunchOutcome } from '../cli/driver.ts';
 import type { AgentExecutable } from '../cli/executable.ts';
-import { declineRun, meshLogEvent, planUsageEvent } from '../cli/output.ts';
+import { declineRun, meshLogEvent, subscriptionUsageEvent } from '../cli/output.ts';
 import { ProbeCache } from '../cli/probe-cache.ts';
-import { untestedVersionWarnings } from '../cli/version.ts';
+import { takeUntestedVersionWarnings } from '../cli/version.ts';
 import type {
   Executor,
   ExecutorContext,
@@ -51,7 +51,7 @@ interface RunState extends InstalledCli {
 
 /**
  * Runs OpenAI's Codex CLI headless. The CLI never gets the API key: it calls the API through the peer's API proxy. With
- * a ChatGPT plan, the CLI uses its own login and bypasses the peer.
+ * a ChatGPT plan, the CLI uses its own login and bypasses the API proxy.
  */
 export class CodexExecutor implements Executor {
   readonly name = 'codex';
@@ -81,17 +81,17 @@ export class CodexExecutor implements Executor {
     const cli = await this.#detectCli();
     if ('problem' in cli) return declineRun(cli, onEvent);
     for (const warning of [
-      ...untestedVersionWarnings(codex, cli.version, this.#warnedVersions),
+      ...takeUntestedVersionWarnings(codex, cli.version, this.#warnedVersions),
       ...specialistWarnings(context),
     ])
       onEvent(meshLogEvent(warning));
-    const hasBuiltInSandbox = !context.isConfined && (await this.#hasBuiltInSandbox(cli.executable));
+    const hasBuiltInSandbox = !context.isConfined && (await this.#probeBuiltInSandbox(cli.executable));
     const runAgent = (metering: RunState['metering']): Promise<ExecutorOutcome> => {
       const agent: DrivableAgent = {
         name: codex.name,
         backoffMs: this.#settings.backoffMs,
         findSavedSessionId: async () => findCodexSession(context.sessionDir)?.id ?? null,
-        start: (launch, limitedContext) =>
+        launch: (launch, limitedContext) =>
           this.#launch({ ...cli, hasBuiltInSandbox, metering, context: limitedContext, onEvent }, launch),
       };
       return driveAgent(agent, context, onEvent);
@@ -126,7 +126,7 @@ export class CodexExecutor implements Executor {
   }
 
   /** Checks whether the CLI's built-in sandbox works on this PC. That sandbox is the fallback if the peer has none. */
-  async #hasBuiltInSandbox({ file }: AgentExecutable): Promise<boolean> {
+  async #probeBuiltInSandbox({ file }: AgentExecutable): Promise<boolean> {
     const { home: cwd, env } = this.#settings.userCli;
     return !(await runProgram(file, ['sandbox', '--', 'true'], { cwd, env })).failed;
   }
@@ -153,7 +153,7 @@ export class CodexExecutor implements Executor {
     const transcript = new CodexTranscript(sandboxCwd);
     const stderrTail = createStderrTail();
     const abortController = new AbortController();
-    const pollSessionLog = (): boolean => {
+    const pollLogAndEnforceLimits = (): boolean => {
       const apiError = metering?.api.lastError ?? null;
       if (apiError !== null && toQuotaOutcome(apiError, wallMs(Date.now())) !== null) abortController.abort();
       // Keep looking for the session log: the CLI creates it shortly after a new conversation starts.
@@ -174,9 +174,9 @@ export class CodexExecutor implements Executor {
         if (stream === 'stderr') stderrTail.push(line);
       },
       () => transcript.madeProgress,
-      pollSessionLog,
+      pollLogAndEnforceLimits,
     );
-    while (pollSessionLog());
+    while (pollLogAndEnforceLimits());
     if (signal.aborted) return { type: 'interrupted' };
     if (metering === null && sessionLog !== null && sessionLog.callCount > limits.turns)
       return { type: 'failed', reason: `the agent was not done after ${limits.turns} turns` };
@@ -195,7 +195,7 @@ export class CodexExecutor implements Executor {
 
 const usageEvents = ({ tokens: { input, output }, limitWindows }: SessionLog): readonly ExecutorEvent[] => [
   { type: 'usage', inputTokens: input, outputTokens: output, costUsd: null },
-  ...limitWindows.map(({ used_percent, resets_at }) => planUsageEvent(used_percent, resets_at)),
+  ...limitWindows.map(({ used_percent, resets_at }) => subscriptionUsageEvent(used_percent, resets_at)),
 ];
 
 /** Returns warnings about the specialist's settings that Codex cannot honor. */

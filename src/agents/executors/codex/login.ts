@@ -38,8 +38,8 @@ const authFileSchema = z.object({
 
 /**
  * Returns the login that agents use, or the reason why there is none. The result is not cached, because the user may
- * log in or out while the peer runs. Honors the provider in the user's config.toml, so that a custom provider's key and
- * the user's code never go to OpenAI.
+ * log in or out while the peer runs. Honors the provider in the user's config.toml. Otherwise the peer would send that
+ * provider's key, and the user's code, to OpenAI.
  */
 export async function resolveCodexLogin(
   settings: CodexSettings,
@@ -54,7 +54,8 @@ export async function resolveCodexLogin(
     return resolveProviderLogin(providerName, config.model_providers[providerName], model, settings);
   const baseUrlOverride = config.openai_base_url === undefined ? {} : { baseUrl: config.openai_base_url };
   if (key !== null) return { ...key, ...baseUrlOverride };
-  // Only Codex may use a subscription login, so ask the CLI for the status.
+  // Only Codex itself is allowed to use a subscription login. The peer therefore asks the CLI whether the user is
+  // logged in.
   const status = await run(executable, ['login', 'status'], { cwd: userCli.home, env: userCli.env });
   const authFileText = await readFile(join(userCli.configDir, loginFile), 'utf8').catch(() => null);
   const authFile = parseJsonAs(authFileSchema, authFileText ?? '');

@@ -1,6 +1,6 @@
 import { oneLine } from '../../../base/lines.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
-import { describeTimeout, formatLastOutput, type LimitedExit } from '../../../sandbox/limits/time-limits.ts';
+import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../../sandbox/limits/time-limits.ts';
 import { isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { type ExecutorOutcome, failedOutcome, type RunLimits } from '../executor.ts';
@@ -11,7 +11,7 @@ import type { CodexLogin } from './settings.ts';
 
 /** Everything that is known about one launch of the Codex CLI after it has ended. */
 export interface CodexExit {
-  readonly exit: LimitedExit;
+  readonly exit: TimedCommandExit;
   readonly transcript: Pick<CodexTranscript, 'turnEnd' | 'lastMessage' | 'hasStarted'>;
   /** Null if the CLI has written no session log. */
   readonly sessionLog: Pick<SessionLog, 'failureReason' | 'resetsAtSeconds'> | null;
@@ -30,40 +30,40 @@ const defaultPauseMs = 10 * 60_000;
 const maxRetryAfterSeconds = 120;
 
 /** Derives the outcome of one CLI launch. */
-export function toCodexOutcome(launch: CodexExit): LaunchOutcome {
-  const { exit, transcript, limits, isResumed } = launch;
+export function toCodexOutcome(codexExit: CodexExit): LaunchOutcome {
+  const { exit, transcript, limits, isResumed } = codexExit;
   const { turnEnd } = transcript;
-  const apiOutcome = turnEnd?.type === 'completed' ? null : apiErrorOutcome(launch);
+  const apiOutcome = turnEnd?.type === 'completed' ? null : apiErrorOutcome(codexExit);
   if (apiOutcome !== null) return apiOutcome;
   if (exit.type === 'interrupted') return { type: 'interrupted' };
   if (exit.type === 'not-started') return failedOutcome(`Codex could not run: ${exit.reason}`);
   // A CLI that reported its result but then hung also counts as finished.
   if (turnEnd?.type === 'completed') return { type: 'finished', summary: transcript.lastMessage?.trim() || null };
   if (exit.type !== 'exited') return failedOutcome(`the agent ${describeTimeout(exit.type, limits)}`);
-  if (turnEnd?.type === 'failed') return failedOutcome(failureMessage(launch));
+  if (turnEnd?.type === 'failed') return failedOutcome(failureMessage(codexExit));
   if (isResumed && !transcript.hasStarted && exit.signal === null) return { type: 'no-session' };
-  const stderrSuffix = formatLastOutput(launch.stderrTail);
+  const stderrSuffix = formatLastOutput(codexExit.stderrTail);
   return failedOutcome(`Codex ended with ${exit.signal ?? `exit code ${exit.code}`} without a result${stderrSuffix}`);
 }
 
 /** Returns the outcome for an API error that ended the run, or null if there was none. */
-const apiErrorOutcome = (launch: CodexExit): LaunchOutcome | null =>
-  launch.login.type === 'api-key' ? apiKeyErrorOutcome(launch) : storedLoginErrorOutcome(launch);
+const apiErrorOutcome = (codexExit: CodexExit): LaunchOutcome | null =>
+  codexExit.login.type === 'api-key' ? apiKeyErrorOutcome(codexExit) : storedLoginErrorOutcome(codexExit);
 
 /**
  * Returns the outcome for an API error when an API key is used. Trusts only what the API proxy saw, because the agent
  * can forge the CLI's output and session log.
  */
-function apiKeyErrorOutcome(launch: CodexExit): LaunchOutcome | null {
-  const { apiError, now } = launch;
+function apiKeyErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
+  const { apiError, now } = codexExit;
   if (apiError === null) return null;
   const quotaOutcome = toQuotaOutcome(apiError, now);
   if (quotaOutcome !== null) return quotaOutcome;
   const { status, retryAfterSeconds } = apiError;
   if (isOutageStatus(status) && (retryAfterSeconds ?? 0) > maxRetryAfterSeconds)
-    return outageOutcome(failureMessage(launch));
+    return outageOutcome(failureMessage(codexExit));
   return status === 429 || status >= 500
-    ? retryOutcome(launch, isOutageStatus(status), (retryAfterSeconds ?? 0) * 1_000)
+    ? retryOutcome(codexExit, isOutageStatus(status), (retryAfterSeconds ?? 0) * 1_000)
     : null;
 }
 
@@ -101,11 +101,11 @@ export function toQuotaOutcome(apiError: OpenAiError, now: WallMs): ExecutorOutc
  * Returns the outcome for an API error when the CLI uses its stored login. The CLI then bypasses the API proxy, so the
  * error comes from its session log.
  */
-function storedLoginErrorOutcome(launch: CodexExit): LaunchOutcome | null {
-  const { sessionLog, now } = launch;
+function storedLoginErrorOutcome(codexExit: CodexExit): LaunchOutcome | null {
+  const { sessionLog, now } = codexExit;
   if (sessionLog === null || sessionLog.failureReason === null) return null;
   const { name, status } = sessionLog.failureReason;
-  const excerpt = oneLine(failureMessage(launch), 300);
+  const excerpt = oneLine(failureMessage(codexExit), 300);
   const defaultResetAt = wallMs(now + defaultPauseMs);
   if (name === 'usage_limit_exceeded') {
     const until =
@@ -121,7 +121,7 @@ function storedLoginErrorOutcome(launch: CodexExit): LaunchOutcome | null {
     };
   const isTransient = transientReasons.has(name) || status === 429 || (status !== null && status >= 500);
   return isTransient
-    ? retryOutcome(launch, isOutageStatus(status) || (status === null && outageReasons.has(name)))
+    ? retryOutcome(codexExit, isOutageStatus(status) || (status === null && outageReasons.has(name)))
     : null;
 }
 
@@ -136,9 +136,9 @@ const transientReasons = new Set([
 /** The transient errors that prove an API outage. An agent's own requests can cause the other transient errors. */
 const outageReasons = new Set(['server_overloaded', 'http_connection_failed']);
 
-const retryOutcome = (launch: CodexExit, isOutage: boolean, minDelayMs = 0): LaunchOutcome => ({
+const retryOutcome = (codexExit: CodexExit, isOutage: boolean, minDelayMs = 0): LaunchOutcome => ({
   type: 'again',
-  reason: failureMessage(launch),
+  reason: failureMessage(codexExit),
   minDelayMs,
   isOutage,
 });

@@ -102,7 +102,9 @@ export class SessionLog {
     return true;
   }
 
-  /** Reads the next chunk. The agent can replace this file, so reject symlinks and anything but a regular file. */
+  /**
+   * Reads the next chunk. The agent can replace this file, so accept only a regular file and do not follow symlinks.
+   */
   #readChunk(): Buffer | null {
     let fd: number | null = null;
     try {

@@ -6,7 +6,7 @@ import { basename, join } from 'node:path';
  * Returns the Codex CLI's `sessions` folder, which has one file per conversation. Each file name contains the start
  * time and the id. The oldest file is the main conversation, and later files belong to subagents.
  */
-const sessionsDirOf = (sessionDir: string): string => join(sessionDir, 'sessions');
+const conversationsFolderOf = (sessionDir: string): string => join(sessionDir, 'sessions');
 
 /**
  * Matches a conversation file and captures its id. The pattern is strict, because the id may come from another PC and
@@ -21,7 +21,7 @@ export interface CodexSession {
 
 /** Returns the conversation to resume, or null if there is none. */
 export function findCodexSession(sessionDir: string): CodexSession | null {
-  const folder = sessionsDirOf(sessionDir);
+  const folder = conversationsFolderOf(sessionDir);
   const names = globSync('*/*/*/*.jsonl', { cwd: folder });
   const [oldest] = names
     .filter((name) => conversationFilePattern.test(basename(name)))
@@ -32,7 +32,7 @@ export function findCodexSession(sessionDir: string): CodexSession | null {
 
 /** Returns the folder in which the CLI should store its conversations. Empties it for a new session. */
 export async function prepareSession(sessionDir: string, isResumed: boolean): Promise<string> {
-  const folder = sessionsDirOf(sessionDir);
+  const folder = conversationsFolderOf(sessionDir);
   const stats = await lstat(folder).catch(() => null);
   if (stats !== null && (!isResumed || !stats.isDirectory())) await rm(folder, { recursive: true });
   await mkdir(folder, { recursive: true });

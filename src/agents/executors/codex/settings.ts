@@ -17,7 +17,7 @@ export interface OpenAiKey {
 
 export type CodexLogin =
   | OpenAiKey
-  /** A login that the CLI stores, usually for a ChatGPT plan. Only the CLI uses it, never the peer. */
+  /** The Codex CLI's own stored login, usually for a ChatGPT plan. The peer never uses this login directly. */
   | { readonly type: 'own' };
 
 /** The user's own CLI installation, which stores the login. */

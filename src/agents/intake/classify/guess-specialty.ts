@@ -17,6 +17,7 @@ const maxKeywordsInReason = 5;
 
 interface Keyword {
   readonly specialty: KnownSpecialty;
+  /** A single word or a phrase, before stemming. */
   readonly word: string;
   readonly weight: number;
 }
@@ -52,7 +53,8 @@ export function guessSpecialty(title: string, text: string): SpecialtyGuess | nu
 }
 
 /**
- * Strips code blocks, HTML comments, quotes and links, because pasted logs often mention tools unrelated to the topic.
+ * Strips code blocks, HTML comments, block quotes and URLs, because pasted logs often mention tools unrelated to the
+ * topic.
  */
 const extractProse = (text: string): string =>
   text

@@ -5,7 +5,10 @@ import { specialtyOfLabel } from './guess-specialty.ts';
 
 /** A label such as `specialty:mobile` requests a user-defined specialty. */
 const customSpecialtyPattern = /^specialty[:/]\s*(.+)$/;
-/** Matches the prefix of labels such as `area-frontend` and `kind/flake`. Only the text after the prefix matters. */
+/**
+ * Matches the category prefix of labels such as `area-frontend` and `kind_flake`. Only the text after the prefix
+ * matters.
+ */
 const categoryPrefix = /^(?:area|comp|component|domain|kind|module|pkg|package|scope|team|topic|type|a|c|t)[-_. ]/;
 
 /**

@@ -33,7 +33,7 @@ export function fitSpan({ text, styles }: Span, width: number): Span {
 }
 
 /** Truncates the line to at most `width` columns. */
-export function fitLine(line: Line, width: number): Line {
+export function truncateLine(line: Line, width: number): Line {
   let remainingWidth = width;
   return line.flatMap(({ text, styles }) => {
     const truncated = shorten(text, remainingWidth);
@@ -44,7 +44,7 @@ export function fitLine(line: Line, width: number): Line {
 
 /** Highlights the line as selected, and truncates or pads it to exactly `width` columns. */
 export function highlightLine(line: Line, width: number): Line {
-  const truncatedLine = fitLine(line, width);
+  const truncatedLine = truncateLine(line, width);
   const padding = width - widthOf(plainText(truncatedLine));
   return [...truncatedLine, { text: ' '.repeat(padding), styles: [] }].map(({ text, styles }) => ({
     text,

@@ -17,8 +17,8 @@ export async function findConflicts(
   // Do not count a pure rename as a change.
   const changes = await diffTrees(baseTree, tree, options, ['--find-renames=100%', '--diff-filter=AM']);
   const changedRegularFiles = changes.filter(({ after }) => after?.startsWith('100'));
-  const filesWithMarkers = await filterWithMarkers(changedRegularFiles, ({ after }) => after, options);
-  const filesWithOldMarkers = new Set(await filterWithMarkers(filesWithMarkers, ({ before }) => before, options));
+  const filesWithMarkers = await findFilesWithMarkers(changedRegularFiles, ({ after }) => after, options);
+  const filesWithOldMarkers = new Set(await findFilesWithMarkers(filesWithMarkers, ({ before }) => before, options));
   const paths = filesWithMarkers.filter((file) => !filesWithOldMarkers.has(file)).map(({ path }) => path);
   if (paths.length === 0) return [];
   const agentPaths = await pathsChangedFromAllParents(history.parents, tree, options);
@@ -36,7 +36,7 @@ const markerGrepArgs = ['^<<<<<<< ', '^=======.\\{0,1\\}$', '^>>>>>>> '].flatMap
  * Returns the files that contain conflict markers. `git grep` needs a tree to search, so this function builds a
  * temporary tree. Each entry is named after its position in `files`.
  */
-async function filterWithMarkers(
+async function findFilesWithMarkers(
   files: readonly TreeDiffEntry[],
   modeAndIdOf: (file: TreeDiffEntry) => string | null,
   options: GitOptions,

@@ -1,4 +1,4 @@
-import { findTokens } from '../../../base/secrets/formats.ts';
+import { findSecretTokens } from '../../../base/secrets/formats.ts';
 import type { SecretVariant } from '../../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
@@ -24,7 +24,7 @@ export interface LentFile {
 export interface FindLeaksOptions {
   readonly lentFiles?: readonly LentFile[] | undefined;
   /** Whether to also report any text that looks like a token, and not only the known secrets. */
-  readonly detectsTokenFormats?: boolean;
+  readonly shouldDetectTokenFormats?: boolean;
   readonly gitDir: string;
   readonly commit: CommitId;
   /** Commits that the remote repository already has. Secrets in them are not reported. */
@@ -42,10 +42,10 @@ export async function findLeaks({
   commit,
   remoteCommits,
   lentFiles = [],
-  detectsTokenFormats = false,
+  shouldDetectTokenFormats = false,
   signal,
 }: FindLeaksOptions): Promise<readonly Leak[]> {
-  if (secrets.isEmpty && lentFiles.length === 0 && !detectsTokenFormats) return [];
+  if (secrets.isEmpty && lentFiles.length === 0 && !shouldDetectTokenFormats) return [];
   const options: GitOptions = { gitDir, signal };
   const { stdout } = await git(
     ['rev-list', '--objects', commit, ...remoteCommits.map((remoteCommit) => `^${remoteCommit}`)],
@@ -61,22 +61,21 @@ export async function findLeaks({
   );
   const matches = new Map<string, SecretVariant & Leak>();
   const reader = new ObjectReader(({ id, type }, text) => {
-    const tokens = detectsTokenFormats
-      ? findTokens(text).map((token) => ({ name: 'a token or a key', text: token }))
+    const tokens = shouldDetectTokenFormats
+      ? findSecretTokens(text).map((token) => ({ name: 'a token or a key', text: token }))
       : [];
-    for (const variant of [...secrets.findIn(text), ...tokens]) {
+    for (const variant of [...secrets.findInFileChunk(text), ...tokens]) {
       const location = describeLocation(type, pathByObjectId.get(id) ?? '');
       matches.set(`${variant.name} ${location}`, { ...variant, secretName: variant.name, location });
     }
   });
   const input = [...pathByObjectId.keys()].map((id) => `${id}\n`).join('');
   await git(['cat-file', '--batch', '--buffer'], { ...options, input, onOutput: (bytes) => reader.write(bytes) });
-  const isPreexistingByText = new Map<string, boolean>();
+  const preexistenceByText = new Map<string, boolean>();
   for (const { text } of matches.values()) {
-    if (!isPreexistingByText.has(text))
-      isPreexistingByText.set(text, await commitsContain(remoteCommits, text, options));
+    if (!preexistenceByText.has(text)) preexistenceByText.set(text, await commitsContain(remoteCommits, text, options));
   }
-  const newMatches = [...matches.values()].filter(({ text }) => isPreexistingByText.get(text) !== true);
+  const newMatches = [...matches.values()].filter(({ text }) => preexistenceByText.get(text) !== true);
   return [...lentFileLeaks, ...newMatches.map(({ secretName, location }) => ({ secretName, location }))];
 }
 

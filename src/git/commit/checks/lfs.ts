@@ -34,7 +34,7 @@ export interface CommitScanOptions {
   readonly signal: AbortSignal;
 }
 
-/** Returns the LFS files whose content the commit changes or adds. Renames are allowed. */
+/** Returns the LFS files whose content the commit changes or adds. Omits files that were only renamed. */
 export async function findLfsChanges(scanOptions: CommitScanOptions): Promise<readonly string[]> {
   const { gitDir, parents, commit, scratch, signal } = scanOptions;
   const options = { gitDir, signal };
@@ -59,8 +59,8 @@ export async function findLargeFiles({ gitDir, parents, commit, signal }: Omit<C
   const range = [commit, ...parents.map((parent) => `^${parent}`)];
   const filterArgs = [`--filter=blob:limit=${maxFileBytes + 1}`, '--filter-print-omitted'];
   // git prints an omitted object as `~<id>`, without its name.
-  const { stdout: filteredObjects } = await git(['rev-list', '--objects', ...filterArgs, ...range], { gitDir, signal });
-  if (!/^~/m.test(filteredObjects)) return [];
+  const { stdout: revListOutput } = await git(['rev-list', '--objects', ...filterArgs, ...range], { gitDir, signal });
+  if (!/^~/m.test(revListOutput)) return [];
   const { stdout: input } = await git(['rev-list', '--objects', ...range], { gitDir, signal });
   const { stdout } = await git(['cat-file', '--batch-check=%(objectsize) %(rest)'], { gitDir, signal, input });
   const sizes = [...stdout.matchAll(/^(\d+) (.*)$/gm)];

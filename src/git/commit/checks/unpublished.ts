@@ -27,8 +27,8 @@ const maxHandwrittenFiles = 50;
  * example, an import of `build.parser` refers to `build/parser.py`. With such a file, tests can pass in this clone and
  * fail in a fresh one.
  *
- * Unchanged code often refers to build output. An untracked file counts as build output if a source file has the same
- * stem: `dist/app.js` comes from `src/app.ts`.
+ * Unchanged code often refers to build output, so build output is reported only if an added line mentions it. An
+ * untracked file counts as build output if a source file has the same stem: `dist/app.js` comes from `src/app.ts`.
  */
 export async function findUnpublishedFiles(options: FindUnpublishedOptions): Promise<readonly string[]> {
   const { gitDir, base, commit, preexistingFiles = new Set(), signal } = options;

@@ -4,7 +4,7 @@ import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
 import { joinNul, splitNul } from '../../git-queries.ts';
 import type { ReadWorkRequest } from '../import.ts';
-import { addToIndex, type IndexFile, listIndexFiles, type StagedFile } from './index-files.ts';
+import { addToIndex, type GitFileEntry, listIndexFiles, type StagedFile } from './index-files.ts';
 import { untouchedMtime } from './unmodified.ts';
 
 /** Describes the clone's HEAD, which the agent's index is based on. */
@@ -12,8 +12,8 @@ export interface IndexBase {
   /** The tree of HEAD. */
   readonly tree: string;
   /**
-   * Whether HEAD is the base commit, an amended base, or a descendant. If true, a base file that is missing from the
-   * index was removed on purpose.
+   * Whether HEAD derives from the base commit: HEAD is the base itself, an amended base, or a descendant. If true, a
+   * base file that is missing from the index was removed on purpose.
    */
   readonly isAfterBase: boolean;
 }
@@ -28,7 +28,7 @@ const maxIndexBytes = 1024 ** 3;
 export async function importAgentIndex(
   request: ReadWorkRequest,
   indexBase: IndexBase,
-  baseFiles: readonly IndexFile[],
+  baseFiles: readonly GitFileEntry[],
   indexOptions: GitOptions,
 ) {
   const agentFiles = await copyIndex(request, indexOptions);
@@ -67,10 +67,9 @@ const unsafePathPattern = /(?:^|\/)(?:\.\.?|\.git)?(?:\/|$)/i;
 
 /**
  * Clears the `assume-unchanged` and `skip-worktree` flags, because files are published as they are in the clone.
- * Returns the paths that a sparse checkout omitted.
- *
- * Those paths keep `skip-worktree`, so they are not staged as deleted. Files that still have the mtime from
- * `markUnmodified` also keep their flags.
+ * Returns the paths that a sparse checkout omitted. There are two exceptions:
+ * - An omitted path keeps `skip-worktree`, so that it is not staged as deleted.
+ * - A file that `markUnmodified` flagged keeps its flags, unless its mtime shows that the agent has changed it.
  */
 export async function clearSkipFlags(
   clone: string,
@@ -108,7 +107,7 @@ export async function clearSkipFlags(
  */
 export async function findStagedModeChanges(
   indexEntries: readonly StagedFile[],
-  baseFiles: readonly IndexFile[],
+  baseFiles: readonly GitFileEntry[],
   indexOptions: GitOptions,
 ) {
   const baseModes = new Map(baseFiles.map(({ path, modeAndId }) => [path, modeOf(modeAndId)]));

@@ -1,12 +1,12 @@
 import { type GitOptions, git } from '../../git.ts';
-import { addToIndex, diffTrees, type IndexFile, isGitlink, removeFromIndex } from './index-files.ts';
+import { addToIndex, diffTrees, type GitFileEntry, isGitlink, removeFromIndex } from './index-files.ts';
 
 /**
  * A file that was created, changed or removed by tests or tools, not by the agent: `__pycache__`, a log, a snapshot.
  */
 export interface Artifact {
   readonly path: string;
-  /** `<mode> <object id>` of the file after the tests ran. Null if the tests removed the file. */
+  /** `<mode> <object id>` of the file as the tests left it. Null if the tests removed the file. */
   readonly left: string | null;
   /** `<mode> <object id>` of the file before the tests ran. Null if the file did not exist. */
   readonly before: string | null;
@@ -52,7 +52,7 @@ export async function findArtifacts(
  */
 export async function revertArtifacts(
   { files: artifacts, pack }: Artifacts,
-  files: readonly IndexFile[],
+  files: readonly GitFileEntry[],
   indexOptions: GitOptions,
 ) {
   const modeAndIdByPath = new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));
@@ -81,9 +81,9 @@ export async function revertArtifacts(
  * Returns the agent's files that conflict with a restored file: one path needs a file where the other needs a folder.
  */
 function findPathConflicts(
-  agentFiles: readonly IndexFile[],
-  restoredFiles: readonly IndexFile[],
-): readonly IndexFile[] {
+  agentFiles: readonly GitFileEntry[],
+  restoredFiles: readonly GitFileEntry[],
+): readonly GitFileEntry[] {
   const paths = new Set(restoredFiles.map(({ path }) => path));
   const folders = new Set(restoredFiles.flatMap(({ path }) => parentFoldersOf(path)));
   return agentFiles.filter(

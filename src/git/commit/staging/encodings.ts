@@ -4,7 +4,7 @@ import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutput, gitSucceeds, joinNul, splitNul } from '../../git-queries.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
-import type { IndexFile } from './index-files.ts';
+import type { GitFileEntry } from './index-files.ts';
 
 /** Maximum size of a file to check. A larger file is unlikely to be handwritten text. */
 const maxTextBytes = 16 * 1024 ** 2;
@@ -18,20 +18,20 @@ const maxTextBytes = 16 * 1024 ** 2;
  */
 export async function storeUtf8Files(
   { clone, ...request }: ReadWorkRequest,
-  baseFiles: readonly IndexFile[],
+  baseFiles: readonly GitFileEntry[],
   indexOptions: GitOptions,
-): Promise<readonly IndexFile[]> {
-  const attributePathspecs = baseFiles.flatMap(({ path }) =>
+): Promise<readonly GitFileEntry[]> {
+  const gitattributesPathspecs = baseFiles.flatMap(({ path }) =>
     /(?:^|\/)\.gitattributes$/.test(path) ? [`:(top,literal)${path}`] : [],
   );
   const options = publishGitOptions({ clone, ...request });
-  const grepArgs = ['grep', '--quiet', 'working-tree-encoding=', request.base, '--', ...attributePathspecs];
-  if (attributePathspecs.length === 0 || !(await gitSucceeds(grepArgs, options))) return [];
+  const grepArgs = ['grep', '--quiet', 'working-tree-encoding=', request.base, '--', ...gitattributesPathspecs];
+  if (gitattributesPathspecs.length === 0 || !(await gitSucceeds(grepArgs, options))) return [];
   const changedFileList = await git(['ls-files', '--modified', '--others', '--exclude-standard', '-z'], indexOptions);
   const input = joinNul(splitNul(changedFileList.stdout).filter((path) => !path.endsWith('/')));
   const { stdout } = await git(['check-attr', '-z', '--stdin', 'working-tree-encoding'], { ...indexOptions, input });
   const fields = stdout.split('\0');
-  const files: IndexFile[] = [];
+  const files: GitFileEntry[] = [];
   for (let i = 0; i + 2 < fields.length; i += 3) {
     const [path = '', , encoding = ''] = fields.slice(i);
     if (['unspecified', 'unset'].includes(encoding)) continue;

@@ -3,7 +3,7 @@ import { type GitOptions, git } from '../../git.ts';
 import { joinNul, splitNul } from '../../git-queries.ts';
 
 /** A file entry in a git index or tree. */
-export interface IndexFile {
+export interface GitFileEntry {
   readonly path: string;
   /** Mode and object id, separated by a space: `100644 <id>`. */
   readonly modeAndId: string;
@@ -16,7 +16,7 @@ export const isGitlink = (modeAndId: string): boolean => modeAndId.startsWith('1
  * An entry of a git index. `stage` is normally 0. A path with an unresolved conflict has up to three entries: stage 1
  * is the common ancestor, and stages 2 and 3 are the two sides.
  */
-export interface StagedFile extends IndexFile {
+export interface StagedFile extends GitFileEntry {
   readonly stage: number;
   /**
    * The status tag from `git ls-files -v`: usually `H`, `S` for `--skip-worktree`, lowercase for `--assume-unchanged`.
@@ -34,7 +34,7 @@ export async function listIndexFiles(indexOptions: GitOptions): Promise<readonly
   });
 }
 
-export async function listTreeFiles(tree: string, options: GitOptions): Promise<readonly IndexFile[]> {
+export async function listTreeFiles(tree: string, options: GitOptions): Promise<readonly GitFileEntry[]> {
   const { stdout } = await git(['ls-tree', '-r', '-z', '--full-tree', tree], options);
   return stdout.split('\0').flatMap((entry) => {
     const [, mode, id, path] = /^(\d+) \w+ ([0-9a-f]+)\t(.*)$/s.exec(entry) ?? [];
@@ -42,7 +42,7 @@ export async function listTreeFiles(tree: string, options: GitOptions): Promise<
   });
 }
 
-export async function addToIndex(files: readonly IndexFile[], indexOptions: GitOptions): Promise<void> {
+export async function addToIndex(files: readonly GitFileEntry[], indexOptions: GitOptions): Promise<void> {
   if (files.length === 0) return;
   const input = files.map(({ path, modeAndId }) => `${modeAndId}\t${path}\0`).join('');
   await git(['update-index', '-z', '--index-info'], { ...indexOptions, input });

@@ -34,10 +34,10 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work): 
     ['lf', 'crlf'].includes(endingsBefore.get(path) ?? '') &&
     ['lf', 'crlf', 'mixed'].includes(endingsAfter.get(path) ?? '') &&
     endingsBefore.get(path) !== endingsAfter.get(path);
-  const convertedFiles = (await listTreeFiles(tree, options)).filter(({ path }) => hasChangedEndings(path));
-  if (convertedFiles.length === 0) return work;
+  const filesWithChangedEndings = (await listTreeFiles(tree, options)).filter(({ path }) => hasChangedEndings(path));
+  if (filesWithChangedEndings.length === 0) return work;
   const restoredFiles = [];
-  for (const { path, modeAndId } of convertedFiles) {
+  for (const { path, modeAndId } of filesWithChangedEndings) {
     const [mode, id = ''] = modeAndId.split(' ');
     restoredFiles.push({
       path,
@@ -48,12 +48,12 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work): 
   const restoredTree = await gitOutput(['write-tree'], staged.indexOptions);
   if (restoredTree === baseTree) {
     // Line endings are the agent's only change, so the change is intentional. Keep it.
-    await addToIndex(convertedFiles, staged.indexOptions);
+    await addToIndex(filesWithChangedEndings, staged.indexOptions);
     return work;
   }
   const excludedTrees = history.parents.map((parent) => `^${parent}^{tree}`);
   await importObjects(request, [restoredTree, ...excludedTrees], work.cloneObjectsEnv);
-  const pathsDifferingOnDisk = [...staged.divergentPaths, ...convertedFiles.map(({ path }) => path)];
+  const pathsDifferingOnDisk = [...staged.divergentPaths, ...filesWithChangedEndings.map(({ path }) => path)];
   return { ...work, tree: restoredTree, staged: { ...staged, divergentPaths: pathsDifferingOnDisk } };
 }
 

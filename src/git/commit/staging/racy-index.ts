@@ -10,8 +10,8 @@ const clockTickMarginNs = 20_000_000n;
 const fieldOffsets = { ctimeS: 0, ctimeNs: 4, mtimeS: 8, size: 36, id: 40 } as const;
 const extendedFlag = 0x4000;
 /**
- * The mtime, in seconds, that `markUnmodified` gives to files that git wrongly reports as modified. These files must
- * not be compared again.
+ * The mtime, in seconds, that `markUnmodified` sets on a file if git wrongly reports the file as modified. A file with
+ * this mtime must not be compared again.
  */
 const sentinelMtimeS = untouchedMtime.getTime() / 1_000;
 
@@ -19,9 +19,9 @@ const sentinelMtimeS = untouchedMtime.getTime() / 1_000;
  * Avoids the slow "racy git" rescan. git compares timestamps in whole seconds, so it rereads every file that was
  * written in the same second as the index. In a new clone, that is every file.
  *
- * This function compares nanosecond ctimes instead, to find the few files that may have changed. The ctime is reliable:
- * every change updates it, and no process can set it. Those files are marked dirty in the index at `indexPath`. The
- * index's mtime is then advanced, so that git trusts the other entries.
+ * This function compares nanosecond ctimes instead. The ctime is reliable: every change updates it, and no process can
+ * set it. The few files that may have changed are marked dirty in the index at `indexPath`. The index's mtime is then
+ * advanced, so that git trusts the other entries.
  *
  * An index in an unsupported format is left unchanged. `idBytes` is the length of an object id.
  */
@@ -47,7 +47,7 @@ export async function resolveRacyEntries(indexPath: string, clone: string, idByt
 
 /**
  * Sets the index's mtime to one second from now, so that git does not reread the files on each index write. Call this
- * only if no file has changed since git last checked it.
+ * only if every changed file is already staged or marked dirty.
  */
 export async function advanceIndexMtime(indexPath: string): Promise<void> {
   const inOneSecond = Date.now() / 1_000 + 1;

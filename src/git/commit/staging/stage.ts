@@ -13,7 +13,7 @@ import { findGeneratedFolders, isInAnyFolder } from './generated.ts';
 import { findIgnoredSymlinks } from './ignored-links.ts';
 import {
   addToIndex,
-  type IndexFile,
+  type GitFileEntry,
   isGitlink,
   listIndexFiles,
   listTreeFiles,
@@ -85,7 +85,7 @@ const packLargeFilesArgs = ['-c', 'core.bigFileThreshold=1m', '-c', 'pack.compre
  * created. Returns the paths of those nested repositories.
  */
 async function addAll(
-  initialEntries: readonly IndexFile[],
+  initialEntries: readonly GitFileEntry[],
   submodules: ReadonlyMap<string, string>,
   trackedPaths: readonly string[],
   skippedPaths: readonly string[],
@@ -126,7 +126,7 @@ async function addAll(
  * branch's gitlink if only that branch changed it.
  */
 async function resolveSubmoduleCommits(
-  baseFiles: readonly IndexFile[],
+  baseFiles: readonly GitFileEntry[],
   { parents }: BranchHistory,
   options: GitOptions,
 ) {
@@ -146,7 +146,7 @@ async function resolveSubmoduleCommits(
   return submodules;
 }
 
-const gitlinksIn = (files: readonly IndexFile[]): Map<string, string> =>
+const gitlinksIn = (files: readonly GitFileEntry[]): Map<string, string> =>
   new Map(files.flatMap(({ path, modeAndId }) => (isGitlink(modeAndId) ? [[path, modeAndId]] : [])));
 
 /**
@@ -155,7 +155,7 @@ const gitlinksIn = (files: readonly IndexFile[]): Map<string, string> =>
  */
 async function applyCheckedOutCommits(
   submodules: Map<string, string>,
-  baseFiles: readonly IndexFile[],
+  baseFiles: readonly GitFileEntry[],
   request: ReadWorkRequest,
 ) {
   const baseGitlinks = gitlinksIn(baseFiles);
@@ -176,14 +176,14 @@ async function applyCheckedOutCommits(
  * which show whether the agent or the tests created it.
  */
 async function setGitlinks(
-  stagedEntries: readonly IndexFile[],
+  stagedEntries: readonly GitFileEntry[],
   submodules: ReadonlyMap<string, string>,
   nestedRepos: readonly string[],
   { base }: ReadWorkRequest,
   indexOptions: GitOptions,
 ) {
-  const addedGitlinks = stagedEntries.filter(({ modeAndId }) => isGitlink(modeAndId));
-  const paths = [...new Set([...addedGitlinks.map(({ path }) => path), ...nestedRepos])];
+  const stagedGitlinks = stagedEntries.filter(({ modeAndId }) => isGitlink(modeAndId));
+  const paths = [...new Set([...stagedGitlinks.map(({ path }) => path), ...nestedRepos])];
   if (paths.length === 0) return { files: stagedEntries, nested: [] };
   const gitlinks = paths.map((path) => ({ path, modeAndId: submodules.get(path) ?? `160000 ${base}` }));
   await addToIndex(gitlinks, indexOptions);
@@ -193,9 +193,9 @@ async function setGitlinks(
 
 /** Returns the files that the agent removed with `git rm --cached`: unchanged on disk, but missing from its index. */
 function findRemovedFromIndex(
-  initialEntries: readonly IndexFile[],
-  files: readonly IndexFile[],
-  baseFiles: readonly IndexFile[],
+  initialEntries: readonly GitFileEntry[],
+  files: readonly GitFileEntry[],
+  baseFiles: readonly GitFileEntry[],
 ): readonly string[] {
   const indexedPaths = new Set(initialEntries.map(({ path }) => path));
   const modeAndIdByPath = toModeAndIdMap(files);
@@ -204,17 +204,17 @@ function findRemovedFromIndex(
   );
 }
 
-function findNewSymlinks(files: readonly IndexFile[], baseFiles: readonly IndexFile[]): readonly string[] {
+function findNewSymlinks(files: readonly GitFileEntry[], baseFiles: readonly GitFileEntry[]): readonly string[] {
   const basePaths = new Set(baseFiles.map(({ path }) => path));
   return files.flatMap(({ path, modeAndId }) =>
     modeAndId.startsWith('120000 ') && !basePaths.has(path) ? [path] : [],
   );
 }
 
-/** Returns the paths that have a conflict in the agent's index and whose file still equals one side. */
+/** Returns the paths that have a merge conflict in the agent's index and whose file still equals "ours" or "theirs". */
 function findUnresolvedConflicts(
   initialEntries: readonly StagedFile[],
-  files: readonly IndexFile[],
+  files: readonly GitFileEntry[],
 ): readonly string[] {
   const modeAndIdByPath = toModeAndIdMap(files);
   const sidesMatchingWorkTree = initialEntries.filter(
@@ -223,5 +223,5 @@ function findUnresolvedConflicts(
   return [...new Set(sidesMatchingWorkTree.map(({ path }) => path))];
 }
 
-const toModeAndIdMap = (files: readonly IndexFile[]): ReadonlyMap<string, string> =>
+const toModeAndIdMap = (files: readonly GitFileEntry[]): ReadonlyMap<string, string> =>
   new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));

@@ -1,10 +1,10 @@
 import { lutimes, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
-import { withoutConversion } from '../../bundle.ts';
+import { withoutContentConversion } from '../../bundle.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutputOrNull, joinNul, splitNul } from '../../git-queries.ts';
 import { isAttributesFile } from '../checks/lfs.ts';
-import type { IndexFile } from './index-files.ts';
+import type { GitFileEntry } from './index-files.ts';
 
 /** A sentinel mtime for untouched files that git wrongly reports as modified. No agent would set this date. */
 export const untouchedMtime = new Date('2001-01-01T00:00:00Z');
@@ -18,11 +18,16 @@ export const untouchedMtime = new Date('2001-01-01T00:00:00Z');
  *
  * `files` lists the commit's files, if the caller already has them.
  */
-export async function markUnmodified(clone: string, options: GitOptions, files?: readonly IndexFile[]): Promise<void> {
-  // Skip the search for modified files if none can exist: the search rereads every file of a new clone.
+export async function markUnmodified(
+  clone: string,
+  options: GitOptions,
+  files?: readonly GitFileEntry[],
+): Promise<void> {
+  // Searching for modified files rereads every file of a new clone. Skip the search if every file must be identical to
+  // its blob.
   const modifiedPaths =
     files !== undefined && (await isCheckoutVerbatim(files, options)) ? [] : await listModifiedFiles(options);
-  if (modifiedPaths.length > 0) await markClean(modifiedPaths, clone, options);
+  if (modifiedPaths.length > 0) await clearFalseModifications(modifiedPaths, clone, options);
   // All files now match the index. Update the index's mtime, because git rereads every file that is not at least a
   // second older than the index.
   const now = new Date();
@@ -40,7 +45,7 @@ const conversionAttributePattern =
  * Whether every file in a new clone must be identical to its blob. Only two things can cause a difference:
  * `.gitattributes` rules, and two paths that differ only in case, which collide on a case-insensitive disk.
  */
-async function isCheckoutVerbatim(files: readonly IndexFile[], options: GitOptions): Promise<boolean> {
+async function isCheckoutVerbatim(files: readonly GitFileEntry[], options: GitOptions): Promise<boolean> {
   const lowercasePaths = new Set(files.map(({ path }) => path.normalize().toLowerCase()));
   if (lowercasePaths.size !== files.length) return false;
   if (!files.some(isAttributesFile)) return true;
@@ -51,10 +56,14 @@ async function isCheckoutVerbatim(files: readonly IndexFile[], options: GitOptio
   return !conversionAttributePattern.test(`${rules}\n`);
 }
 
-async function markClean(modifiedPaths: readonly string[], clone: string, options: GitOptions): Promise<void> {
+async function clearFalseModifications(
+  modifiedPaths: readonly string[],
+  clone: string,
+  options: GitOptions,
+): Promise<void> {
   // Make the files older than the index. Otherwise git would distrust their entries and compare them every time.
   for (const path of modifiedPaths) await lutimes(join(clone, path), untouchedMtime, untouchedMtime);
-  await withoutConversion(join(clone, '.git'), () => refreshIndex(options));
+  await withoutContentConversion(join(clone, '.git'), () => refreshIndex(options));
   // Refresh again with conversion enabled: files that need conversion looked modified in the first pass.
   await refreshIndex(options);
   const input = joinNul(await listModifiedFiles(options));

@@ -42,7 +42,8 @@ export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep
     ) === true;
   const failedChecks = need.failedChecks.filter((check) => !failsOnBase(check));
   const baseFailureNames = need.failedChecks.filter(failsOnBase).map(({ name }) => name);
-  // Every failed check also fails on the base. Keep polling, because fixing the base does not change the pull request.
+  // Every failed check also fails on the base. Wait instead of going idle: a fix on the base does not change the pull
+  // request, so an idle pull request would miss the fix.
   if (failedChecks.length === 0)
     return commentOnce(input, 'fails on the base', baseFailureText(input, baseFailureNames)) ?? waitStep;
   // Rerun first, in case the tests are flaky. Skip that for the merge queue, which does not wait for reruns.
@@ -95,7 +96,10 @@ function findUnfixableCause({ name, step: failedJobStep, outputText, log, hasNoS
   return match && (match[1] ?? 'title').toLowerCase();
 }
 
-/** Returns the step for a check that no commit can fix: retitle the pull request, or post a comment. */
+/**
+ * Returns the step for a check that no commit can fix: retitle the pull request, wait for the check to restart after a
+ * retitle, or post a comment.
+ */
 function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | null {
   const cause = findUnfixableCause(failure);
   if (cause === null) return null;

@@ -28,19 +28,19 @@ export function buildFollowUpContext({
       trackedPull.acknowledgedCommentIds?.includes(reviewId) ||
       tasks.some(({ answeredCommentIds }) => answeredCommentIds.includes(reviewId)),
     canRequestWork: (login) => writers.has(login),
-    checkFixCount: countCheckFixCommits(tasks, pull.head),
+    checkFixCount: countCommitsThatFixChecks(tasks, pull.head),
   };
 }
 
 /**
  * Counts the consecutive commits, ending at `head`, that the mesh made to fix checks. A user's commit resets the count.
  */
-function countCheckFixCommits(tasks: readonly FollowUpTask[], head: CommitId): number {
+function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitId): number {
   const fixTask = tasks.find(({ key, commit }) => commit === head && parsePullKey(key)?.event.kind === 'checks');
   if (fixTask === undefined) return 0;
   const previousHead = parsePullKey(fixTask.key)?.event.id as CommitId;
   const otherTasks = tasks.filter((task) => task !== fixTask);
-  return 1 + countCheckFixCommits(otherTasks, previousHead);
+  return 1 + countCommitsThatFixChecks(otherTasks, previousHead);
 }
 
 /** Returns the pull request without the threads and reviews that users have already handled. */
@@ -50,7 +50,7 @@ export function withoutHandledComments(input: PlanInput): OpenPull {
   // If the mesh did not open the pull request, its author may have answered reviewers already.
   const externalAuthor = trackedPull.task === null ? pull.author : null;
   const threads = [...Map.groupBy(pull.comments, ({ thread }) => thread)]
-    .map(([id, comments]) => ({ id, comments: sortThreadAsAgentReadIt(input, id, comments) }))
+    .map(([id, comments]) => ({ id, comments: moveReplyBeforeUnread(input, id, comments) }))
     .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && comments.at(-1)?.by !== externalAuthor);
   return {
     ...pull,
@@ -65,7 +65,7 @@ export function withoutHandledComments(input: PlanInput): OpenPull {
  *
  * Each task key contains the id of the newest comment that the agent read.
  */
-function sortThreadAsAgentReadIt({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
+function moveReplyBeforeUnread({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
   const sorted = comments.toSorted((a, b) => a.id - b.id);
   const lastReadTimes = tasks
     .filter(({ threadIds, cancelledAt }) => cancelledAt === null && threadIds?.includes(thread))

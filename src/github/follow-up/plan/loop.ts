@@ -12,7 +12,10 @@ import {
   recordQueryResult,
 } from './state.ts';
 
-/** Performs a plan's I/O on GitHub and the mesh. A step that throws is planned again at the next poll. */
+/**
+ * Runs the planner's queries and actions against GitHub and the mesh. A step that throws is planned again at the next
+ * poll.
+ */
 export interface PlanRunner {
   runQuery(query: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]>;
   perform(action: PullAction): Promise<ActionResult>;

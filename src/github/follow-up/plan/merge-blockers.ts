@@ -6,8 +6,9 @@ import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from '.
 /** A required check that has not reported within this time is assumed never to report. */
 const checkReportTimeoutMs = 10 * 60_000;
 /**
- * Poll intervals for review threads: `open` while an open thread blocks the merge, otherwise `none`. GitHub sends no
- * event when a thread is resolved, and each query counts against the rate limit.
+ * Poll intervals for review threads. The `open` interval applies while an open thread blocks the merge, and the `none`
+ * interval while no thread does. GitHub sends no event when a thread is resolved, and each query counts against the
+ * rate limit.
  */
 const threadPollIntervalMs = { open: 60_000, none: 5 * 60_000 };
 
@@ -20,7 +21,7 @@ export function planMergeBlockerQuery(input: PlanInput): PullQuery | null {
     `${pendingReviewerCount} ${reviewDecision} ${head}`,
     Number.POSITIVE_INFINITY,
   );
-  if (mayNeedCodeOwners(input) && ownersQuery !== null) return ownersQuery;
+  if (mayNeedCodeOwnerReview(input) && ownersQuery !== null) return ownersQuery;
   return planThreadQuery(input, threadPollIntervalMs[countBlockingThreads(input) > 0 ? 'open' : 'none']);
 }
 
@@ -33,7 +34,7 @@ export const planThreadQuery = (input: PlanInput, maxAgeMs: number): PullQuery |
     : queryIfStale(input, 'conversations', `${input.pull.comments.length}`, maxAgeMs);
 
 /** Whether a review by a code owner may be missing. GitHub requests these reviews automatically, except on a draft. */
-const mayNeedCodeOwners = ({ pull }: PlanInput): boolean => pull.pendingReviewerCount > 0 && !pull.isDraft;
+const mayNeedCodeOwnerReview = ({ pull }: PlanInput): boolean => pull.pendingReviewerCount > 0 && !pull.isDraft;
 
 /** Counts the unresolved threads that block the merge. Returns 0 if the base does not require resolved threads. */
 export function countBlockingThreads({ pull, mergeRules, cache }: PlanInput): number {
@@ -45,7 +46,7 @@ export function countBlockingThreads({ pull, mergeRules, cache }: PlanInput): nu
 export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
   const { pull, mergeRules, cache, canReadAllChecks } = input;
   if (pull.isEmpty) return [{ waitsFor: 'somebody to close it', commentText: emptyPullText(pull.base) }];
-  const missingCodeOwners = (mayNeedCodeOwners(input) && cache.queryResults.owners?.value) || [];
+  const missingCodeOwners = (mayNeedCodeOwnerReview(input) && cache.queryResults.owners?.value) || [];
   const openCount = countBlockingThreads(input);
   const threadCountText = openCount === 1 ? 'a conversation' : `${openCount} conversations`;
   const waitingChecks = pull.checks.filter(

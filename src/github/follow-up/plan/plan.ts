@@ -1,8 +1,14 @@
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import { buildFollowUpPrompt, followUpTitle } from '../prompt.ts';
-import { controlIssueOf } from '../pull-mesh.ts';
-import { type FollowUpContext, type FollowUpNeed, findNeed, hasGivenUp, toPullSource } from '../pull-to-task.ts';
+import { stopResumeIssueOf } from '../pull-mesh.ts';
+import {
+  type FollowUpContext,
+  type FollowUpNeed,
+  findNeed,
+  hasExhaustedCheckFixes,
+  toPullSource,
+} from '../pull-to-task.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
 import {
@@ -39,12 +45,12 @@ export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: Wall
     (input.isStopped
       ? planCancel(input)
       : (planBlockerComment(input) ?? planMerge(input, context) ?? planFollowUp(input, context)));
-  return step ?? (canChangeUndetected(input) ? waitStep : { type: 'rest' });
+  return step ?? (canStepChangeUndetected(input) ? waitStep : { type: 'rest' });
 }
 
 function planCancel(input: PlanInput): PullAction | null {
   const openTasks = input.tasks.filter(({ hasEnded }) => !hasEnded);
-  const reason = `the work on #${controlIssueOf(input.trackedPull).number} was stopped on GitHub`;
+  const reason = `the work on #${stopResumeIssueOf(input.trackedPull).number} was stopped on GitHub`;
   return openTasks.length === 0 ? null : { type: 'cancel', id: 'cancel', reason };
 }
 
@@ -56,7 +62,7 @@ const planBlockerComment = (input: PlanInput): PullAction | null =>
     .find((action) => action !== null) ?? null;
 
 /** Whether GitHub will merge the pull request as soon as its checks and reviews pass. */
-export const isNextToMerge = ({ isAutoMergeEnabled, isDraft, isBehind, checks }: OpenPull): boolean =>
+export const isNextInLineToMerge = ({ isAutoMergeEnabled, isDraft, isBehind, checks }: OpenPull): boolean =>
   isAutoMergeEnabled && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
 
 /**
@@ -91,7 +97,7 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
   }
   // Run one follow-up at a time, because each starts from the previous one's commit.
   if (tasks.some(({ hasEnded }) => !hasEnded)) return null;
-  const giveUpStep = hasGivenUp(pull, context) ? planGiveUp(input, context) : null;
+  const giveUpStep = hasExhaustedCheckFixes(pull, context) ? planGiveUp(input, context) : null;
   if (giveUpStep !== null) return giveUpStep;
   const pullWithUnhandledComments = withoutHandledComments(input);
   const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
@@ -168,7 +174,7 @@ function planSubmit(
  * Whether the next step can change although the pull request's fingerprint (see overview.ts) stays the same. If so, the
  * pull request must be read at every poll.
  */
-function canChangeUndetected(input: PlanInput): boolean {
+function canStepChangeUndetected(input: PlanInput): boolean {
   const { checks, isMergeable } = input.pull;
   const canChecksChangeUnseen =
     !input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed'));

@@ -58,7 +58,10 @@ export interface PullQuery {
   readonly checks: readonly PullCheck[];
 }
 
-/** A side effect on GitHub or the mesh. Each `id` is performed only once. `say` posts a comment. */
+/**
+ * A side effect on GitHub or the mesh. Actions are deduplicated by `id`. `say` posts a comment. `hasFixedChecks` is
+ * true if the mesh has fixed failing checks of the pull request.
+ */
 export type PullAction = { readonly id: string } & (
   | { readonly type: 'say'; readonly text: string }
   | { readonly type: 'warn'; readonly problem: string }
@@ -104,7 +107,10 @@ export interface PullCache {
 
 export const emptyPullCache: PullCache = { pollCount: 0, head: null, queryResults: {}, performedActions: [] };
 
-/** Maximum length of `performedActions`. Far more than one poll or all follow-ups of a pull request need. */
+/**
+ * Maximum length of `performedActions`. The limit is far above the number of actions in one poll, or in all follow-ups
+ * of a pull request.
+ */
 const maxRecordedActions = 1_000;
 
 export const recordPoll = (cache: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({

@@ -14,7 +14,7 @@ export const rejectCrossOrigin =
   (listenHost: string): MiddlewareHandler =>
   async (c, next) => {
     const host = c.req.header('host') ?? '';
-    if (!isLocalHostName(host, listenHost)) {
+    if (!isAllowedHostHeader(host, listenHost)) {
       const fix = 'use an IP address, or the name that --http gives';
       return errorResponse(c, 'forbidden', `${JSON.stringify(host.slice(0, 100))} is not a name of this PC: ${fix}`);
     }
@@ -26,7 +26,7 @@ export const rejectCrossOrigin =
   };
 
 /** Whether the `Host` header names this PC. Every IP address is accepted, because DNS rebinding needs a domain name. */
-function isLocalHostName(host: string, listenHost: string): boolean {
+function isAllowedHostHeader(host: string, listenHost: string): boolean {
   const name = host
     .replace(/:\d*$/, '')
     .replace(/^\[(.+)\]$/, '$1')
@@ -61,13 +61,13 @@ export const createDefaultRateLimiters = (): HttpRateLimiters => ({
 export const requireToken =
   (token: string, { withToken, withoutToken }: HttpRateLimiters): MiddlewareHandler =>
   async (c, next) => {
-    const hasToken = isSameToken(bearerTokenOf(c), token);
-    const limiter = hasToken ? withToken : withoutToken;
+    const hasValidToken = isSameToken(bearerTokenOf(c), token);
+    const limiter = hasValidToken ? withToken : withoutToken;
     if (!limiter.tryTake(performance.now())) {
       c.header('retry-after', '1');
       return errorResponse(c, 'rate-limited', 'too many requests: try again in a second');
     }
-    if (hasToken || isPublic(c)) return next();
+    if (hasValidToken || isPublic(c)) return next();
     c.header('www-authenticate', 'Bearer');
     const fix = 'send `Authorization: Bearer TOKEN`, with PEER_API_TOKEN or the text of api-token in the state folder';
     return errorResponse(c, 'unauthorized', `the token is missing or wrong: ${fix}`);

@@ -39,7 +39,7 @@ export async function openHttpApi({
   const { promise: controlHandler, resolve: serve } = Promise.withResolvers<RequestHandler>();
   const app = new Hono();
   app.use(rejectCrossOrigin(address.host));
-  // Register the limit before the sign-in route, which reads the body of unauthenticated requests.
+  // Register the body size limit before the sign-in route, which reads the body of unauthenticated requests.
   app.use('/sign-in', bodyLimit({ maxSize: maxSignInBytes, onError: (c) => c.text('the form is too large', 413) }));
   const authenticator = new PageAuthenticator(token);
   addStatusPageRoutes(app, { authenticator, controlHandler, anonymousLimiter: rateLimiters.withoutToken });

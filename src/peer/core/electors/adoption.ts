@@ -49,7 +49,7 @@ export class Adoption {
       return step.reply(commandId, { type: catalogue.isPruned(task) ? 'ended' : 'unknown-task' });
     if (isTerminal(entry.state)) return step.reply(commandId, { type: 'ended' });
     const electorate = catalogue.electorate(task);
-    const queriedElectors = electorate.filter((peer) => membership.isUp(peer));
+    const queriedElectors = electorate.filter((peer) => membership.isConnected(peer));
     if (queriedElectors.length >= majorityOf(electorate.length)) return step.reply(commandId, { type: 'has-quorum' });
 
     const requestId = randomHex(config.random);
@@ -94,8 +94,8 @@ export class Adoption {
     if (entry === undefined) return step.reply(commandId, { type: 'ended' });
     const localValue: RegisterValue = { version: entry.stamp?.version ?? null, state: entry.state };
     if (isTerminal(entry.state)) return step.reply(commandId, { type: 'ended' });
-    // Ignore a `cancelled` state if this adoption withdraws the cancel request. A leader may have started to write that
-    // state after losing its majority.
+    // Ignore a `cancelled` state if this adoption withdraws the cancel request. An elector can hold that state
+    // uncommitted, if a leader started to write it after losing its majority.
     const isWithdrawnCancel = ({ state }: RegisterValue): boolean =>
       state.phase.name === 'cancelled' && this.#cancelRequests.isCancelPending(task.id);
     const remoteValues = [...valuesByElector.values()].filter((value) => !isWithdrawnCancel(value));
@@ -117,7 +117,7 @@ export class Adoption {
       'adopted by a person',
       step,
     );
-    const lostElectors = lastGeneration.electorate.filter((peer) => !membership.isUp(peer));
+    const lostElectors = lastGeneration.electorate.filter((peer) => !membership.isConnected(peer));
     step.reply(commandId, { type: 'adopted', task: task.id, givenUp: lostElectors });
   }
 }

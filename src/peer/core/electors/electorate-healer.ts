@@ -57,10 +57,10 @@ export class ElectorateHealer {
   mayTakeOver({ electorate }: Generation, self: PeerId, now: MonoMs): boolean {
     if (electorate.length !== 2 || !electorate.includes(self) || this.#membership.isLeaving(self)) return false;
     const { electorateRepairDelayMs, restartGraceMs } = this.#timing;
-    const isGone = (peer: PeerId): boolean =>
+    const isGoneLongEnough = (peer: PeerId): boolean =>
       this.#membership.goneForMs(peer, now) >=
       (this.#membership.hasExited(peer) ? restartGraceMs : electorateRepairDelayMs);
-    return electorate.some((peer) => peer !== self && isGone(peer));
+    return electorate.some((peer) => peer !== self && isGoneLongEnough(peer));
   }
 
   /**
@@ -68,7 +68,7 @@ export class ElectorateHealer {
    * new elector.
    */
   canMove({ electorate }: Generation): boolean {
-    const upCount = electorate.filter((peer) => this.#membership.isUp(peer)).length;
+    const upCount = electorate.filter((peer) => this.#membership.isConnected(peer)).length;
     return upCount >= majorityOf(electorate.length) && this.#membership.electorCandidates().length > 0;
   }
 

@@ -74,7 +74,7 @@ export class Generations {
   /** Looks for electorates that need to change. Called every few seconds. */
   checkElectorates(step: Step): void {
     const { registers, catalogue, healer, config } = this.#deps;
-    for (const entry of catalogue.all()) this.#installAnnounced(entry, step);
+    for (const entry of catalogue.all()) this.#installAnnouncedGeneration(entry, step);
     for (const task of registers.tasks()) {
       const register = registers.current(task);
       const entry = catalogue.get(task);
@@ -96,7 +96,7 @@ export class Generations {
    * Normally an `install` message creates the register. That message never comes if the peer that moved the task is
    * gone and the previous electors follow another fork.
    */
-  #installAnnounced({ task, state, stamp }: CatalogueEntry, step: Step): void {
+  #installAnnouncedGeneration({ task, state, stamp }: CatalogueEntry, step: Step): void {
     const { generation } = state;
     if (stamp === null || hasHadLeader(stamp) || isTerminal(state) || generation === null) return;
     const { registers, config } = this.#deps;
@@ -125,15 +125,16 @@ export class Generations {
 
   #reportIfForked(previousRegister: Register, { number }: Pick<Generation, 'number'>, step: Step): void {
     const { task, generation, acceptor } = previousRegister;
-    // A sole elector would have written the seal itself, so a new generation without a seal must be a fork.
-    const isUnsealedSoleElector = generation.electorate.length === 1 && acceptor.accepted?.value.moved === null;
-    if (number <= generation.number || isUnsealedSoleElector) step.emit({ type: 'fork-met', task, generation });
+    // A sole elector writes the seal itself. If this peer was the sole elector and wrote no seal, the new generation is
+    // a fork.
+    const isSoleElectorWithoutSeal = generation.electorate.length === 1 && acceptor.accepted?.value.moved === null;
+    if (number <= generation.number || isSoleElectorWithoutSeal) step.emit({ type: 'fork-met', task, generation });
   }
 
   /**
-   * Makes this peer the sole elector of a task whose other elector is gone. The takeover is forced, because a majority
-   * of two needs both votes. Even a finished task is taken over, so that its end gets announced. Skips a task whose
-   * state only a newer release understands.
+   * Makes this peer the sole elector of a task whose other elector is gone. The takeover skips the seal, because
+   * committing a seal would need the votes of both electors. Even a finished task is taken over, so that its end gets
+   * announced. Skips a task whose state only a newer release understands.
    */
   #takeOver(register: Register, step: Step): void {
     const { registers, healer, config, catalogue } = this.#deps;
@@ -141,8 +142,8 @@ export class Generations {
     const { state } = registers.read(register);
     if (entry === undefined || isInUnknownPhase(state)) return;
     const nextGeneration = healer.createForcedSuccessor(register.generation, [config.self]);
-    // Raise the progress rank to `publishing`. Of two duplicate tasks, the one with the higher rank wins. The other
-    // elector may also take over, and its fork may progress further. With different ranks, one fork could defeat a
+    // Raise the progress rank to `publishing`, because the other elector may also take over and get further. Of two
+    // duplicate tasks, the one with the higher rank wins. If the two forks had different ranks, one fork could defeat a
     // duplicate task while the other fork loses to it.
     const progressRank = Math.max(state.furthest, ProgressRank.publishing);
     this.moves.begin(

@@ -89,8 +89,8 @@ export class Moves {
   }
 
   /**
-   * Whether this peer waits for the task's record in order to become its elector. An awaited record is accepted
-   * regardless of its age.
+   * Whether this peer waits for the task's record in order to become its elector. A peer normally refuses the record of
+   * an old task, but accepts an awaited record.
    */
   isAwaitingRecord(task: TaskId): boolean {
     return this.#awaitedRecords.has(task);
@@ -103,8 +103,8 @@ export class Moves {
     if (move.unconfirmedElectors.size === 0) this.#moves.delete(task);
   }
 
-  /** Resends `install` to an elector that has now received the task's record. */
-  onElectorReady(task: TaskId, elector: PeerId, step: Step): void {
+  /** Resends `install` to an unconfirmed elector after this peer has sent it the task's record. */
+  onRecordSent(task: TaskId, elector: PeerId, step: Step): void {
     const move = this.#moves.get(task);
     if (move?.unconfirmedElectors.has(elector)) step.send(elector, { type: 'install', task, state: move.initialState });
   }

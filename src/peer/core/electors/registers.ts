@@ -7,7 +7,7 @@ import {
   restartAcceptor,
 } from '../../../election/acceptor.ts';
 import { type Ballot, compareVersions, type Version } from '../../../protocol/ballot.ts';
-import { compareGenerations, type Generation, generationOf, originId } from '../../../protocol/generation.ts';
+import { compareGenerations, type Generation, generationOf, originGenerationId } from '../../../protocol/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { initialState, type TaskState } from '../../../protocol/state.ts';
@@ -82,8 +82,9 @@ export class Registers {
   }
 
   /**
-   * Creates the first generation's register if the task's record names this peer as an elector. Returns true if the
-   * register is new. Pass `lazily` only if no other peer relies on the register before the first vote.
+   * Creates the first generation's register if the task names this peer as an elector. Returns true if the register is
+   * new. With `lazily`, a crash before the first vote can lose the register, so use it only if no other peer relies on
+   * the register yet.
    */
   open(task: Task, step: Step, persistence: 'durably' | 'lazily' = 'durably'): boolean {
     if (this.#registers.has(task.id) || !task.body.electorate.includes(this.#config.self)) return false;
@@ -109,15 +110,15 @@ export class Registers {
   }
 
   /** Removes a task's registers and returns their generations. */
-  close(task: TaskId): readonly GenerationId[] {
+  removeTask(task: TaskId): readonly GenerationId[] {
     const generations = (this.#registers.get(task) ?? []).map(({ generation }) => generation.id);
     this.#registers.delete(task);
     return generations;
   }
 
   /**
-   * Whether another generation has replaced this register. The other generation must either include this peer as an
-   * elector, or be known to have had a leader.
+   * Whether another generation has replaced this register. Only a generation that includes this peer as an elector, or
+   * that is known to have had a leader, counts as a replacement.
    */
   isSuperseded({ task, generation }: Register): boolean {
     if (this.current(task)?.generation.id !== generation.id) return true;
@@ -190,7 +191,7 @@ export class Registers {
       this.sendSummary(from, task, step);
     } else if (this.#catalogue.get(task) === undefined) {
       this.#catalogue.requestRecord(from, task, step);
-    } else if (generation !== originId) {
+    } else if (generation !== originGenerationId) {
       step.send(from, { type: 'need-install', task, generation });
     }
     return null;
@@ -209,7 +210,7 @@ export class Registers {
 }
 
 function toDurableRecord({ task, generation, initial, acceptor: { promised, accepted } }: Register): DurableRecord {
-  const register = { initial: generation.id === originId ? null : initial, promised, accepted };
+  const register = { initial: generation.id === originGenerationId ? null : initial, promised, accepted };
   return { kind: 'register', task, register };
 }
 

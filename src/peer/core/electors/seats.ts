@@ -12,7 +12,7 @@ import type { Step } from '../step/step.ts';
 import type { ElectorDeps } from './deps.ts';
 import type { Register } from './registers.ts';
 
-/** A user's cancel or note request expires after this number of missed resends. */
+/** Number of missed resends after which a cancel request or note request expires. */
 const maxMissedResends = 3;
 
 /** Maximum number of buffered cancel requests, and of note requests, per task. */
@@ -89,7 +89,7 @@ const upsertRequest = <Request extends UserRequest>(
   [...requests.filter(({ requestId }) => requestId !== newRequest.requestId), newRequest].slice(-maxBufferedRequests);
 
 /** Drops the bid of a worker that refused its assignment, and carries the other answers over to the next attempt. */
-export function skipRefusingWorker({ bidAnswers }: Seat, attempt: number, worker: PeerId): void {
+export function carryOverOtherAnswers({ bidAnswers }: Seat, attempt: number, worker: PeerId): void {
   bidAnswers.delete(worker);
   for (const [peer, bufferedAnswer] of bidAnswers)
     if (bufferedAnswer.attempt === attempt) bidAnswers.set(peer, { ...bufferedAnswer, attempt: attempt + 1 });
@@ -207,9 +207,9 @@ export class Seats {
   }
 
   /**
-   * Drops other peers' cancel requests when the task moves to new electors, because `peer adopt` withdraws a cancel
-   * request. A peer that still wants to cancel resends its request. This peer's own requests stay, because the new
-   * leader could publish before the next resend.
+   * Drops other peers' cancel requests when the task moves to new electors. The move may come from `peer adopt`, which
+   * withdraws the adopting peer's cancel request. A peer that still wants to cancel resends its request. This peer's
+   * pending requests stay: otherwise the new leader could publish the task's result before the next resend.
    */
   dropRemoteCancels(task: TaskId, localRequests: Pick<Requests, 'isResending'>): void {
     const seat = this.#seats.get(task);
@@ -255,13 +255,13 @@ export class Seats {
    * Handles an election timer. Returns true if this elector should campaign now. Reschedules the turn if it came too
    * early.
    */
-  takeTurn(task: TaskId, timerId: number, step: Step): boolean {
+  onElectionTimer(task: TaskId, timerId: number, step: Step): boolean {
     const seat = this.#seats.get(task);
     const register = this.#deps.registers.current(task);
     if (seat === undefined || register === undefined || seat.electionTimerId !== timerId) return false;
     seat.campaignAt = null;
     if (!this.#needsLeader(seat, register, step)) return false;
-    if (this.#leaseFreeAt(seat, register, step.monoMs) <= step.monoMs) return true;
+    if (this.#earliestCampaignAt(seat, register, step.monoMs) <= step.monoMs) return true;
     this.scheduleTurn(task, step);
     return false;
   }
@@ -317,9 +317,9 @@ export class Seats {
     if (this.#deps.catalogue.findWinnerOver(task, step, this.#timing) !== null) return true;
     if (this.#deps.healer.isMoveDue(task, register.generation, now)) return true;
     const { membership } = this.#deps;
-    const isBackOnline = (peer: PeerId): boolean => membership.isUp(peer) && !membership.isLeaving(peer);
+    const isBackOnline = (peer: PeerId): boolean => membership.isConnected(peer) && !membership.isLeaving(peer);
     if (entry.answers.some(({ peer, answer }) => isDrainingDecline(answer) && isBackOnline(peer))) return true;
-    return [...seat.bidAnswers].some(([peer, { answer }]) => answer.type === 'bid' && membership.isUp(peer));
+    return [...seat.bidAnswers].some(([peer, { answer }]) => answer.type === 'bid' && membership.isConnected(peer));
   }
 
   /**
@@ -327,10 +327,11 @@ export class Seats {
    * Electors then take turns by rank: rank r waits r × 300 ms.
    */
   #nextTurnAt(seat: Seat, register: Register, now: MonoMs): MonoMs {
-    return (this.#leaseFreeAt(seat, register, now) + this.#campaignRank(register) * this.#timing.rankDelayMs) as MonoMs;
+    return (this.#earliestCampaignAt(seat, register, now) +
+      this.#campaignRank(register) * this.#timing.rankDelayMs) as MonoMs;
   }
 
-  #leaseFreeAt(seat: Seat, { acceptor }: Register, now: MonoMs): MonoMs {
+  #earliestCampaignAt(seat: Seat, { acceptor }: Register, now: MonoMs): MonoMs {
     return Math.max(now, liveLease(acceptor, now)?.expiresAt ?? now, seat.noCampaignBefore ?? now) as MonoMs;
   }
 
@@ -351,7 +352,7 @@ export class Seats {
    */
   #makeRoomForAnswer({ bidAnswers }: Seat): boolean {
     if (bidAnswers.size < Limits.bidResponsesPerTask) return true;
-    for (const peer of bidAnswers.keys()) if (!this.#deps.membership.isUp(peer)) bidAnswers.delete(peer);
+    for (const peer of bidAnswers.keys()) if (!this.#deps.membership.isConnected(peer)) bidAnswers.delete(peer);
     return bidAnswers.size < Limits.bidResponsesPerTask;
   }
 
@@ -360,7 +361,10 @@ export class Seats {
     return register !== undefined && this.#deps.registers.isSuperseded(register);
   }
 
-  /** Requests the task's record if it is missing. The sender retries once this elector has the record. */
+  /**
+   * Requests the task's record from the peer `from` if the record is missing. That peer retries its bid or decline once
+   * this elector has the record.
+   */
   #requestMissingRecord(from: PeerId, task: TaskId, step: Step): void {
     if (this.#deps.catalogue.get(task) === undefined) this.#deps.catalogue.requestRecord(from, task, step);
   }

@@ -35,7 +35,7 @@ export class Announcer {
   readonly #deps: ElectorDeps;
   /** History events recorded since the last summary. The next summary carries them in its `story` field. */
   #unsentEvents: TaskHistoryEvent[] = [];
-  #lastSentProgress: { readonly progress: Progress; readonly atMs: MonoMs } | null = null;
+  #lastSentProgress: { readonly reportProgress: Progress; readonly atMs: MonoMs } | null = null;
   /** The bids and declines of the last auction, for display. Cleared once they have been sent in a summary. */
   rankedAnswers: readonly RankedAnswer[] = [];
 
@@ -82,14 +82,14 @@ export class Announcer {
   /**
    * Records progress and broadcasts it, throttled. A skipped update is not lost, because the next heartbeat repeats it.
    */
-  progress(attempt: number, progress: Progress, step: Step): void {
+  reportProgress(attempt: number, progress: Progress, step: Step): void {
     const { catalogue, config } = this.#deps;
     catalogue.updateProgress(this.#task.id, attempt, progress, step);
     const isLatest = catalogue.get(this.#task.id)?.progress?.at === progress.at;
     const lastSent = this.#lastSentProgress;
     const isDue = lastSent === null || step.monoMs - lastSent.atMs >= config.timing.progressIntervalMs;
-    if (!isDue || !isLatest || lastSent?.progress.at === progress.at) return;
-    this.#lastSentProgress = { progress, atMs: step.monoMs };
+    if (!isDue || !isLatest || lastSent?.reportProgress.at === progress.at) return;
+    this.#lastSentProgress = { reportProgress: progress, atMs: step.monoMs };
     step.broadcast({ type: 'progress', task: this.#task.id, attempt, progress });
   }
 

@@ -39,7 +39,7 @@ export function eligibleAnswers(
 export interface AuctionState {
   readonly auction: Auction;
   readonly answers: ReadonlyMap<PeerId, BidAnswer>;
-  readonly livePeers: readonly PeerId[];
+  readonly reachablePeers: readonly PeerId[];
   /** Peers that have already failed an attempt at this task. */
   readonly failedPeers: ReadonlySet<PeerId>;
   readonly tieBreakSeed: string;
@@ -47,17 +47,17 @@ export interface AuctionState {
 }
 
 /**
- * Decides an auction. The auction closes when every live peer has answered, or at the end of the bid window if there is
- * at least one bid.
+ * Decides an auction. The auction closes when every reachable peer has answered, or at the end of the bid window if
+ * there is at least one bid.
  */
 export function decideAuction(
-  { auction, answers, livePeers, failedPeers, tieBreakSeed, leader }: AuctionState,
+  { auction, answers, reachablePeers, failedPeers, tieBreakSeed, leader }: AuctionState,
   now: MonoMs,
   { bidWindowMs, stallThresholdMs }: Timing,
 ): AuctionDecision {
   const elapsedMs = now - auction.startedAt;
   const closesAtMs = auction.startedAt + bidWindowMs;
-  const isClosed = now >= closesAtMs || livePeers.every((peer) => answers.has(peer));
+  const isClosed = now >= closesAtMs || reachablePeers.every((peer) => answers.has(peer));
   const bestBid = isClosed ? rankBids(answers, tieBreakSeed, failedPeers, leader)[0] : undefined;
   if (bestBid !== undefined) return { type: 'choose', worker: bestBid.peer };
   if (now < closesAtMs) return { type: 'wait', forMs: closesAtMs - now };

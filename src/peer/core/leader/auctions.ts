@@ -79,7 +79,8 @@ export class Auctions {
    * a winner, the state includes the first assignment. Returns null to keep waiting for bids, for up to `remainingMs`.
    */
   assignFirstAttempt(initialState: TaskState, remainingMs: number, step: Step): TaskState | null {
-    if (remainingMs <= 0 || initialState.attemptsStarted > 0 || !this.#isJustAnnounced(1, step)) return initialState;
+    if (remainingMs <= 0 || initialState.attemptsStarted > 0 || !this.#isFirstAttemptOfNewTask(1, step))
+      return initialState;
     const { decision, answers } = this.#decide(initialState, step);
     if (decision.type === 'choose') {
       this.#recordAssignment(1, decision.worker, answers, step);
@@ -106,12 +107,12 @@ export class Auctions {
     const { seat, task, announcer, deps } = this.#tenure;
     const { config, membership } = deps;
     const auction = this.#auction?.attempt === attempt ? this.#auction : this.#open(attempt, step);
-    const reachablePeers = membership.livePeers().filter((peer) => membership.isUp(peer));
+    const reachablePeers = membership.livePeers().filter((peer) => membership.isConnected(peer));
     const answers = eligibleAnswers(seat.bidAnswers, attempt, reachablePeers);
     const auctionState = {
       auction,
       answers,
-      livePeers: reachablePeers,
+      reachablePeers,
       failedPeers: failedWorkers(attempts),
       tieBreakSeed: task,
       leader: config.self,
@@ -140,10 +141,10 @@ export class Auctions {
   #open(attempt: number, step: Step): Auction & { readonly hasCalledForBids: boolean } {
     const auction = { attempt, startedAt: step.monoMs, hasCalledForBids: false };
     this.#auction = auction;
-    return this.#isJustAnnounced(attempt, step) ? auction : this.#callForBids(auction, step);
+    return this.#isFirstAttemptOfNewTask(attempt, step) ? auction : this.#callForBids(auction, step);
   }
 
-  #isJustAnnounced(attempt: number, step: Step): boolean {
+  #isFirstAttemptOfNewTask(attempt: number, step: Step): boolean {
     const { seat, deps } = this.#tenure;
     const { announcedAt } = seat;
     return attempt === 1 && announcedAt !== null && step.monoMs - announcedAt < deps.config.timing.bidWindowMs;

@@ -54,8 +54,8 @@ export class Leaders {
     const register = this.#deps.registers.current(task);
     if (register === undefined || this.#isDraining) return;
     const nextGeneration = register.acceptor.accepted?.value.moved ?? null;
-    // Skip the ballot if this peer is already moving the task to its next electors. A leader could only repeat that
-    // move, which may take days if those electors are offline.
+    // Skip the ballot if this peer is already moving the task to its next electors: winning would only start the same
+    // move again. The move may take days if the next electors are offline.
     if (nextGeneration !== null && this.#moves.isInstalling(task, nextGeneration.id)) return;
     const candidacy = this.#getOrCreateCandidacy(register, step);
     if (!candidacy.proposer.isIdle) return;
@@ -166,7 +166,7 @@ export class Leaders {
   onLeaderTimer(task: TaskId, ballot: Ballot, step: Step): void {
     const candidacy = this.#candidacies.get(task);
     if (!hasBallot(candidacy, ballot)) return;
-    candidacy.leadership?.onTimer();
+    candidacy.leadership?.markTimerFired();
     this.reevaluate(task, step);
   }
 
@@ -235,8 +235,8 @@ export class Leaders {
   }
 
   /**
-   * Starts the move to the next electors. Called once a majority has committed the seal (M2): the final register value,
-   * which names those electors.
+   * Starts moving the task to its next electors. Called once a majority has committed the seal (M2). The seal is the
+   * register's final value, and names the next electors.
    */
   #onSealed(id: TaskId, value: TaskState, step: Step): void {
     this.#candidacies.delete(id);

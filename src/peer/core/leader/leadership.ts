@@ -45,8 +45,8 @@ export class Leadership {
   }
 
   /**
-   * Returns the value to write to an empty register while winning the lease. Returns null to keep waiting for bids (see
-   * `Auctions.assignFirstAttempt`).
+   * Returns the first value for an empty register. The write of this value also wins the lease. Returns null to keep
+   * waiting for bids (see `Auctions.assignFirstAttempt`).
    */
   chooseFirstValue(initialState: TaskState, remainingMs: number, step: Step): TaskState | null {
     const { catalogue, config } = this.#deps;
@@ -79,10 +79,11 @@ export class Leadership {
   }
 
   /**
-   * Whether this leader should pass its lease to another elector, because it assigned the attempt to itself. If a PC
+   * Whether this leader has made itself the worker, and should therefore pass its lease to another elector. If a PC
    * that is both leader and worker dies, the next attempt must wait for the lease to expire.
    *
-   * A leader that was already the worker when it won the lease stays leader: no other elector was able to win.
+   * A peer that was the worker first and won the lease later keeps the lease: no other elector was able to win that
+   * election.
    */
   #shouldHandOverLease(): boolean {
     const { runningAttempt } = this.#tenure;
@@ -95,7 +96,7 @@ export class Leadership {
     )
       return false;
     return this.#tenure.generation.electorate.some(
-      (peer) => peer !== self && membership.isUp(peer) && !membership.isLeaving(peer),
+      (peer) => peer !== self && membership.isConnected(peer) && !membership.isLeaving(peer),
     );
   }
 
@@ -109,13 +110,13 @@ export class Leadership {
     if (runningAttempt !== null && this.#supervision.tryWriteReports(state, runningAttempt, step)) return;
     if (this.#tryCancel(state, step)) return;
     if (tryWriteNote(this.#tenure, state, this.#supervision.acknowledgedNoteKeys, step)) return;
-    if (this.#shouldMoveNow(runningAttempt, step)) return this.#moveToNewElectors(step);
+    if (this.#shouldMoveToNewElectors(runningAttempt, step)) return this.#moveToNewElectors(step);
     if (runningAttempt !== null) return this.#supervision.superviseAttempt(state, runningAttempt, step);
     if (this.#tryFailOverBudget(state, step)) return;
     this.#auctions.assignNextAttempt(null, step);
   }
 
-  onTimer(): void {
+  markTimerFired(): void {
     this.#tenure.timer.onFired();
   }
 
@@ -183,7 +184,7 @@ export class Leadership {
    * Whether the task should move to new electors now. If a lost worker still has permission to publish, the move waits
    * until that permission expires. Otherwise the next leader would have to restart the wait.
    */
-  #shouldMoveNow(runningAttempt: ActivePhase | null, step: Step): boolean {
+  #shouldMoveToNewElectors(runningAttempt: ActivePhase | null, step: Step): boolean {
     if (runningAttempt?.name === 'publishing' && this.#supervision.isWorkerLost(step.monoMs)) return false;
     const { task, generation } = this.#tenure;
     return this.#deps.healer.isMoveDue(task, generation, step.monoMs);

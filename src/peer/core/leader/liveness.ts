@@ -9,7 +9,7 @@ export interface Liveness {
   readonly lastContactAt: MonoMs;
   /**
    * The message that the leader is waiting for, as users see it in the timeout reason: "no heartbeat for 5.0 s". A new
-   * leader can report only its own wait, not the silence before it.
+   * leader uses a separate wording, because it does not know when the worker's last heartbeat was.
    */
   readonly awaitedMessage: 'heartbeat' | 'answer to its assignment' | 'answer to its new leader';
   /** The attempt lapses (counts as abandoned) if the worker is silent for this duration. */

@@ -16,11 +16,11 @@ import type { Tenure } from './tenure.ts';
 type NoteResult = MessageOf<'note-answer'>['result'];
 
 /**
- * Writes the next pending note (a user's message to the task) to the register, and answers the note requests that are
- * settled. Returns true if a write was started. `state` must be the committed state.
+ * Writes the next pending note (a user's message to the task) to the register, and answers the requests whose note is
+ * committed or refused. Returns true if a write was started. `state` must be the committed state.
  *
- * While an attempt runs, a request is answered only once its note's key is in `acknowledgedKeys`, which the worker
- * reports. Until then, the agent may finish without seeing the note.
+ * While an attempt runs, a committed note is confirmed only after the worker has acknowledged it (`acknowledgedKeys`).
+ * Until then, the agent may finish without seeing the note.
  */
 export function tryWriteNote(
   tenure: Tenure,

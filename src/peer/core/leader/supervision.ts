@@ -9,13 +9,13 @@ import {
   notesWithText,
   type Outcome,
   outOfBudgetReason,
-  saveCheckpoint,
+  recordCheckpoint,
   startPublishing,
   type TaskState,
   unacknowledgedNotes,
 } from '../../../protocol/state.ts';
 import { type MonoMs, monoMs, type PeerId } from '../../../protocol/values/ids.ts';
-import { skipRefusingWorker } from '../electors/seats.ts';
+import { carryOverOtherAnswers } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import type { Auctions } from './auctions.ts';
 import { findLapseReason, type Liveness, msUntilLapse } from './liveness.ts';
@@ -48,7 +48,10 @@ export class Supervision {
     this.#auctions = auctions;
   }
 
-  /** Keys of the notes that the worker has acknowledged: its agent has received them, or will before it exits. */
+  /**
+   * Keys of the notes that the worker has acknowledged. Its agent has received these notes, or will receive them before
+   * it exits.
+   */
   get acknowledgedNoteKeys(): readonly string[] {
     return this.#acknowledgedNoteKeys;
   }
@@ -57,17 +60,19 @@ export class Supervision {
    * Starts supervising an attempt that a previous leader assigned. Asks the worker to report. The attempt continues if
    * the worker answers in time.
    */
-  inheritAttempt(runningAttempt: ActivePhase, step: Step): void {
+  inheritAttempt(activePhase: ActivePhase, step: Step): void {
     const { config, membership } = this.#tenure.deps;
     const { timing } = config;
     const { task, ballot } = this.#tenure;
-    const { attempt } = runningAttempt;
+    const { attempt } = activePhase;
     const awaitedMessage = 'answer to its new leader';
     // A connected worker is alive even if its PC is busy, so it gets the full heartbeat timeout.
-    const timeoutMs = membership.isUp(runningAttempt.worker) ? timing.heartbeatTimeoutMs : timing.workerReportTimeoutMs;
+    const timeoutMs = membership.isConnected(activePhase.worker)
+      ? timing.heartbeatTimeoutMs
+      : timing.workerReportTimeoutMs;
     this.#liveness = { attempt, lastContactAt: step.monoMs, awaitedMessage, timeoutMs, goneReason: null };
-    if (runningAttempt.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);
-    step.send(runningAttempt.worker, { type: 'report', task, attempt, ballot });
+    if (activePhase.name === 'publishing') this.#grantExpiresAt = monoMs(step.monoMs + timing.publishGrantMs);
+    step.send(activePhase.worker, { type: 'report', task, attempt, ballot });
   }
 
   /** Sends a committed assignment to the worker, once. */
@@ -111,7 +116,7 @@ export class Supervision {
     this.#pendingOutcome = null;
     this.#liveness = null;
     if (worker !== undefined) step.send(worker, { type: 'outcome-ack', task: this.#tenure.task, attempt });
-    if (outcome.type === 'refused' && worker !== undefined) skipRefusingWorker(this.#tenure.seat, attempt, worker);
+    if (outcome.type === 'refused' && worker !== undefined) carryOverOtherAnswers(this.#tenure.seat, attempt, worker);
   }
 
   // ── messages from the worker ───────────────────────────────────────────────────────────────────────────────────────
@@ -123,7 +128,7 @@ export class Supervision {
     const notes = unacknowledgedNotes(this.#tenure.state, this.#acknowledgedNoteKeys);
     const notesField = notes.length > 0 && { notes };
     step.send(from, { type: 'heartbeat-ack', task: this.#tenure.task, attempt, standing: 'current', ...notesField });
-    if (message.progress !== null) this.#tenure.announcer.progress(attempt, message.progress, step);
+    if (message.progress !== null) this.#tenure.announcer.reportProgress(attempt, message.progress, step);
   }
 
   /** Records a publish request. Returns true if it belongs to the current attempt, so the leader must act on it. */
@@ -173,26 +178,26 @@ export class Supervision {
   }
 
   /** Writes what the worker has reported: first a checkpoint, then the outcome. Returns true if a write was started. */
-  tryWriteReports(state: TaskState, runningAttempt: ActivePhase, step: Step): boolean {
-    if (this.#tryWriteCheckpoint(state, runningAttempt, step)) return true;
-    if (this.#pendingOutcome?.attempt !== runningAttempt.attempt) return false;
-    this.#writeOutcome(this.#pendingOutcome, runningAttempt.worker, step);
+  tryWriteReports(state: TaskState, activePhase: ActivePhase, step: Step): boolean {
+    if (this.#tryWriteCheckpoint(state, activePhase, step)) return true;
+    if (this.#pendingOutcome?.attempt !== activePhase.attempt) return false;
+    this.#writeOutcome(this.#pendingOutcome, activePhase.worker, step);
     return true;
   }
 
   /** Handles a pending publish request, waits for the worker, or declares the attempt lapsed. */
-  superviseAttempt(state: TaskState, runningAttempt: ActivePhase, step: Step): void {
-    if (this.#publishRequest?.attempt === runningAttempt.attempt)
-      return this.#handlePublishRequest(this.#publishRequest, state, runningAttempt, step);
+  superviseAttempt(state: TaskState, activePhase: ActivePhase, step: Step): void {
+    if (this.#publishRequest?.attempt === activePhase.attempt)
+      return this.#handlePublishRequest(this.#publishRequest, state, activePhase, step);
     const lapseReason = this.#liveness && findLapseReason(this.#liveness, step.monoMs);
     if (lapseReason === null) {
       this.#auctions.close();
       return this.#scheduleLapseCheck(step);
     }
-    if (runningAttempt.name === 'publishing' && this.#grantExpiresAt !== null && step.monoMs < this.#grantExpiresAt) {
+    if (activePhase.name === 'publishing' && this.#grantExpiresAt !== null && step.monoMs < this.#grantExpiresAt) {
       return this.#tenure.timer.setAfter(this.#grantExpiresAt - step.monoMs, step);
     }
-    this.#lapseAttempt(lapseReason, state, runningAttempt, step);
+    this.#lapseAttempt(lapseReason, state, activePhase, step);
   }
 
   /**
@@ -226,31 +231,26 @@ export class Supervision {
       return false;
     const detail = `attempt ${attempt} has saved ${checkpoint.commit.slice(0, 10)}`;
     this.#tenure.announcer.recordEvent('checkpoint', detail, step, { attempt });
-    const saveTransition: StateTransition = (previous) => saveCheckpoint(previous, checkpoint);
-    this.#tenure.write(checkpoint.finished ? this.#withLateNotesDropped(saveTransition, step) : saveTransition, step);
+    const saveTransition: StateTransition = (previous) => recordCheckpoint(previous, checkpoint);
+    this.#tenure.write(checkpoint.finished ? this.#recordAndDropLateNotes(saveTransition, step) : saveTransition, step);
     return true;
   }
 
   /**
-   * Answers a publish request in two calls. The first call writes the `publishing` phase. Once that write is committed,
-   * the second call sends the grant.
+   * Answers a publish request. This method runs twice per request. The first run writes the `publishing` phase. Once
+   * that write is committed, the second run sends the grant.
    */
-  #handlePublishRequest(
-    publishRequest: PublishRequest,
-    state: TaskState,
-    runningAttempt: ActivePhase,
-    step: Step,
-  ): void {
+  #handlePublishRequest(publishRequest: PublishRequest, state: TaskState, activePhase: ActivePhase, step: Step): void {
     const { commit, expectedTip, request, attempt } = publishRequest;
     const { publication } = state;
     const isCommitted =
-      runningAttempt.name === 'publishing' && publication?.commit === commit && publication.expectedTip === expectedTip;
+      activePhase.name === 'publishing' && publication?.commit === commit && publication.expectedTip === expectedTip;
     if (!isCommitted) {
       const verb = this.#tenure.seat.task.body.source.type === 'pull' ? 'updates' : 'opens';
       const action = publishRequest.step === 'push' ? `publishes ${commit.slice(0, 10)}` : `${verb} the pull request`;
       this.#tenure.announcer.recordEvent('publishing', `attempt ${attempt} ${action}`, step, { attempt });
       return this.#tenure.write(
-        this.#withLateNotesDropped((previous) => startPublishing(previous, { commit, expectedTip }), step),
+        this.#recordAndDropLateNotes((previous) => startPublishing(previous, { commit, expectedTip }), step),
         step,
       );
     }
@@ -258,7 +258,7 @@ export class Supervision {
     const { publishGrantMs } = deps.config.timing;
     this.#publishRequest = null;
     this.#grantExpiresAt = monoMs(step.monoMs + publishGrantMs);
-    step.send(runningAttempt.worker, { type: 'publish-grant', task, attempt, request, validMs: publishGrantMs });
+    step.send(activePhase.worker, { type: 'publish-grant', task, attempt, request, validMs: publishGrantMs });
     this.#scheduleLapseCheck(step);
   }
 
@@ -282,14 +282,17 @@ export class Supervision {
       declined: declineGroups,
     });
     const endTransition: StateTransition = (state) => endAttempt(state, outcome, step.wallMs, costUsd, agent, message);
-    this.#tenure.write(outcome.type === 'done' ? this.#withLateNotesDropped(endTransition, step) : endTransition, step);
+    this.#tenure.write(
+      outcome.type === 'done' ? this.#recordAndDropLateNotes(endTransition, step) : endTransition,
+      step,
+    );
   }
 
   /**
    * Wraps a transition that finishes the agent's work, so that it also drops the notes that the agent never received.
    * Records those notes as late in the task's history.
    */
-  #withLateNotesDropped(transition: StateTransition, step: Step): StateTransition {
+  #recordAndDropLateNotes(transition: StateTransition, step: Step): StateTransition {
     const acknowledgedKeys = this.#acknowledgedNoteKeys;
     for (const { by, text } of unacknowledgedNotes(this.#tenure.state, acknowledgedKeys))
       this.#tenure.announcer.recordEvent('note-late', by === null ? text : `${by}: ${text}`, step);

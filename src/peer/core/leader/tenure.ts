@@ -40,7 +40,7 @@ export class Tenure {
   }
 
   /**
-   * The last state sent to the electors. The state may not be committed yet, but this leader can no longer revoke it.
+   * The last state sent to the electors. Even if the state is not committed yet, this leader can no longer revoke it.
    */
   get state(): TaskState {
     return this.#proposer.latestValue;

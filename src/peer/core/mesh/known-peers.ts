@@ -13,7 +13,10 @@ const maxKnownPeers = 1_000;
 /** A peer's software version is reported for this long after the peer was last seen. */
 const versionTtlMs = 30 * 24 * 3_600_000;
 const dayMs = 24 * 3_600_000;
-/** A peer that has not been seen for this duration must be invited again after the mesh key changes. */
+/**
+ * When the first key change creates the member list, only peers seen within this duration become members. Other peers
+ * must be invited again.
+ */
 const membershipTtlMs = 365 * dayMs;
 const maxRecentPeers = 200;
 
@@ -76,10 +79,10 @@ export class KnownPeers {
 
   /**
    * Records a peer's advert (its status broadcast). An unchanged advert is persisted at most once a day. A new peer is
-   * persisted immediately, so that a crash cannot lose it. Removing a member locks out every peer that is not recorded
-   * here.
+   * persisted immediately, so that a crash cannot lose it. A lost peer could be locked out, because the first key
+   * change builds the member list from these records.
    */
-  add({ peer, name, addresses, version, notes }: Advert, step: Step): void {
+  recordAdvert({ peer, name, addresses, version, notes }: Advert, step: Step): void {
     const previous = this.#peers.get(peer);
     const fields = { name, addresses, version, heardAt: wallMs(step.wallMs - (step.wallMs % dayMs)) };
     const evicted = setBounded(this.#peers, peer, { ...fields, supportsNotes: notes === true }, maxKnownPeers);

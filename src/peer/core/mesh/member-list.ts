@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
-import type { Member, MeshKey } from '../../../protocol/mesh/member.ts';
+import type { MemberListEntry, MeshKey } from '../../../protocol/mesh/member.ts';
 import { encodeCbor } from '../../../protocol/values/cbor.ts';
 import { compareEdits } from '../../../protocol/values/edits.ts';
 import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
@@ -13,7 +13,8 @@ import { Limits } from '../../../protocol/values/limits.ts';
  * admission.
  *
  * R2: An admission survives a merge only if the other list trusts its author. A list trusts its members, and any peer
- * that a trusted peer admitted. A removal therefore also excludes the removed PC's invitees, unless the remover knew them.
+ * that a trusted peer admitted. A removal therefore also excludes the PCs that the removed PC admitted, unless they
+ * were already on the remover's list.
  *
  * R3: A removal is void if its author had already been removed, according to the timestamps of the two removals.
  */
@@ -23,20 +24,20 @@ export interface MemberList {
    * All admissions and removals. The entries that are in effect come last, because older releases keep only the last
    * entry per peer.
    */
-  readonly entries: readonly Member[];
+  readonly entries: readonly MemberListEntry[];
   /** The entry that is in effect for each peer: an admission or a removal. */
-  readonly entryByPeer: ReadonlyMap<PeerId, Member>;
+  readonly entryByPeer: ReadonlyMap<PeerId, MemberListEntry>;
 }
 
-export function createMemberList(key: MeshKey, inputEntries: readonly Member[]): MemberList {
+export function createMemberList(key: MeshKey, inputEntries: readonly MemberListEntry[]): MemberList {
   const sortedEntries = [...new Map(inputEntries.map((entry) => [hashOf(entry), entry])).values()].sort(compareEntries);
-  const entryByPeer = new Map<PeerId, Member>();
+  const entryByPeer = new Map<PeerId, MemberListEntry>();
   for (const entry of sortedEntries) if (entry.body.isMember) entryByPeer.set(entry.body.peer, entry);
   for (const entry of sortedEntries)
     if (!entry.body.isMember && !sortedEntries.some((other) => overridesRemoval(other, entry)))
       entryByPeer.set(entry.body.peer, entry);
   // When truncating to the limit, drop an overridden removal before the admission that overrides it.
-  const retentionRank = (entry: Member): number =>
+  const retentionRank = (entry: MemberListEntry): number =>
     entryByPeer.get(entry.body.peer) === entry ? 2 : Number(entry.body.isMember);
   const entries = sortedEntries.sort((a, b) => retentionRank(a) - retentionRank(b)).slice(-Limits.members);
   return entries.length < sortedEntries.length ? createMemberList(key, entries) : { key, entries, entryByPeer };
@@ -53,7 +54,7 @@ export const removalHashesOf = ({ entries }: MemberList, peer: PeerId): readonly
  * Whether the entry is an admission that overrides the removal (R1). An admission written by an older release has no
  * `overrides` field, and overrides every removal with a lower edit counter.
  */
-function overridesRemoval({ body }: Member, removal: Member): boolean {
+function overridesRemoval({ body }: MemberListEntry, removal: MemberListEntry): boolean {
   if (!body.isMember || body.peer !== removal.body.peer) return false;
   return body.overrides?.includes(shortHashOf(removal)) ?? body.edit.count > removal.body.edit.count;
 }
@@ -76,7 +77,7 @@ export function mergeMemberLists(local: MemberList, remote: MemberList): MemberL
  * Merges removals that arrived without their author's list. Only R1 and R3 apply: R2 needs to know which admissions the
  * author had seen, so all local admissions stay.
  */
-export function mergeRemovals(local: MemberList, removals: readonly Member[]): MemberList {
+export function mergeRemovals(local: MemberList, removals: readonly MemberListEntry[]): MemberList {
   const voidEntries = findVoidEntries(local, createMemberList(local.key, removals));
   const entries = [
     ...dropVoidRemovals(local, voidEntries).entries,
@@ -93,10 +94,10 @@ const hasSameEntries = (a: MemberList, b: MemberList): boolean =>
  * Returns the entries whose author had already been removed (R3). Finds them by replaying, in time order, the entries
  * that only one of the lists has.
  */
-function findVoidEntries(local: MemberList, remote: MemberList): ReadonlySet<Member> {
+function findVoidEntries(local: MemberList, remote: MemberList): ReadonlySet<MemberListEntry> {
   const removedAuthors = new Map([local, remote].map((list) => [list, new Set<PeerId>()]));
   const unsharedEntries = [...entriesOnlyIn(local, remote), ...entriesOnlyIn(remote, local)];
-  const voidEntries = new Set<Member>();
+  const voidEntries = new Set<MemberListEntry>();
   for (const entry of unsharedEntries.sort((a, b) => a.body.at - b.body.at || compareEntries(a, b))) {
     const [list, otherList] = local.entries.includes(entry) ? [local, remote] : [remote, local];
     const { peer, isMember, edit } = entry.body;
@@ -110,14 +111,15 @@ function findVoidEntries(local: MemberList, remote: MemberList): ReadonlySet<Mem
 }
 
 /**
- * Drops a list's void removals. If an already removed PC rotated the list's key, the rotation is void too: the list
- * counts as open again, so that the removed PC's view cannot exclude the other list's members.
+ * Drops a list's void removals. If an already removed PC rotated the list's key, the rotation is void too. The list
+ * then trusts unlisted peers, as before any rotation, so R2 cannot exclude the other list's members.
  */
-function dropVoidRemovals(list: MemberList, voidEntries: ReadonlySet<Member>): MemberList {
+function dropVoidRemovals(list: MemberList, voidEntries: ReadonlySet<MemberListEntry>): MemberList {
   const voidEntriesInList = list.entries.filter((entry) => voidEntries.has(entry));
   if (voidEntriesInList.length === 0) return list;
   const hasVoidKey = voidEntriesInList.some(({ body }) => body.edit.by === list.key.change?.edit.by);
-  // Keep void admissions and leave them to the trust check (R2), because an attacker can forge a timestamp.
+  // Drop only void removals. R3 relies on timestamps, which an attacker can forge, so the trust check (R2) decides
+  // which admissions stay.
   const entries = list.entries.filter((entry) => entry.body.isMember || !voidEntries.has(entry));
   return createMemberList(hasVoidKey ? { ...list.key, change: null } : list.key, entries);
 }
@@ -126,12 +128,12 @@ function dropVoidRemovals(list: MemberList, voidEntries: ReadonlySet<Member>): M
 function acceptedEntries(
   list: MemberList,
   otherList: MemberList,
-  exemptAdmissions: readonly Member[],
-): readonly Member[] {
+  exemptAdmissions: readonly MemberListEntry[],
+): readonly MemberListEntry[] {
   const admittedPeers = new Set<PeerId>();
   const isTrusted = (peer: PeerId): boolean =>
     admittedPeers.has(peer) || (otherList.entryByPeer.get(peer)?.body.isMember ?? otherList.key.change === null);
-  const grantsAccess = (entry: Member): boolean => {
+  const grantsAccess = (entry: MemberListEntry): boolean => {
     const existingEntry = otherList.entryByPeer.get(entry.body.peer);
     return (
       entry.body.isMember &&
@@ -151,10 +153,11 @@ function acceptedEntries(
 }
 
 /**
- * Returns the local admissions whose author was later removed under an older release. Such a release keeps only the
- * last entry per peer, so the removal erased the author's own admission. R2 would then exclude the author's invitees.
+ * Returns the local admissions whose author was later removed by a PC that ran an older release. Older releases keep
+ * only the last entry per peer, so the removal erased the author's own admission. R2 would then exclude the author's
+ * invitees.
  */
-function orphanedAdmissions(local: MemberList, remote: MemberList): readonly Member[] {
+function orphanedAdmissions(local: MemberList, remote: MemberList): readonly MemberListEntry[] {
   const admittedPeers = new Set([...admissionsOf(local), ...admissionsOf(remote)].map(({ body }) => body.peer));
   return admissionsOf(local).filter(
     ({ body: { overrides, edit } }) =>
@@ -162,15 +165,16 @@ function orphanedAdmissions(local: MemberList, remote: MemberList): readonly Mem
   );
 }
 
-const admissionsOf = ({ entries }: MemberList): readonly Member[] => entries.filter(({ body }) => body.isMember);
+const admissionsOf = ({ entries }: MemberList): readonly MemberListEntry[] =>
+  entries.filter(({ body }) => body.isMember);
 
-function entriesOnlyIn(list: MemberList, otherList: MemberList): readonly Member[] {
+function entriesOnlyIn(list: MemberList, otherList: MemberList): readonly MemberListEntry[] {
   const otherHashes = new Set(otherList.entries.map(hashOf));
   return list.entries.filter((entry) => !otherHashes.has(hashOf(entry)));
 }
 
 /**
- * Whether the first key should replace `currentKey`. A rotated key always wins over the initial key, whose `change` is
+ * Whether the given key should replace `currentKey`. A rotated key always wins over the initial key, whose `change` is
  * null. Between two rotated keys, a member's key wins over a removed PC's key. If that is a tie, the later key wins.
  */
 function isBetterKey({ change }: MeshKey, currentKey: MeshKey, { entryByPeer }: MemberList): boolean {
@@ -193,15 +197,15 @@ export function digestOf({ key: { change }, entryByPeer }: MemberList): string {
   );
 }
 
-const compareEntries = (a: Member, b: Member): number =>
+const compareEntries = (a: MemberListEntry, b: MemberListEntry): number =>
   compareEdits(a.body.edit, b.body.edit) || compareStrings(hashOf(a), hashOf(b));
 
-const hashCache = new WeakMap<Member, string>();
+const hashCache = new WeakMap<MemberListEntry, string>();
 
-function hashOf(entry: Member): string {
+function hashOf(entry: MemberListEntry): string {
   const hash = hashCache.get(entry) ?? bytesToHex(sha256(entry.signed.bytes));
   hashCache.set(entry, hash);
   return hash;
 }
 
-const shortHashOf = (entry: Member): string => hashOf(entry).slice(0, 12);
+const shortHashOf = (entry: MemberListEntry): string => hashOf(entry).slice(0, 12);

@@ -1,5 +1,5 @@
 import {
-  type Member,
+  type MemberListEntry,
   type MembershipStatus,
   type MeshKey,
   type SignedMember,
@@ -119,8 +119,8 @@ export class Members {
   }
 
   /**
-   * Sends the member list to a peer whose list has a different `digest`. Peers that run the first release have no
-   * member list and send no digest.
+   * Sends the member list to a peer whose list has a different `digest`. Skips a peer that sends no digest: it runs the
+   * first issue-mesh release, which has no member list.
    */
   onSyncRoot(from: PeerId, digest: string | undefined, step: Step): void {
     if (digest === undefined || digest === this.digest || !this.#membership.isNonClientLink(from)) return;
@@ -129,7 +129,7 @@ export class Members {
 
   onMembers(
     from: PeerId,
-    members: readonly Member[],
+    members: readonly MemberListEntry[],
     { key, reply: wantsReply }: Omit<MembersMessage, 'members'>,
     step: Step,
   ): void {
@@ -137,8 +137,8 @@ export class Members {
     if (key === null) return this.#onRemovalClaim(members, step);
     const remoteList = createMemberList(key, members);
     this.#applyList(mergeMemberLists(this.#list, remoteList), step);
-    const isRemoteBehind = digestOf(remoteList) !== this.digest;
-    if (wantsReply && isRemoteBehind && this.statusOf(from) === 'member')
+    const isRemoteListDifferent = digestOf(remoteList) !== this.digest;
+    if (wantsReply && isRemoteListDifferent && this.statusOf(from) === 'member')
       step.send(from, { type: 'members', ...this.payloadFor(from), reply: false });
   }
 
@@ -146,7 +146,7 @@ export class Members {
    * Handles a claim that this peer was removed. The claim is merged into the list instead of being trusted outright.
    * The sender may have missed a later invitation, or may have received its list from an attacker.
    */
-  #onRemovalClaim(members: readonly Member[], step: Step): void {
+  #onRemovalClaim(members: readonly MemberListEntry[], step: Step): void {
     const removalsOfSelf = members.filter(({ body }) => body.peer === this.#config.self && !body.isMember);
     if (removalsOfSelf.length > 0) this.#applyList(mergeRemovals(this.#list, removalsOfSelf), step);
   }
@@ -175,20 +175,20 @@ export class Members {
    */
   #disconnectExcluded(isNewKey: boolean, step: Step): void {
     const clients = this.#membership.clients();
-    const unableToRekey = isNewKey ? [...this.#outdatedNeighbours(), ...clients] : [];
+    const peersUnableToRekey = isNewKey ? [...this.#outdatedNeighbours(), ...clients] : [];
     const nonMembers = [
       ...this.#membership.neighbours().filter((peer) => this.statusOf(peer) !== 'member'),
       ...clients.filter((peer) => this.statusOf(peer) === 'removed'),
     ];
-    for (const peer of new Set([...nonMembers, ...unableToRekey])) step.disconnect(peer);
+    for (const peer of new Set([...nonMembers, ...peersUnableToRekey])) step.disconnect(peer);
   }
 
-  /** Returns the neighbours that run the first release, which is recognized by its lack of support for notes. */
+  /** Returns the neighbours that run the first issue-mesh release. Only that release lacks support for task notes. */
   #outdatedNeighbours(): readonly PeerId[] {
     return this.#membership.neighbours().filter((peer) => !this.#membership.allSupportNotes([peer]));
   }
 
-  #createEntry({ peer, name }: NamedPeer, isMember: boolean, step: Step): Member {
+  #createEntry({ peer, name }: NamedPeer, isMember: boolean, step: Step): MemberListEntry {
     const body = { peer, name, isMember, edit: this.#nextEdit(), at: step.wallMs };
     return signMember(isMember ? { ...body, overrides: removalHashesOf(this.#list, peer) } : body, this.#config.sign);
   }

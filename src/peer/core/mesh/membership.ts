@@ -48,7 +48,7 @@ export interface AdvertStatus {
   readonly agents?: Advert['agents'];
   /** Ids of the watched repositories that the peer can poll. */
   readonly polls?: Advert['polls'];
-  /** The value of `Membership.membershipHash`: a hash of the live peers. `circle` is its name on the wire. */
+  /** A hash of the live peers (`Membership.membershipHash`). */
   readonly circle?: Advert['circle'];
 }
 
@@ -118,7 +118,7 @@ export class Membership {
   /** Handles a new link. Reports whether the peer has restarted since its last advert. */
   onPeerUp(peer: PeerId, hello: Hello, step: Step): { readonly hasRestarted: boolean } {
     const previous = this.#presenceByPeer.get(peer);
-    if (hello.role === 'peer') this.#recordPeer(hello.advert, step);
+    if (hello.role === 'peer') this.#recordPeerAndFixNameClash(hello.advert, step);
     this.#disconnectedAt.delete(peer);
     this.#exitedPeers.delete(peer);
     this.#lostPeers.delete(peer);
@@ -126,9 +126,9 @@ export class Membership {
     this.#roster = null;
     const { advert, role } = hello;
     // Send a client all known adverts now: it runs a single command and cannot wait for the next adverts.
-    const peersToRelay =
+    const presencesToRelay =
       role === 'client' ? [...this.#presenceByPeer.values()].filter((presence) => presence.role === 'peer') : [];
-    for (const presence of peersToRelay) step.send(peer, { type: 'advert', advert: presence.advert });
+    for (const presence of presencesToRelay) step.send(peer, { type: 'advert', advert: presence.advert });
     this.#presenceByPeer.set(peer, { advert, role, isConnected: true, advertReceivedAt: step.monoMs });
     if (previous?.isConnected !== true && hello.role === 'peer') {
       step.emit({ type: 'peer-up', peer, name: hello.advert.name });
@@ -169,7 +169,7 @@ export class Membership {
    * started.
    */
   goneForMs(peer: PeerId, now: MonoMs): number {
-    return this.isUp(peer) ? 0 : now - (this.#disconnectedAt.get(peer) ?? this.#startedAt);
+    return this.isConnected(peer) ? 0 : now - (this.#disconnectedAt.get(peer) ?? this.#startedAt);
   }
 
   /**
@@ -181,7 +181,7 @@ export class Membership {
     const previous = this.#presenceByPeer.get(advert.peer);
     if (previous !== undefined && !isNewer(advert, previous.advert)) return false;
     const role = previous?.role ?? 'peer';
-    this.#recordPeer(advert, step);
+    this.#recordPeerAndFixNameClash(advert, step);
     const isRosterUnchanged =
       previous?.advert.polls?.join() === advert.polls?.join() && previous?.advert.circle === advert.circle;
     if (previous === undefined || !isRosterUnchanged) this.#roster = null;
@@ -191,8 +191,8 @@ export class Membership {
   }
 
   /**
-   * Drops peers that have missed several adverts. Also drops old disconnect times, which is safe because `goneForMs`
-   * then counts from this peer's start.
+   * Drops peers that have missed several adverts. Also drops old disconnect times. The affected peers still count as
+   * long gone, because `goneForMs` falls back to this peer's start, which is even earlier.
    */
   prune(step: Step): void {
     const timeoutMs = maxMissedAdverts * this.advertIntervalMs();
@@ -228,7 +228,8 @@ export class Membership {
     return Math.max(this.#config.timing.advertIntervalMs, (this.#presenceByPeer.size * 1_000) / maxAdvertsPerSecond);
   }
 
-  isUp(peer: PeerId): boolean {
+  /** Whether `peer` has a direct connection to this peer. Also true for this peer itself. */
+  isConnected(peer: PeerId): boolean {
     return peer === this.#config.self || this.#presenceByPeer.get(peer)?.isConnected === true;
   }
 
@@ -280,7 +281,7 @@ export class Membership {
     return isFullyConnected || type === 'summary' ? directRecipients : null;
   }
 
-  /** Returns every peer known to be up, including this peer, sorted. */
+  /** Returns all live peers, sorted. Includes this peer, unless it is a client. */
   livePeers(): readonly PeerId[] {
     return this.#currentRoster().livePeers;
   }
@@ -304,14 +305,14 @@ export class Membership {
   }
 
   /**
-   * Whether all these peers can store notes (users' messages to a task), which older releases cannot. A peer that has
-   * not been seen since this peer started counts as unable.
+   * Whether all these peers can store notes (users' messages to a task). Older releases cannot. Returns false if any of
+   * the peers has not been seen since this peer started.
    */
   allSupportNotes(peers: readonly PeerId[]): boolean {
     return peers.every((peer) => peer === this.#config.self || this.knownPeers.supportsNotes(peer));
   }
 
-  /** Removes the note texts from the state if any live peer runs a release without support for notes. */
+  /** Returns the task state without its note texts if any live peer runs a release without support for notes. */
   downgradeForOldPeers(state: TaskState): TaskState {
     return state.notes === undefined || this.allSupportNotes(this.livePeers()) ? state : stripNoteText(state);
   }
@@ -390,8 +391,8 @@ export class Membership {
    * Records a peer and resolves a name clash with it. The peer with the lower incarnation (start count) renames itself
    * to `name-2`. On a tie, the peer with the larger id does. Every PC therefore shows the same names.
    */
-  #recordPeer(advert: Advert, step: Step): void {
-    this.knownPeers.add(advert, step);
+  #recordPeerAndFixNameClash(advert: Advert, step: Step): void {
+    this.knownPeers.recordAdvert(advert, step);
     const { self, role, incarnation } = this.#config;
     const startCountComparison = advert.incarnation - incarnation || compareStrings(self, advert.peer);
     if (role === 'client' || advert.name !== this.#name || startCountComparison < 0) return;

@@ -16,7 +16,7 @@ interface PeerPresence {
 /** A peer that can poll watched repositories. */
 export interface PollerCandidate {
   readonly peer: PeerId;
-  /** Ids of the watched repositories that the peer can poll. */
+  /** The poll ids (short hashes) of the watched repositories that the peer can poll. */
   readonly polls: ReadonlySet<string>;
 }
 

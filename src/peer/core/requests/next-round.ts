@@ -38,14 +38,14 @@ export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, q
     // Raise the priority on the first answer, because a user is now waiting. Later answers leave it unchanged, so that
     // the task does not end up above all other work.
     ...(question !== null &&
-      !previousDraft.answers?.some(isAnswer) && { priority: raisePriority(previousDraft.priority) }),
+      !previousDraft.answers?.some(hasQuestion) && { priority: raisePriority(previousDraft.priority) }),
   };
 }
 
 type Answers = NonNullable<Draft['answers']>;
 
 /** Whether the entry answers a question. Free-form notes are stored with an empty question. */
-const isAnswer = ({ question }: Answers[number]): boolean => question !== '';
+const hasQuestion = ({ question }: Answers[number]): boolean => question !== '';
 
 /**
  * Appends free-form notes as answers with an empty question. Merges short notes into one entry, because peers on the

@@ -15,7 +15,8 @@ type ElectorCommand =
   | { readonly type: 'note'; readonly id: CommandId; readonly task: TaskId; readonly note: Note };
 
 /**
- * A command that another peer must handle. In a `submit`, `again` asks for a new round if the task has already ended.
+ * A command that another peer must handle. If a `submit` sets `again`, a task that has already ended starts a new
+ * round.
  */
 type ForwardedCommand =
   | ElectorCommand
@@ -31,7 +32,7 @@ interface PendingRequest {
    * Whether the caller has received its reply. After a `pending` reply, the request is still resent until the task
    * ends.
    */
-  hasReplied: boolean;
+  hasRepliedToCaller: boolean;
 }
 
 /**
@@ -115,7 +116,7 @@ export class Requests {
   onTimer(requestId: string, step: Step): void {
     const request = this.#requests.get(requestId);
     if (request === undefined) return;
-    const finalReply = this.#replyIfTaskEnded(request.command);
+    const finalReply = this.#findReplyForEndedTask(request.command);
     if (finalReply !== null) return this.#finishRequest(requestId, request, finalReply, step);
     request.resendsLeft -= 1;
     if (request.resendsLeft > 0) return this.#send(requestId, request, step);
@@ -127,7 +128,7 @@ export class Requests {
         step,
       );
     }
-    if (!request.hasReplied) step.emit({ type: 'task', task: request.command.task });
+    if (!request.hasRepliedToCaller) step.emit({ type: 'task', task: request.command.task });
     this.#reply(request, { type: `${request.command.type}-pending` }, step);
     this.#send(requestId, request, step);
   }
@@ -136,7 +137,7 @@ export class Requests {
    * Returns the final reply if the command's task has ended, otherwise null. The reply is built locally because an
    * ended task has no leader that could answer.
    */
-  #replyIfTaskEnded(command: ForwardedCommand): Reply | null {
+  #findReplyForEndedTask(command: ForwardedCommand): Reply | null {
     if (command.type === 'submit') return null;
     const entry = this.#catalogue.get(command.task);
     if (entry !== undefined && !isTerminal(entry.state)) return null;
@@ -146,8 +147,8 @@ export class Requests {
   }
 
   #pendingCancelIds(task: TaskId): readonly string[] {
-    const isPending = ({ command, hasReplied }: PendingRequest): boolean =>
-      hasReplied && command.type === 'cancel' && command.task === task;
+    const isPending = ({ command, hasRepliedToCaller }: PendingRequest): boolean =>
+      hasRepliedToCaller && command.type === 'cancel' && command.task === task;
     return [...this.#requests].flatMap(([requestId, request]) => (isPending(request) ? [requestId] : []));
   }
 
@@ -159,7 +160,7 @@ export class Requests {
       command,
       peer,
       resendsLeft: Math.ceil(timeoutMs / timing.resendIntervalMs),
-      hasReplied: false,
+      hasRepliedToCaller: false,
     };
     this.#requests.set(requestId, request);
     this.#send(requestId, request, step);
@@ -200,7 +201,7 @@ export class Requests {
   }
 
   #reply(request: PendingRequest, reply: Reply, step: Step): void {
-    if (!request.hasReplied) step.reply(request.command.id, reply);
-    request.hasReplied = true;
+    if (!request.hasRepliedToCaller) step.reply(request.command.id, reply);
+    request.hasRepliedToCaller = true;
   }
 }

@@ -12,7 +12,7 @@ import { randomHex } from '../step/random.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
 import type { TaskUpdates } from '../task-updates.ts';
-import { isAbandoned, isOld } from '../tasks/age.ts';
+import { isAbandoned, isTooOldToAccept } from '../tasks/age.ts';
 import { type Catalogue, type CatalogueEntry, endedWithoutResult } from '../tasks/catalogue.ts';
 import { savedWorkOf, shouldKeepWork, unsavedWorkOf } from '../tasks/saved-work.ts';
 import type { PullRequestCache } from '../watches/pull-request-cache.ts';
@@ -101,7 +101,7 @@ export class Submissions {
 
   /** Resumes the submissions that were unfinished when this peer last stopped. */
   resumeUnfinished(step: Step): void {
-    for (const id of this.#submissions.keys()) this.onTimer(id, step);
+    for (const id of this.#submissions.keys()) this.onResendTimer(id, step);
   }
 
   /**
@@ -145,12 +145,12 @@ export class Submissions {
    * question.
    */
   #findOpenQuestion({ task: { body }, state: { phase } }: CatalogueEntry): string | null {
-    const [latestEntry] = this.#catalogue.withKey(body.key);
-    const isLatestRound = latestEntry?.task.body.round === body.round && endedWithoutResult(latestEntry.state);
-    const isAwaitingAnswer = isLatestRound && this.#findPreflight(body.key) === undefined;
+    const [latestEntry] = this.#catalogue.findByKey(body.key);
+    const isLatestWithoutResult = latestEntry?.task.body.round === body.round && endedWithoutResult(latestEntry.state);
+    const hasNoRetryYet = isLatestWithoutResult && this.#findPreflight(body.key) === undefined;
     const tombstone = this.#catalogue.tombstones.latest(body.key);
     const isSuperseded = (tombstone?.round ?? 0) > body.round || isRoundDone(tombstone, body.round);
-    return isAwaitingAnswer && !isSuperseded && phase.name === 'failed' ? (phase.question ?? null) : null;
+    return hasNoRetryYet && !isSuperseded && phase.name === 'failed' ? (phase.question ?? null) : null;
   }
 
   /** Returns the running preflight for this task key, if any. */
@@ -167,7 +167,7 @@ export class Submissions {
    */
   submit(draft: Draft, startNewRound: boolean, requester: Requester, step: Step, continueWork = false): void {
     const latestEntry = this.#catalogue
-      .withKey(draft.key)
+      .findByKey(draft.key)
       .find((entry) => !isAbandoned(entry, step, this.#config.timing));
     const tombstone = this.#catalogue.tombstones.latest(draft.key);
     const round = Math.max(latestEntry?.task.body.round ?? 0, tombstone?.round ?? 0);
@@ -206,7 +206,7 @@ export class Submissions {
    */
   #findEarlierWork(key: TaskKey, round: number, step: Step): EarlierWork {
     const failedEntries = this.#catalogue
-      .withKey(key)
+      .findByKey(key)
       .filter(({ task, state }) => task.body.round === round && state.phase.name === 'failed')
       .filter(({ task }) => shouldKeepWork(task.id, this.#catalogue, step, this.#config.timing));
     const [savedWork] = failedEntries.flatMap((entry) => savedWorkOf(entry) ?? []);
@@ -241,7 +241,7 @@ export class Submissions {
   }
 
   /** Resends the task record to the electors that have not stored it, until a majority has. */
-  onTimer(task: TaskId, step: Step): void {
+  onResendTimer(task: TaskId, step: Step): void {
     const submission = this.#submissions.get(task);
     if (submission === undefined) return;
     if (this.#canStopResending(submission, step)) return this.#finishSubmission(submission, step);
@@ -279,7 +279,7 @@ export class Submissions {
    */
   #canStopResending({ task, requesters }: Submission, step: Step): boolean {
     const stamp = this.#catalogue.get(task.id)?.stamp;
-    return requesters.length === 0 && (stamp !== null || isOld(task, step, this.#config.timing));
+    return requesters.length === 0 && (stamp !== null || isTooOldToAccept(task, step, this.#config.timing));
   }
 
   #finishSubmission({ task, isSubmittedHere }: Submission, step: Step): void {
@@ -301,8 +301,8 @@ export class Submissions {
   #startPreflight(plannedRound: PlannedRound, requester: Requester, step: Step): void {
     const nonce = randomHex(this.#config.random);
     const { self } = this.#config;
-    // Peers on the first release of issue-mesh discard a task that starts from a user's local work (a handover). The
-    // same peers lack support for notes, so test for that.
+    // Peers on the first release of issue-mesh discard a task that starts from a user's local work (a handover). Those
+    // peers also lack support for notes, so `allSupportNotes` detects them.
     const canStoreTask = (peer: PeerId): boolean =>
       handoverOf(plannedRound.draft) === null || this.#membership.allSupportNotes([peer]);
     const candidates = rankByHash([...this.#membership.neighbours().filter(canStoreTask), self], nonce).slice(
@@ -377,7 +377,7 @@ export class Submissions {
 }
 
 /**
- * Moves `first` to the front of the electorate. The first elector campaigns for leader, so a submitter in that position
+ * Moves `first` to the front of the electorate. The first elector campaigns for leader. If the submitter is first, it
  * can send its ballot together with the task record.
  */
 const moveToFront = (first: PeerId, electorate: readonly PeerId[]): PeerId[] => [
@@ -390,8 +390,8 @@ const isTriggeredAfter = ({ source }: Draft, endedAt: WallMs | null): boolean =>
   source.type === 'issue' && source.trigger !== undefined && endedAt !== null && source.trigger.at > endedAt;
 
 /**
- * Whether the tombstone shows that `round` finished successfully. The successful task can be pruned while its cancelled
- * duplicate is still stored.
+ * Whether the tombstone shows that `round` finished successfully. The stored tasks alone can mislead: the successful
+ * task may be pruned while its cancelled duplicate is still stored.
  */
 const isRoundDone = (tombstone: Tombstone | undefined, round: number): boolean =>
   tombstone?.round === round && tombstone.end.name === 'done';

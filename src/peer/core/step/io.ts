@@ -3,7 +3,7 @@ import type { Ballot } from '../../../protocol/ballot.ts';
 import type { Cause, DeclineGroup } from '../../../protocol/causes.ts';
 import type { Generation } from '../../../protocol/generation.ts';
 import type { Advert, DaySpend, Hello } from '../../../protocol/mesh/hello.ts';
-import type { Member, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
+import type { MemberListEntry, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
 import type { Gossip, Message, MessageOf, SubmitReply } from '../../../protocol/messages.ts';
 import type { Draft, Repository, Sign, Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
@@ -30,7 +30,10 @@ export type Input =
   | { readonly type: 'message'; readonly from: PeerId; readonly message: ReceivedMessage }
   | { readonly type: 'gossip'; readonly from: PeerId; readonly gossip: ReceivedGossip }
   | { readonly type: 'peer-up'; readonly peer: PeerId; readonly hello: Hello }
-  /** The connection to a peer was lost. `hasEnded` is true if the peer's PC is reachable but its process has exited. */
+  /**
+   * The connection to a peer was lost. `hasEnded` is true if the peer's process has exited while its PC is still
+   * reachable.
+   */
   | { readonly type: 'peer-down'; readonly peer: PeerId; readonly hasEnded: boolean }
   /**
    * A mesh member connected but has no protocol version in common with this peer. That member may take over the polling
@@ -58,7 +61,7 @@ export type Input =
 export type ReceivedMessage =
   | Exclude<Message, { type: 'task' | 'members' | 'log-query' | 'log-piece' }>
   | { readonly type: 'task'; readonly task: Task }
-  | (Omit<MembersMessage, 'members'> & { readonly type: 'members'; readonly members: readonly Member[] });
+  | (Omit<MembersMessage, 'members'> & { readonly type: 'members'; readonly members: readonly MemberListEntry[] });
 export type MembersMessage = Omit<MessageOf<'members'>, 'type'>;
 export type ReceivedGossip = Exclude<Gossip, { type: 'task' }> | { readonly type: 'task'; readonly task: Task };
 
@@ -105,8 +108,9 @@ export interface MeshState {
 }
 
 /**
- * Identifies a timer. `tick` runs the periodic checks. `status` debounces changes of this peer's advert. `work` sends a
- * worker's heartbeat. `offers` bids for waiting tasks, and is stale if its `turn` number is old.
+ * Identifies a timer. `tick` runs the periodic checks. `advert` resends this peer's advert periodically. `status` sends
+ * the advert after a status change, debounced. `work` sends a worker's heartbeat. `offers` bids for waiting tasks, and
+ * is stale if its `turn` number is old.
  */
 export type Timer =
   | { readonly type: 'tick' }
@@ -171,11 +175,11 @@ export type Command =
   | { readonly type: 'admit'; readonly peer: PeerId; readonly name: string }
   /** Remove `peer` from the mesh and rotate the mesh key to `key`. If `peer` is null, only rotate the key. */
   | { readonly type: 'remove-member'; readonly peer: PeerId | null; readonly key: Uint8Array }
-  /** Report which watched repositories this PC is able to poll. */
+  /** Tell the core which watched repositories this PC is able to poll. */
   | { readonly type: 'polls'; readonly keys: readonly WatchKey[] }
   /** Record how a user resolved an ended task. */
   | { readonly type: 'resolve'; readonly task: TaskId; readonly resolution: Resolution }
-  /** Report the state of these pull requests, for display. */
+  /** Tell the core the state of these pull requests, for display. */
   | { readonly type: 'pulls'; readonly pulls: readonly PullRequestStatus[] }
   /**
    * Stop accepting work, hand over running attempts, and release every lease. The reply comes on completion or timeout.
@@ -206,8 +210,8 @@ export type Reply =
   | { readonly type: 'not-watched' }
   | { readonly type: 'admitted' }
   /**
-   * `outdated` lists the PCs on the first release of issue-mesh. The removal also locks those PCs out until they are
-   * updated.
+   * `outdated` lists the PCs that still run the first release of issue-mesh. The removal also locks those PCs out until
+   * they are updated.
    */
   | { readonly type: 'member-removed'; readonly outdated: readonly PeerId[] }
   | { readonly type: 'unknown-member' }
@@ -298,7 +302,7 @@ export interface CoreConfig {
   /** The name of the sandbox that confines agents here, or null if there is none. */
   readonly sandbox?: string | null;
   readonly timing: Timing;
-  /** Number of ended tasks to keep before older ones are pruned. Defaults to `Limits.endedTasks`. */
+  /** Maximum number of ended tasks to keep. Older tasks are pruned. Defaults to `Limits.endedTasks`. */
   readonly endedKept?: number;
   /** Maximum number of open tasks per submitting PC. Defaults to `Limits.openTasks`. Tests lower it. */
   readonly openTasks?: number | undefined;
@@ -312,8 +316,10 @@ export interface CoreConfig {
    * The last persisted mesh key and member list. Absent when a simulated peer first starts: the peer then uses the
    * original key and has no members.
    */
-  readonly mesh?: { readonly key: MeshKey; readonly members: readonly Member[] } | undefined;
-  /** Set only for a client: a voucher for the client, signed with the identity key of its PC. */
+  readonly mesh?: { readonly key: MeshKey; readonly members: readonly MemberListEntry[] } | undefined;
+  /**
+   * Set only for a client: a signature by the identity key of its PC, which proves that the client belongs to that PC.
+   */
   readonly voucher?: Voucher | undefined;
   /** Returns why this PC currently cannot work on GitHub tasks, or null if it can. */
   readonly noGitHub?: (() => Cause | null) | undefined;
@@ -372,7 +378,7 @@ export interface WatchView {
   readonly poller: { readonly peer: PeerId; readonly name: string } | null;
   /** Whether this peer is the poller. */
   readonly isOurs: boolean;
-  /** Set if this peer has left the polling of the repository to a peer with an incompatible protocol version. */
+  /** Set if the poller has an incompatible protocol version. This peer leaves the polling to that poller. */
   readonly isLeft?: true;
 }
 

@@ -15,8 +15,8 @@ import type { WatchEntry, WatchKey } from '../../../protocol/watch.ts';
  */
 export interface StoredRegister {
   /**
-   * The task state that this generation started with. `initial.generation` identifies the generation. Null for the
-   * first generation.
+   * The task state that this generation started with, or null for the first generation. `initial.generation` identifies
+   * the generation.
    */
   readonly initial: TaskState | null;
   /** The highest ballot that this elector has promised. */

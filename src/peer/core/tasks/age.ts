@@ -19,7 +19,7 @@ interface TaskWithState {
  * The task must be old by both the local clock and the submitter's clock. Otherwise a PC whose clock is ahead would
  * refuse even new tasks.
  */
-export function isOld({ body }: Task, step: Clocks, { endedTaskRetentionMs }: Timing): boolean {
+export function isTooOldToAccept({ body }: Task, step: Clocks, { endedTaskRetentionMs }: Timing): boolean {
   const ageMs = Math.min(step.wallMs, step.wallMsOfPeer(body.submitter)) - body.createdAt;
   return ageMs >= endedTaskRetentionMs || ageMs > step.wallMs - step.tombstoneHorizon;
 }
@@ -31,11 +31,11 @@ export function isPrunable({ task, state }: TaskWithState, { wallMs }: Now, { en
 }
 
 /**
- * Whether the task is old and never had a leader (`stamp` is null). Peers that lack an abandoned task now reject it, so
- * it must not block other tasks.
+ * Whether the task is too old to accept and never had a leader (`stamp` is null). A peer that does not know the task
+ * yet would reject it, so the task must not block other tasks.
  */
 export const isAbandoned = (
   { task, stamp }: { readonly task: Task; readonly stamp: Stamp | null },
   step: Clocks,
   timing: Timing,
-): boolean => stamp === null && isOld(task, step, timing);
+): boolean => stamp === null && isTooOldToAccept(task, step, timing);

@@ -27,11 +27,11 @@ import { Tombstones } from './tombstones.ts';
 /** What this peer knows about one task from its leader's summaries. Elector state and leases are stored elsewhere. */
 export interface CatalogueEntry {
   readonly task: Task;
-  /** The version of `state`, which orders it among the task's states. Null until the first summary arrives. */
+  /** The version of `state`, used to tell which of two states is newer. Null until the first summary arrives. */
   readonly stamp: Stamp | null;
   readonly state: TaskState;
   readonly leader: PeerId | null;
-  /** Why the peers declined the task, or null if the task is not stalled. */
+  /** The peers' reasons for declining a stalled task. Null if the task is not stalled. */
   readonly stalled: Summary['stalled'];
   /** Each peer's bid or decline from the last call for bids. */
   readonly answers: readonly RankedAnswer[];
@@ -42,7 +42,7 @@ export interface CatalogueEntry {
   readonly resolution: Resolution | null;
 }
 
-/** A task's id and the stamp of its state. The stamp is null if only the record is known. */
+/** A task's id and the stamp of its state. The stamp is null if this peer knows the task but no state for it yet. */
 export type TaskStamp = Pick<CatalogueEntry, 'stamp'> & { readonly task: TaskId };
 
 const maxHistoryEvents = 200;
@@ -57,6 +57,7 @@ const maxHistoryEvents = 200;
  */
 export class Catalogue {
   readonly tombstones: Tombstones;
+  /** The tasks that have not ended, in any phase (not only `open`). */
   readonly openTasks: OpenTasks;
   readonly #membership: Pick<Membership, 'downgradeForOldPeers'>;
   readonly #entries = new Map<TaskId, CatalogueEntry>();
@@ -145,8 +146,8 @@ export class Catalogue {
   }
 
   /**
-   * Sends the tombstone of an ended task to a peer that would no longer accept its record. Does nothing if the task has
-   * not ended.
+   * Sends a task's tombstone, for use when the task is pruned or too old for the recipient to accept its record. Does
+   * nothing if the task has not ended.
    */
   sendTombstone(to: PeerId, id: TaskId, step: Step): void {
     const entry = this.#entries.get(id);
@@ -172,7 +173,7 @@ export class Catalogue {
     // A lazy write is safe even for an elector: the durable write of its register flushes this record too.
     step.persistLazily({ kind: 'task', task: task.id, record: task.signed });
     // Emit an event for earlier rounds too, because they are now displayed as retried.
-    for (const entry of this.withKey(task.body.key)) step.emit({ type: 'task', task: entry.task.id });
+    for (const entry of this.findByKey(task.body.key)) step.emit({ type: 'task', task: entry.task.id });
     return true;
   }
 
@@ -252,7 +253,7 @@ export class Catalogue {
   }
 
   /** Returns every task with this key, newest round first, and by precedence within a round. */
-  withKey(key: string): readonly CatalogueEntry[] {
+  findByKey(key: string): readonly CatalogueEntry[] {
     return this.#entriesWithKey(key).sort(
       (a, b) =>
         b.task.body.round - a.task.body.round ||

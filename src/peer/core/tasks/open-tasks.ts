@@ -37,7 +37,7 @@ export class OpenTasks {
   }
 
   /** Returns the submitters whose new tasks this peer refuses. */
-  submittersOverLimit(): readonly PeerId[] {
+  submittersAtHardLimit(): readonly PeerId[] {
     return [...this.#bySubmitter.keys()].filter((submitter) => this.isAtHardLimit(submitter));
   }
 

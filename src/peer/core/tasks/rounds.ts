@@ -52,11 +52,12 @@ export function retentionStatusOf(taskRound: Round | null, allRounds: readonly R
   const { round, end } = taskRound;
   if (end === null) return 'open';
   if (end.name !== 'failed') return 'settled';
-  const isSettled = allRounds.some((other) => other.round > round && isFinal(other.end));
+  const isSettled = allRounds.some((other) => other.round > round && isDoneOrUserCancelled(other.end));
   return isSettled ? 'settled' : 'failed';
 }
 
 /** Whether this end makes further rounds unnecessary: the task is done, or a user cancelled it. */
-const isFinal = (end: TerminalPhase | null): boolean => end !== null && end.name !== 'failed' && !isDuplicate(end);
+const isDoneOrUserCancelled = (end: TerminalPhase | null): boolean =>
+  end !== null && end.name !== 'failed' && !isDuplicate(end);
 
 const isDuplicate = (end: TerminalPhase | null): boolean => end?.name === 'cancelled' && end.duplicateOf !== null;

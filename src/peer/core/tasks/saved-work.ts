@@ -41,7 +41,7 @@ export function unsavedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'st
 }
 
 /**
- * Whether copies of the task's saved work may still exist. This is true if the task has not ended, has failed, or has
+ * Whether copies of the task's saved work may still exist. This is true if the task is still open, has failed, or has
  * an agent session that a follow-up can resume. Any other task's copies are deleted when it ends.
  */
 export const mayHaveSavedWork = (state: TaskState): boolean =>
@@ -61,7 +61,7 @@ export const workExpiryOf = (
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);
   if (entry === undefined) return false;
-  const entriesWithSameKey = catalogue.withKey(entry.task.body.key);
+  const entriesWithSameKey = catalogue.findByKey(entry.task.body.key);
   const rounds = entriesWithSameKey.map(({ task, state }) => roundOf(task, state));
   if (retentionStatusOf(roundOf(entry.task, entry.state), rounds) === 'settled') return false;
   return entriesWithSameKey.some((other) => !isTerminal(other.state) || step.wallMs < workExpiryOf(other, timing));

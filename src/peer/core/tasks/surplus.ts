@@ -19,6 +19,6 @@ export function findSurplusTasks<Task extends EndedTask>(
   const olderTasks = endedTasks
     .toSorted((a, b) => b.endedAt - a.endedAt || compareStrings(a.id, b.id))
     .slice(keepCount);
-  const retainedTasks = new Set(olderTasks.filter(isContinuable).slice(0, Limits.endedTasks));
-  return olderTasks.filter((task) => !retainedTasks.has(task));
+  const keptContinuableTasks = new Set(olderTasks.filter(isContinuable).slice(0, Limits.endedTasks));
+  return olderTasks.filter((task) => !keptContinuableTasks.has(task));
 }

@@ -8,7 +8,7 @@ import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Watches } from '../watches/watches.ts';
-import { isOld } from './age.ts';
+import { isTooOldToAccept } from './age.ts';
 import type { Catalogue, TaskStamp } from './catalogue.ts';
 import { bucketCount, bucketOf, type Digest, digestOf } from './digest.ts';
 
@@ -28,8 +28,8 @@ interface Inventory {
  *
  *   A ─root→ B ─buckets→ A ─entries→ B ─records, and the entries where B is behind→ A ─records→ B
  *
- * Tombstones are compared like tasks, so a task that only one peer has pruned is not a difference. Sync with a client
- * omits pruned tasks.
+ * A pruned task leaves a tombstone, which is compared like the task itself. Two peers therefore still agree if only one
+ * has pruned a task. Sync with a client omits pruned tasks.
  *
  * If the data exceeds one batch, the remaining buckets are compared again afterwards. Each batch leaves fewer buckets,
  * so sync terminates even if two peers never agree.
@@ -66,7 +66,7 @@ export class Sync {
   onRoot(from: PeerId, message: MessageOf<'sync-root'>, step: Step): void {
     const { digest } = this.#inventoryFor(from);
     if (message.root !== digest.root) step.send(from, { type: 'sync-buckets', buckets: [...digest.buckets] });
-    this.#watches.onRoot(from, message.watches, step);
+    this.#watches.onSyncDigest(from, message.watches, step);
     this.#members.onSyncRoot(from, message.members, step);
   }
 
@@ -94,8 +94,9 @@ export class Sync {
   }
 
   /**
-   * Whether the remote peer lacks this task or has an older state. A peer would reject the record of an old task that
-   * it lacks. Such a task is therefore needed only if its tombstone can be sent instead.
+   * Whether the remote peer lacks this task or has an outdated state of it. Peers reject an unknown task that is too
+   * old (`isTooOldToAccept`), because it might run again. A missing task of that age is needed only if its tombstone can be sent
+   * instead.
    */
   #isNeededBy(
     peer: PeerId,
@@ -106,7 +107,7 @@ export class Sync {
     const remoteStamp = remoteStamps.get(task);
     if (remoteStamp !== undefined) return compareNullableStamps(stamp, remoteStamp) > 0;
     const entry = this.#catalogue.get(task);
-    if (entry === undefined || !isOld(entry.task, step, this.#config.timing)) return true;
+    if (entry === undefined || !isTooOldToAccept(entry.task, step, this.#config.timing)) return true;
     return isTerminal(entry.state) && this.#membership.isNonClientLink(peer);
   }
 
@@ -133,7 +134,8 @@ export class Sync {
   /** Sends everything known about the task. Returns the size of the record in bytes, or 0 if it was not sent. */
   #sendTask(to: PeerId, task: TaskId, remoteHasTask: boolean, step: Step): number {
     const entry = this.#catalogue.get(task);
-    const needsTombstone = entry === undefined || (!remoteHasTask && isOld(entry.task, step, this.#config.timing));
+    const needsTombstone =
+      entry === undefined || (!remoteHasTask && isTooOldToAccept(entry.task, step, this.#config.timing));
     if (needsTombstone) {
       this.#catalogue.sendTombstone(to, task, step);
       return 0;

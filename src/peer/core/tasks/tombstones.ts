@@ -98,7 +98,7 @@ export class Tombstones {
     if (isOldest) this.#oldest = tombstone;
     this.#byTask.set(task, this.#withInternedIds(tombstone));
     const otherIds = (this.#byKey.get(key) ?? []).filter((id) => id !== task);
-    // Use `concat`: an array built with spread reserves 16 spare slots, which cost a tenth of a tombstone's memory.
+    // Use `concat` to save memory: spread syntax reserves 16 spare array slots, about a tenth of a tombstone's size.
     this.#byKey.set(key, otherIds.concat(task));
     this.#revision += 1;
   }

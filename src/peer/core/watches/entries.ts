@@ -35,8 +35,8 @@ const isNewer = (entry: WatchEntry, existing: WatchEntry | undefined): boolean =
 
 /**
  * Returns the most recently edited entries, at most `Limits.watches`: active watches if `isWatched` is true, otherwise
- * removals. All peers select the same entries. Because old removals are evicted, a PC that was offline during 200
- * removals can bring back a removed watch.
+ * removals. All peers select the same entries. Because old removals are evicted, a PC that was offline during
+ * `Limits.watches` removals can bring back a removed watch.
  */
 const newestEntries = (entries: WatchEntries, isWatched: boolean): readonly WatchEntry[] =>
   [...entries.values()]

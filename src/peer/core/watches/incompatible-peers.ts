@@ -9,8 +9,9 @@ type Introduction = MessageOf<'incompatible-peer'>;
 
 interface IncompatiblePeer {
   readonly introduction: Introduction;
+  /** Short hashes of the repositories that the incompatible peer can poll. */
   readonly pollableIds: ReadonlySet<string>;
-  /** True if the peer contacted this peer directly. False if another peer relayed the introduction. */
+  /** True if the introduction came from the incompatible peer itself. False if another peer relayed it. */
   readonly isDirect: boolean;
   readonly firstSeenAt: MonoMs;
   readonly lastSeenAt: MonoMs;
@@ -49,8 +50,8 @@ export class IncompatiblePeers {
   }
 
   onRelayedIntroduction(introduction: Introduction, step: Step): void {
-    // Ignore a relay about a directly known peer. Otherwise two peers could keep refreshing each other's entry for a
-    // peer that is gone.
+    // Ignore a relayed introduction if the incompatible peer has introduced itself directly. Otherwise two peers could
+    // keep refreshing each other's entry for a peer that is gone.
     if (this.#peers.get(introduction.peer)?.isDirect !== true) this.#record(introduction, false, step.monoMs);
   }
 

@@ -1,6 +1,6 @@
 import { rankByHash } from '../../../election/electorate.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
-import { pollIdOf, type WatchKey } from '../../../protocol/watch.ts';
+import { type WatchKey, watchKeyHashOf } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { PollerCandidate } from '../mesh/roster.ts';
 import type { CoreConfig, WatchView } from '../step/io.ts';
@@ -34,11 +34,11 @@ export class Pollers {
   readonly #config: CoreConfig;
   readonly #membership: Membership;
   readonly #watches: Watches;
-  readonly #incompatible: IncompatiblePeers;
+  readonly #incompatiblePeers: IncompatiblePeers;
   #readableKeys = noKeys;
   /**
    * When this peer last started or woke up. The peer may have missed tasks while it was down, so it waits
-   * `initialPollDelayMs` before it polls. Null if the peer had never met another peer by then.
+   * `initialPollDelayMs` before it polls. Null if this peer knew no other peers at that time.
    */
   #resumedAt: MonoMs | null = null;
   #inputs: PollerInputs;
@@ -50,13 +50,13 @@ export class Pollers {
     config: CoreConfig,
     membership: Membership,
     watches: Watches,
-    incompatible: IncompatiblePeers,
+    incompatiblePeers: IncompatiblePeers,
     now: MonoMs,
   ) {
     this.#config = config;
     this.#membership = membership;
     this.#watches = watches;
-    this.#incompatible = incompatible;
+    this.#incompatiblePeers = incompatiblePeers;
     this.onWake(now);
     this.#inputs = this.#currentInputs(now);
   }
@@ -93,20 +93,23 @@ export class Pollers {
     this.#pollers = pollers;
     this.#advertisedPollIds = [...inputs.readableKeys]
       .filter((key) => this.#watches.get(key) !== null)
-      .map(pollIdOf)
-      .filter((id) => this.#incompatible.pollerOf(id, step.monoMs) === null)
+      .map(watchKeyHashOf)
+      .filter((id) => this.#incompatiblePeers.pollerOf(id, step.monoMs) === null)
       .sort();
     if (isChanged) step.emit({ type: 'watches' });
   }
 
-  /** Returns each watch with its poller, sorted by key. */
+  /**
+   * Returns each watch with its poller, sorted by key. `isLeft` marks a repository whose polling is left to an
+   * incompatible peer.
+   */
   views(): readonly WatchView[] {
     return this.#watches.all().map(({ key, watch }) => {
       const peer = this.#pollers.get(key);
       if (peer === undefined) return { key, watch, poller: null, isOurs: false };
-      const poller = { peer, name: this.#incompatible.nameOf(peer) ?? this.#membership.nameOf(peer) };
+      const poller = { peer, name: this.#incompatiblePeers.nameOf(peer) ?? this.#membership.nameOf(peer) };
       const isOurs = peer === this.#config.self;
-      return { key, watch, poller, isOurs, ...(this.#incompatible.has(peer) && { isLeft: true }) };
+      return { key, watch, poller, isOurs, ...(this.#incompatiblePeers.has(peer) && { isLeft: true }) };
     });
   }
 
@@ -114,8 +117,8 @@ export class Pollers {
     const { self } = this.#config;
     return new Map(
       this.#watches.all().flatMap(({ key }) => {
-        const pollId = pollIdOf(key);
-        const incompatiblePoller = this.#incompatible.pollerOf(pollId, now);
+        const pollId = watchKeyHashOf(key);
+        const incompatiblePoller = this.#incompatiblePeers.pollerOf(pollId, now);
         if (incompatiblePoller !== null) return [[key, incompatiblePoller] as const];
         const remoteCandidates = candidates.flatMap(({ peer, polls }) => (polls.has(pollId) ? [peer] : []));
         const [poller] = rankByHash(
@@ -131,14 +134,14 @@ export class Pollers {
     const joinIncompatiblePollers = (): string =>
       this.#watches
         .all()
-        .map(({ key }) => this.#incompatible.pollerOf(pollIdOf(key), now))
+        .map(({ key }) => this.#incompatiblePeers.pollerOf(watchKeyHashOf(key), now))
         .join();
     return {
       entries: this.#watches.entries,
       readableKeys: this.#isInitialDelayOver(now) ? this.#readableKeys : noKeys,
       candidates: this.#watches.entries.size === 0 ? noCandidates : this.#membership.pollerCandidates(),
       isLeaving: this.#membership.isLeaving(this.#config.self),
-      incompatiblePollerIds: this.#incompatible.size === 0 ? '' : joinIncompatiblePollers(),
+      incompatiblePollerIds: this.#incompatiblePeers.size === 0 ? '' : joinIncompatiblePollers(),
     };
   }
 

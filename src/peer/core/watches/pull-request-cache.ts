@@ -12,8 +12,8 @@ type Now = Pick<Step, 'wallMs'>;
 
 /**
  * Caches the state of the mesh's pull requests. The state is shown to users, and determines how long an agent session
- * is kept for follow-ups. The cache is not persisted, because pollers rebroadcast the states periodically. Only merges
- * and closes survive a restart, as task resolutions.
+ * is kept for follow-ups. The cache is not persisted, because pollers rebroadcast the states periodically. After a
+ * restart, merged and closed pull requests are restored from the tasks' resolutions.
  */
 export class PullRequestCache {
   readonly #timing: Timing;
@@ -53,8 +53,8 @@ export class PullRequestCache {
     return entries;
   }
 
-  /** Returns the state of the task's pull request, or null if there is none or no peer has reported it. */
-  stateOf(entry: CatalogueEntry): PullRequestStatus | null {
+  /** Returns the status of the task's pull request, or null if there is none or no peer has reported it. */
+  statusOf(entry: CatalogueEntry): PullRequestStatus | null {
     return this.#byId.get(pullIdForTask(entry) ?? '') ?? null;
   }
 

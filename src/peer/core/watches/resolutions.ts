@@ -26,17 +26,17 @@ export class Resolutions {
     this.#pullRequests = pulls;
   }
 
-  resolve(id: CommandId, task: TaskId, resolution: Resolution, step: Step): void {
+  resolve(commandId: CommandId, task: TaskId, resolution: Resolution, step: Step): void {
     this.#record(task, resolution, step);
     step.broadcast({ type: 'pulls', pulls: [encodeResolution(task, resolution)] });
-    step.reply(id, { type: 'resolved' });
+    step.reply(commandId, { type: 'resolved' });
   }
 
   /** Applies the pull request states that this peer has polled, and broadcasts them. */
-  broadcastPulls(id: CommandId, pulls: readonly PullRequestStatus[], step: Step): void {
+  broadcastPulls(commandId: CommandId, pulls: readonly PullRequestStatus[], step: Step): void {
     this.onPulls(pulls, step);
     step.broadcast({ type: 'pulls', pulls: [...pulls] });
-    step.reply(id, { type: 'pulls-noted' });
+    step.reply(commandId, { type: 'pulls-noted' });
   }
 
   /** Applies the entries of a `pulls` message. Each entry is either a pull request state or an encoded resolution. */
@@ -56,7 +56,7 @@ export class Resolutions {
    */
   sendToNewPeer(peer: PeerId, isClient: boolean, step: Step): void {
     const encodedResolutions = this.#catalogue.all().flatMap((entry) => {
-      const resolution = this.#pullRequests.stateOf(entry) === null ? this.resolutionOf(entry) : null;
+      const resolution = this.#pullRequests.statusOf(entry) === null ? this.resolutionOf(entry) : null;
       return resolution === null ? [] : [encodeResolution(entry.task.id, resolution)];
     });
     const pulls = [
@@ -70,7 +70,7 @@ export class Resolutions {
   resolutionOf(entry: CatalogueEntry): Resolution | null {
     const { task, state, resolution: storedResolution } = entry;
     if (!isTerminal(state)) return null;
-    const pull = this.#pullRequests.stateOf(entry);
+    const pull = this.#pullRequests.statusOf(entry);
     if (pull !== null) return resolutionFromPull(pull, storedResolution);
     const combinedResolution = mergeResolutions(
       storedResolution ?? resolutionFromTakeover(state),

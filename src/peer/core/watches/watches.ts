@@ -68,7 +68,7 @@ export class Watches {
   }
 
   /** Handles the start of a sync: sends all entries if the remote digest differs from the local digest. */
-  onRoot(from: PeerId, remoteDigest: string, step: Step): void {
+  onSyncDigest(from: PeerId, remoteDigest: string, step: Step): void {
     if (remoteDigest === this.digest || this.#config.role === 'client') return;
     // Do not ask a client for a reply: it starts without watches and sends its edits unprompted.
     const wantsReply = this.#membership.isNonClientLink(from);

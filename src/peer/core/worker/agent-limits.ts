@@ -13,8 +13,8 @@ import type { StoredQuota, StoredState } from '../step/stored.ts';
 const maxLimitDurationMs = 8 * 24 * 3_600_000;
 
 /**
- * Retry delay for a usage limit whose end time has already passed. A limit often ends while the agent saves its work.
- * The peer still waits, because its clock may be ahead.
+ * Retry delay for a usage limit that is reported after its end time. This is common, because the agent first saves its
+ * work. The peer does not retry immediately: if its clock is ahead, the limit still applies.
  */
 const expiredLimitRetryMs = 10_000;
 
@@ -108,8 +108,9 @@ export class AgentLimits {
   /**
    * Records a usage limit and returns its end time. If several limits overlap, the longest applies.
    *
-   * A limit with a known end time is persisted, because it still applies after a restart. Any other limit is kept only
-   * in memory: its likely cause is a rejected API key, which the user fixes before restarting the peer.
+   * A limit with a known end time is persisted, because it still applies after a restart. Any other limit is not
+   * persisted, so a restart clears it. The usual cause is a rejected API key, which the user fixes before restarting
+   * the peer.
    */
   recordLimit({ until, why }: QuotaReport, step: Step): WallMs {
     const now = step.wallMs;

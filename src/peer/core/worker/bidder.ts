@@ -38,7 +38,7 @@ const bidDebounceMs = 5;
  */
 const recheckIntervalMs = 60_000;
 /** How long this peer declines a repository that it could not work on. Transient causes use `transientBackoffMs`. */
-const noAccessBackoffMs = 10 * 60_000;
+const repositoryBackoffMs = 10 * 60_000;
 const transientBackoffMs = 2 * 60_000;
 
 /**
@@ -56,8 +56,9 @@ export class Bidder {
   /** When this peer first bid for each waiting task. */
   readonly #firstBidAt = new Map<TaskId, MonoMs>();
   /**
-   * Tasks that need a worker but still appear as assigned, with the number of their next attempt. Either the leader has
-   * lost contact with the worker and called for bids, or an attempt has just failed here.
+   * Tasks that need a new worker but still appear as assigned. This happens when the leader loses contact with the
+   * worker and calls for bids, or when an attempt has just failed here. `attempt` is the number of the task's next
+   * attempt.
    */
   readonly #interruptedTasks = new Map<TaskId, { readonly attempt: number; readonly since: MonoMs }>();
   /**
@@ -106,7 +107,7 @@ export class Bidder {
     this.#interruptedTasks.set(task, { attempt: attemptsStarted + 1, since: step.monoMs });
   }
 
-  canStart(now: WallMs): boolean {
+  canStartAttempt(now: WallMs): boolean {
     return (
       !this.#isDraining &&
       this.#pause === null &&
@@ -160,7 +161,7 @@ export class Bidder {
     const mustWait = answer.type === 'bid' && !this.#hasSlotFor(task, step);
     const { capacity } = this.#config;
     const busyDecline = decline({ code: 'busy', running: this.#worker.runningCount, capacity });
-    this.#send(
+    this.#sendAnswer(
       task,
       attempt,
       mustWait ? busyDecline : answer,
@@ -174,11 +175,11 @@ export class Bidder {
    */
   #likelyLeaders(task: TaskId): readonly PeerId[] {
     const electorate = this.#catalogue.electorate(task);
-    const elector = electorate.find((peer) => this.#membership.isUp(peer));
+    const elector = electorate.find((peer) => this.#membership.isConnected(peer));
     return elector === undefined ? electorate : [elector];
   }
 
-  #send(task: Task, attempt: number, answer: BidAnswer, to: readonly PeerId[], step: Step): void {
+  #sendAnswer(task: Task, attempt: number, answer: BidAnswer, to: readonly PeerId[], step: Step): void {
     step.sendAll(to, { type: 'answer', task: task.id, attempt, answer });
     if (answer.type !== 'bid') return;
     this.#pendingBids.set(task.id, step.monoMs);
@@ -210,9 +211,9 @@ export class Bidder {
       const recipients = this.#firstBidAt.has(task.id)
         ? this.#catalogue.electorate(task.id)
         : this.#likelyLeaders(task.id);
-      this.#send(task, state.attemptsStarted + 1, answer, recipients, step);
+      this.#sendAnswer(task, state.attemptsStarted + 1, answer, recipients, step);
     }
-    // Schedule a recheck of the pending bids: the timer that just fired may have replaced their timer.
+    // Schedule a recheck of the pending bids: the timer that just fired may have replaced an earlier recheck timer.
     if (this.#pendingBids.size > 0) this.#scheduleCheck(this.#config.timing.bidTtlMs, step);
   }
 
@@ -230,8 +231,8 @@ export class Bidder {
 
   /**
    * Returns a function that estimates how much of a free slot a bid uses. If n free peers can do the task, this peer
-   * wins with probability 1/n, so the bid counts as 1/n of a slot. Bidding beyond the free slots could let a later task
-   * start before an earlier task.
+   * wins with probability 1/n, so the bid counts as 1/n of a slot. The estimate limits the number of bids: with too
+   * many bids, a later task could win the slot that an earlier task needs.
    */
   #createShareEstimator(): (task: Task) => number {
     const otherPeers = this.#membership.advertsWithFreeSlot();
@@ -295,7 +296,7 @@ export class Bidder {
     if (state !== undefined && report.type === 'failed' && !report.final) this.#markInterrupted(id, state, step);
     const cause = report.type === 'refused' ? report.why : report.type === 'done' ? report.cannotTest : undefined;
     if (cause === undefined) return;
-    const until = wallMs(step.wallMs + (isTransient(cause) ? transientBackoffMs : noAccessBackoffMs));
+    const until = wallMs(step.wallMs + (isTransient(cause) ? transientBackoffMs : repositoryBackoffMs));
     const awaitsLogin = cause.code === 'token-rejected' && this.#config.noGitHub?.() != null;
     this.#declinedRepositories.set(formatRepository(body.repository), { why: cause, until, awaitsLogin });
   }
@@ -372,18 +373,18 @@ export class Bidder {
     const unavailability = this.unavailability(now);
     if (unavailability !== null) return decline(unavailability.why, unavailability.until);
     const repositoryDecline = this.#declinedRepositories.get(formatRepository(repository));
-    const canSkipTests = repositoryDecline?.why.code === 'cannot-test' && this.#acceptsWithoutTests(task);
+    const canSkipTests = repositoryDecline?.why.code === 'cannot-test' && this.#tryAcceptWithoutTests(task);
     if (repositoryDecline !== undefined && repositoryDecline.until > now && !canSkipTests)
       return decline(repositoryDecline.why, repositoryDecline.until);
     return noAccess === null ? null : decline(noAccess);
   }
 
   /**
-   * Whether to take the task although its tests cannot run here. Untested work is better than none, so this peer takes
-   * the task if it is alone or if the task has stalled. It keeps waiting if another peer declined only because it is
-   * busy.
+   * Accepts the task although its tests cannot run here, if this peer is alone or the task has stalled: untested work
+   * is better than none. A stalled task keeps waiting if another peer declined only because it is busy. Returns true if
+   * the task was accepted, now or earlier.
    */
-  #acceptsWithoutTests(id: TaskId): boolean {
+  #tryAcceptWithoutTests(id: TaskId): boolean {
     const otherPeers = this.#otherLivePeers();
     const { stalled = null, answers = [] } = this.#catalogue.get(id) ?? {};
     const isOtherPeerBusy = answers.some(

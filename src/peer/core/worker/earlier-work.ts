@@ -6,7 +6,7 @@ import type { CoreConfig } from '../step/io.ts';
 /** Adjusts this peer's bid for a task that continues earlier work. */
 export function adjustBidForEarlierWork(answer: BidAnswer, body: TaskBody, { self, executor }: CoreConfig): BidAnswer {
   if (answer.type !== 'bid' || 'fixes' in executor) return answer;
-  // Bid the maximum: the last round's unsaved work exists only on this PC.
+  // Bid the maximum: the preceding task's unsaved work exists only on this PC.
   if (body.unsavedWork?.peer === self) return { ...answer, score: 1 };
   const handover = handoverOf(body);
   if (handover === null) return answer;

@@ -15,7 +15,8 @@ import { isFinalReport, Spending, sanitizeCost } from './spending.ts';
 export type RunFunding = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd'>;
 
 /**
- * Decides whether this peer can afford to run agents. New attempts go to the first available agent. Three limits apply:
+ * Decides whether this peer can afford to run agents. New attempts go to the first available agent. Two kinds of limit
+ * apply:
  * - An agent's usage limit and this peer's daily budget are strict: running attempts are handed over when either is
  *   reached.
  * - The mesh's daily budget relies on reports from other peers, so it only prevents new attempts.
@@ -24,7 +25,7 @@ export class Funds {
   readonly spending: Spending;
   readonly #config: CoreConfig;
   /** The limits of each local agent, in order of preference. */
-  readonly #agents: readonly AgentLimits[];
+  readonly #agentLimits: readonly AgentLimits[];
   readonly #agentByRun = new Map<RunId, AgentLimits>();
   /** The cap in USD of each run that is limited by the daily budget, not by the task's budget. */
   readonly #dailyCapUsdByRun = new Map<RunId, number>();
@@ -35,7 +36,7 @@ export class Funds {
     this.spending = new Spending(config, stored);
     const { executor } = config;
     const agents = 'name' in executor ? [executor, ...(executor.next ?? [])] : [];
-    this.#agents = agents.map((agent) => new AgentLimits(agent, config, stored));
+    this.#agentLimits = agents.map((agent) => new AgentLimits(agent, config, stored));
   }
 
   /**
@@ -43,7 +44,7 @@ export class Funds {
    */
   unavailability(now: WallMs): Unavailability | null {
     const agent = this.#chooseAgent(now);
-    return agent === undefined ? null : this.#newWorkLimit(agent, now);
+    return agent === undefined ? null : this.#limitOnNewWork(agent, now);
   }
 
   /** Returns why a running attempt must stop, or null if it may continue. */
@@ -54,27 +55,27 @@ export class Funds {
 
   /** Returns the information about agents and spending that this peer advertises to the mesh. */
   toAdvert(now: WallMs): Pick<Advert, 'executor' | 'agents' | 'account' | 'spentToday'> {
-    const account = this.#agents[0]?.toAdvert(now);
-    const agents = this.#agents.map((agent) => ({
+    const account = this.#agentLimits[0]?.toAdvert(now);
+    const agents = this.#agentLimits.map((agent) => ({
       name: agent.name,
-      until: this.#newWorkLimit(agent, now)?.until ?? null,
+      until: this.#limitOnNewWork(agent, now)?.until ?? null,
     }));
     return {
       executor: this.#chooseAgent(now)?.name ?? null,
       ...(agents.length > 1 && { agents }),
       ...(account !== undefined && { account }),
-      spentToday: this.spending.today(now),
+      spentToday: this.spending.localSpendToday(now),
     };
   }
 
   /** Records or clears the usage limit that another peer advertises. */
   setRemoteLimit(peer: PeerId, account: Advert['account']): void {
-    for (const agent of this.#agents) agent.setRemoteLimit(peer, account);
+    for (const agent of this.#agentLimits) agent.setRemoteLimit(peer, account);
   }
 
   /** Clears all usage limits at a user's request. */
   clearLimits(step: Step): void {
-    for (const agent of this.#agents) agent.clear(step);
+    for (const agent of this.#agentLimits) agent.clear(step);
   }
 
   /**
@@ -118,10 +119,13 @@ export class Funds {
     return { type: 'quota', ...reason, costUsd };
   }
 
-  /** Returns true if this peer has become available again. Called every few seconds and after a sleep. */
+  /**
+   * Prunes old spending and expired limits. Returns true if this peer has become available again. Called every few
+   * seconds and after a sleep.
+   */
   refresh(step: Step): boolean {
     this.spending.prune(step.wallMs);
-    for (const agent of this.#agents) agent.removeExpired(step);
+    for (const agent of this.#agentLimits) agent.removeExpired(step);
     const isUnavailable = this.unavailability(step.wallMs) !== null;
     const isAvailableAgain = this.#wasUnavailable && !isUnavailable;
     this.#wasUnavailable = isUnavailable;
@@ -130,12 +134,12 @@ export class Funds {
 
   /** Returns the first agent that can take new work. If none can, returns the agent that becomes available soonest. */
   #chooseAgent(now: WallMs): AgentLimits | undefined {
-    const untilOf = (agent: AgentLimits): number => this.#newWorkLimit(agent, now)?.until ?? 0;
-    return this.#agents.toSorted((a, b) => untilOf(a) - untilOf(b))[0];
+    const untilOf = (agent: AgentLimits): number => this.#limitOnNewWork(agent, now)?.until ?? 0;
+    return this.#agentLimits.toSorted((a, b) => untilOf(a) - untilOf(b))[0];
   }
 
   /** Returns why the agent cannot take new work, or null. */
-  #newWorkLimit(agent: AgentLimits, now: WallMs): Unavailability | null {
+  #limitOnNewWork(agent: AgentLimits, now: WallMs): Unavailability | null {
     return (
       longerLimit(this.#hardLimit(agent, now), agent.activeReservation(now)) ??
       (agent.isPrepaid ? null : this.#checkMeshBudget(now))
@@ -152,7 +156,7 @@ export class Funds {
 
   #checkDailyBudget(now: WallMs): Unavailability | null {
     const { dailyUsd } = this.#config.budgets;
-    const { day, usd } = this.spending.today(now);
+    const { day, usd } = this.spending.localSpendToday(now);
     if (dailyUsd === null || usd < dailyUsd) return null;
     return this.#unavailableUntilTomorrow(day, { code: 'daily-budget', budgetUsd: dailyUsd });
   }
@@ -162,7 +166,7 @@ export class Funds {
     if (meshDailyUsd === null) return null;
     const spentUsd = this.spending.meshTotalUsd(now);
     if (spentUsd < meshDailyUsd) return null;
-    const { day } = this.spending.today(now);
+    const { day } = this.spending.localSpendToday(now);
     return this.#unavailableUntilTomorrow(day, { code: 'mesh-budget', budgetUsd: meshDailyUsd, spentUsd });
   }
 
@@ -172,6 +176,6 @@ export class Funds {
 
   #remainingTodayUsd(now: WallMs): number | null {
     const { dailyUsd } = this.#config.budgets;
-    return dailyUsd === null ? null : remainingUsd(dailyUsd, this.spending.today(now).usd);
+    return dailyUsd === null ? null : remainingUsd(dailyUsd, this.spending.localSpendToday(now).usd);
   }
 }

@@ -100,13 +100,13 @@ export class Reporter {
     return {
       task: task.id,
       attempt,
-      checkpoint: this.#uncommittedCheckpoint(run),
+      checkpoint: this.#checkpointToReport(run),
       ...(acknowledgedNoteKeys.length > 0 && { heard: acknowledgedNoteKeys }),
     };
   }
 
   /** Returns the run's newest saved checkpoint, or null once the task's committed state contains it. */
-  #uncommittedCheckpoint({ task, replicator: { savedCheckpoint } }: Run): Checkpoint | null {
+  #checkpointToReport({ task, replicator: { savedCheckpoint } }: Run): Checkpoint | null {
     const committedCheckpoint = this.#catalogue.get(task.id)?.state.checkpoint ?? null;
     return savedCheckpoint !== null && isNewerCheckpoint(savedCheckpoint, committedCheckpoint) ? savedCheckpoint : null;
   }

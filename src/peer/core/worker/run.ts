@@ -18,8 +18,8 @@ export interface PublishRequest {
   readonly operation: PublishStep;
   readonly fields: Pick<MessageOf<'publish-request'>, 'commit' | 'expectedTip'>;
   /**
-   * The send time of each resend, by request number. A grant's validity counts from the send time of the request that
-   * it answers. Older entries are kept because an answer may take longer than a heartbeat interval.
+   * The send time of each copy of the request, by request number. A grant's validity counts from the send time of the
+   * copy that the leader answered. Older entries are kept because an answer may take longer than a heartbeat interval.
    */
   readonly sentAtByNumber: Map<number, Now>;
 }
@@ -57,7 +57,7 @@ export interface Run {
   acknowledgedNoteKeys: readonly string[];
   publishRequest: PublishRequest | null;
   deferredMessage: (DeferredMessage & { readonly since: MonoMs }) | null;
-  /** True once the work is committed and only publishing remains. The run then incurs no further cost. */
+  /** True once the git commit exists and only publishing remains. The run then incurs no further cost. */
   isReadyToPublish: boolean;
   /** Set once the agent has been told to stop. From then on, only its final report matters. */
   stopReason: StopReason | null;
@@ -122,16 +122,16 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
 const truncateReason = (reason: string): string => reason.slice(0, Limits.reason);
 
 /**
- * Compares a run with the task's state. `isOver` means that the run's attempt is no longer current. `isRecorded` means
- * that the attempt's end is committed, so the run can be deleted.
+ * Compares a run with the task's state. `isObsolete` means that the run's attempt is no longer current. `isRecorded`
+ * means that the attempt's end is committed, so the run can be deleted.
  */
 export function checkRunStatus(
   { attempt }: Run,
   state: TaskState,
   self: PeerId,
-): { readonly isOver: boolean; readonly isRecorded: boolean } {
+): { readonly isObsolete: boolean; readonly isRecorded: boolean } {
   // If the task has forked during a network partition, another peer can have an attempt with the same number.
   const belongsToOtherPeer = state.attempts.some(({ number, worker }) => number === attempt && worker !== self);
-  const isOver = isTerminal(state) || state.attemptsStarted > attempt || belongsToOtherPeer;
-  return { isOver, isRecorded: isOver || (state.attemptsStarted === attempt && activePhase(state) === null) };
+  const isObsolete = isTerminal(state) || state.attemptsStarted > attempt || belongsToOtherPeer;
+  return { isObsolete, isRecorded: isObsolete || (state.attemptsStarted === attempt && activePhase(state) === null) };
 }

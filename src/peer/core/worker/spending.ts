@@ -30,7 +30,7 @@ export class Spending {
     this.#usdByDay = new Map(spend.map(({ day, usd }) => [day, usd]));
   }
 
-  today(now: WallMs): DaySpend {
+  localSpendToday(now: WallMs): DaySpend {
     const day = dayOf(now, this.#config.timing.budgetDayMs);
     return { day, usd: this.#usdByDay.get(day) ?? 0 };
   }
@@ -40,16 +40,18 @@ export class Spending {
    * peers report with a delay.
    */
   meshTotalUsd(now: WallMs): number {
-    const today = this.today(now);
+    const today = this.localSpendToday(now);
     return [...this.#remoteSpend.values()].reduce(
       (sum, { day, usd }) => (day === today.day ? addUsd(sum, usd) : sum),
       today.usd,
     );
   }
 
-  /** Returns a peer's spending today: null if it has never reported any, 0 if it has not reported today. */
+  /**
+   * Returns a peer's spending today. Returns 0 if its last report is for another day, and null if no report is known.
+   */
   peerTotalUsd(peer: PeerId, now: WallMs): number | null {
-    const today = this.today(now);
+    const today = this.localSpendToday(now);
     if (peer === this.#config.self) return today.usd;
     const reportedSpend = this.#remoteSpend.get(peer);
     return reportedSpend === undefined ? null : reportedSpend.day === today.day ? reportedSpend.usd : 0;
@@ -75,12 +77,12 @@ export class Spending {
     const previousUsd = this.#reportedUsdByRun.get(run) ?? 0;
     const review = report.type === 'details' ? report.details.review : undefined;
     if (review?.peer !== undefined) this.#remoteReviewUsdByRun.set(run, review.costUsd);
-    const reportedUsd = addUsd(
+    const localCostUsd = addUsd(
       ('costUsd' in report ? report.costUsd : null) ?? 0,
       -(this.#remoteReviewUsdByRun.get(run) ?? 0),
     );
     if (isFinalReport(report)) this.#remoteReviewUsdByRun.delete(run);
-    const totalUsd = reportedUsd > previousUsd ? reportedUsd : previousUsd;
+    const totalUsd = localCostUsd > previousUsd ? localCostUsd : previousUsd;
     if (isFinalReport(report)) this.#reportedUsdByRun.delete(run);
     else this.#reportedUsdByRun.set(run, totalUsd);
     if (totalUsd > previousUsd) this.add(totalUsd - previousUsd, step);
@@ -88,7 +90,7 @@ export class Spending {
   }
 
   add(usd: number, step: Step): void {
-    const today = this.today(step.wallMs);
+    const today = this.localSpendToday(step.wallMs);
     for (const day of this.#usdByDay.keys()) {
       if (day >= today.day - 1) continue;
       this.#usdByDay.delete(day);

@@ -2,7 +2,7 @@ import type { AgentReport, Job, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { formatTakeoverReason } from '../../../protocol/resolution.ts';
+import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
 import type { Outcome } from '../../../protocol/state.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -131,7 +131,7 @@ export class Worker {
     step.send(from, { type: 'outcome', task, attempt, outcome, costUsd: null, checkpoint: null });
   }
 
-  onAck(from: PeerId, message: MessageOf<'heartbeat-ack'>, step: Step): void {
+  onHeartbeatAck(from: PeerId, message: MessageOf<'heartbeat-ack'>, step: Step): void {
     const run = this.#runs.get(runIdOf(message.task, message.attempt));
     if (run === undefined) return;
     switch (message.standing) {
@@ -162,7 +162,7 @@ export class Worker {
     this.#handOver(
       run,
       'draining',
-      { type: 'failed', reason: formatTakeoverReason(by), final: true, takenBy: by },
+      { type: 'failed', reason: formatUserTakeoverReason(by), final: true, takenBy: by },
       step,
     );
   }
@@ -194,7 +194,7 @@ export class Worker {
         run.acknowledgedNoteKeys = report.keys;
         return this.#reporter.sendStatus(run, step);
       case 'checkpoint':
-        return this.#replicate(
+        return this.#replicateIfNeeded(
           run,
           run.replicator.enqueue(report.checkpoint, this.#catalogue.electorate(run.task.id)),
           step,
@@ -240,7 +240,7 @@ export class Worker {
     const run = this.#runs.get(id);
     if (run === undefined) return;
     const { savedCheckpoint: previousCheckpoint } = run.replicator;
-    this.#replicate(
+    this.#replicateIfNeeded(
       run,
       run.replicator.onProgress(blob, holders, isLast, this.#catalogue.electorate(run.task.id)),
       step,
@@ -256,9 +256,9 @@ export class Worker {
     const { state } = entry;
     for (const run of this.#runs.values()) {
       if (run.task.id !== task) continue;
-      const { isOver, isRecorded } = checkRunStatus(run, state, this.#config.self);
+      const { isObsolete, isRecorded } = checkRunStatus(run, state, this.#config.self);
       if (run.end !== null && isRecorded) this.#removeRun(run, step);
-      else if (isOver) this.#discardRun(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
+      else if (isObsolete) this.#discardRun(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
     }
   }
 
@@ -286,8 +286,8 @@ export class Worker {
   }
 
   /**
-   * Saves and stops the attempts whose agent has hit a limit, so that another peer or agent can continue them. Attempts
-   * that only need publishing continue.
+   * Saves and stops the attempts whose agent has hit a usage or budget limit, so that another peer or agent can
+   * continue them. Attempts that only need publishing continue.
    */
   handOverRunsAtLimit(step: Step): void {
     for (const run of this.#runs.values()) {
@@ -314,7 +314,7 @@ export class Worker {
     }
   }
 
-  #replicate(run: Run, replication: Replication | null, step: Step): void {
+  #replicateIfNeeded(run: Run, replication: Replication | null, step: Step): void {
     if (replication !== null) step.replicate(run.id, replication.checkpoint.blob, replication.electorate);
   }
 

@@ -11,8 +11,8 @@ export class Backoff {
     this.random = random;
   }
 
-  /** Returns the delay before the next retry. Each call counts as a failure. */
-  nextDelayMs(): number {
+  /** Counts a failure, and returns the delay before the next retry, in ms. */
+  recordFailureAndGetDelayMs(): number {
     const baseMs = Math.min(this.maxMs, this.initialMs * 2 ** Math.min(this.failureCount, 30));
     this.failureCount += 1;
     return baseMs * (0.75 + this.random() / 2);

@@ -1,7 +1,7 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { messageOf } from '../../../base/exit.ts';
-import { spawn } from '../../../base/supervisor.ts';
+import { spawnJob } from '../../../base/supervisor.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import type { MeshNode } from '../node.ts';
 import type { Route } from '../streams/neighbour.ts';
@@ -66,4 +66,4 @@ export function closeRelayedConnections(node: MeshNode, peer: PeerId): void {
 }
 
 export const closeInBackground = (connection: Connection): void =>
-  spawn('closing a connection', () => closeConnection(connection));
+  spawnJob('closing a connection', () => closeConnection(connection));

@@ -1,6 +1,6 @@
 import type { Connection } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
-import { spawn } from '../../../base/supervisor.ts';
+import { spawnJob } from '../../../base/supervisor.ts';
 import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 import { isDialable, isPeerId, peerIdInAddress } from '../address.ts';
 import type { NetworkLog } from '../events.ts';
@@ -59,7 +59,7 @@ export class Dialer {
   /** This PC's addresses at the last check, joined for comparison. */
   private lastLocalAddresses = '';
   /** The libp2p node and its relay manager. Null before `attach` and after `stop`. */
-  private attachment: { readonly node: MeshNode; readonly relays: Relays } | null = null;
+  private nodeAndRelays: { readonly node: MeshNode; readonly relays: Relays } | null = null;
 
   constructor(deps: DialerDeps) {
     this.deps = deps;
@@ -75,7 +75,7 @@ export class Dialer {
       dialer: transports,
       findRelayCandidates,
     });
-    this.attachment = { node, relays };
+    this.nodeAndRelays = { node, relays };
   }
 
   /** Starts dialling. Call it after the node has started. */
@@ -84,12 +84,12 @@ export class Dialer {
   }
 
   stop(): void {
-    this.attachment = null;
+    this.nodeAndRelays = null;
     this.redialer.stop();
   }
 
   /** Redials the unreachable peers if this PC's addresses have changed. Call it about once per second. */
-  checkNetworkChange(addresses: ReadonlySet<string>): void {
+  redialIfAddressesChanged(addresses: ReadonlySet<string>): void {
     const currentAddresses = [...addresses].sort().join();
     if (currentAddresses !== this.lastLocalAddresses) this.redialer.retryUnreachable();
     this.lastLocalAddresses = currentAddresses;
@@ -111,7 +111,7 @@ export class Dialer {
    * unreachable before.
    */
   onAnnounced(peer: PeerId, addresses: readonly string[]): void {
-    if (peer === this.deps.self || this.attachment === null) return;
+    if (peer === this.deps.self || this.nodeAndRelays === null) return;
     this.addAddresses(peer, addresses);
     if (!this.isDirectlyConnected(peer))
       this.redialer.requestDial(peer, compareStrings(this.deps.self, peer) < 0 ? 0 : tieBreakDelayMs);
@@ -128,10 +128,11 @@ export class Dialer {
 
   /** Returns the user-configured addresses where no mesh peer has answered. */
   unansweredAddresses(): readonly string[] {
-    const node = this.attachment?.node;
+    const node = this.nodeAndRelays?.node;
     if (node === undefined) return [];
-    // Leave out this PC's own address, which appears when all PCs share one peer list.
-    return this.sortAddresses(node, [...this.unansweredSince.keys()]).filter((address) => {
+    // Omit addresses with this PC's own host and port, or with its own peer id. They appear when all PCs share one peer
+    // list.
+    return this.sortedRemoteAddresses(node, [...this.unansweredSince.keys()]).filter((address) => {
       if (performance.now() - (this.unansweredSince.get(address) ?? 0) < diagnosisDelayMs) return false;
       return peerIdInAddress(address) !== this.deps.self;
     });
@@ -191,12 +192,12 @@ export class Dialer {
   }
 
   isDirectlyConnected(peer: PeerId): boolean {
-    return this.attachment !== null && hasDirectConnection(this.attachment.node, peer);
+    return this.nodeAndRelays !== null && hasDirectConnection(this.nodeAndRelays.node, peer);
   }
 
   private updateRelayReservation(peer: PeerId): void {
-    if (this.attachment !== null)
-      this.attachment.relays.updateReservation(peer, connectionsTo(this.attachment.node, peer));
+    if (this.nodeAndRelays !== null)
+      this.nodeAndRelays.relays.updateReservation(peer, connectionsTo(this.nodeAndRelays.node, peer));
   }
 
   /** Stores a peer's dialable addresses. Returns true if any address is new. */
@@ -212,7 +213,7 @@ export class Dialer {
 
   /** Makes one dial attempt for `Redialer`. `target` is a peer id, or an address that was configured without an id. */
   private async dial(target: string, addresses: readonly string[]): Promise<void> {
-    const node = this.attachment?.node;
+    const node = this.nodeAndRelays?.node;
     if (node === undefined) return;
     try {
       if (isPeerId(target)) await this.dialPeer(node, target as PeerId, addresses);
@@ -230,14 +231,14 @@ export class Dialer {
 
   private async dialPeer(node: MeshNode, peer: PeerId, addresses: readonly string[]): Promise<void> {
     const relayFallback = new DelayedAction(
-      () => spawn('connecting through a relay', () => this.dialViaRelay(peer)),
+      () => spawnJob('connecting through a relay', () => this.dialViaRelay(peer)),
       relayFallbackDelayMs,
     );
     try {
       const [existing] = connectionsTo(node, peer);
       const connection = existing?.direct
         ? existing
-        : await openNewConnection(node, this.sortAddresses(node, addresses));
+        : await openNewConnection(node, this.sortedRemoteAddresses(node, addresses));
       relayFallback.cancel();
       this.redialer.confirmAddress(peer, connection.remoteAddr.toString());
     } catch (error) {
@@ -252,7 +253,7 @@ export class Dialer {
    * the address leads to no other peer.
    */
   private async dialAddress(node: MeshNode, address: string): Promise<PeerId> {
-    const addresses = this.sortAddresses(node, await resolveAddress(address, this.deps.lookup));
+    const addresses = this.sortedRemoteAddresses(node, await resolveAddress(address, this.deps.lookup));
     const dials = await Promise.allSettled(addresses.map((resolved) => openNewConnection(node, [resolved])));
     const connectedPeers = new Set<PeerId>();
     for (const dial of dials) {
@@ -272,9 +273,9 @@ export class Dialer {
 
   /** Tests whether a new connection to the peer works, regardless of existing connections. */
   async probe(peer: PeerId): Promise<PeerProbeResult> {
-    const node = this.attachment?.node;
+    const node = this.nodeAndRelays?.node;
     if (node === undefined) return 'unknown';
-    const addresses = this.sortAddresses(node, this.addresses(peer));
+    const addresses = this.sortedRemoteAddresses(node, this.addresses(peer));
     const canConnect = openNewConnection(node, addresses).then(
       (connection) => {
         connection.abort(new Error('it was only a probe'));
@@ -290,25 +291,25 @@ export class Dialer {
 
   /** Whether another process with this peer's private key listens at one of these addresses. */
   async hasSameIdentityAt(addresses: readonly string[]): Promise<boolean> {
-    const node = this.attachment?.node;
+    const node = this.nodeAndRelays?.node;
     if (node === undefined) return false;
     try {
-      closeInBackground(await openNewConnection(node, this.sortAddresses(node, addresses)));
+      closeInBackground(await openNewConnection(node, this.sortedRemoteAddresses(node, addresses)));
       return false;
     } catch (error) {
       return isSelfDialError(error);
     }
   }
 
-  private sortAddresses(node: MeshNode, addresses: readonly string[]): readonly string[] {
+  private sortedRemoteAddresses(node: MeshNode, addresses: readonly string[]): readonly string[] {
     return sortForDialing(addresses, node.services.transports.addresses().map(String));
   }
 
   /** Connects through a neighbour while direct dials continue. */
   private async dialViaRelay(target: string): Promise<void> {
     const peer = target as PeerId;
-    if (this.attachment === null || !this.trustedPeers.has(peer)) return;
-    const { node, relays } = this.attachment;
+    if (this.nodeAndRelays === null || !this.trustedPeers.has(peer)) return;
+    const { node, relays } = this.nodeAndRelays;
     if (connectionsTo(node, peer).length > 0) return;
     const relayPeer = await relays.connect(peer);
     if (relayPeer === null) return;
@@ -319,7 +320,7 @@ export class Dialer {
   /** Logs each reason only once, so that a PC that is off for a week does not fill the log. */
   private reportFailure(target: string, reason: string): void {
     const reasons = this.loggedReasons.get(target) ?? new Set();
-    if (this.attachment === null || reasons.has(reason)) return;
+    if (this.nodeAndRelays === null || reasons.has(reason)) return;
     this.loggedReasons.set(target, reasons.add(reason));
     this.deps.log({ event: 'dial-failed', target, reason });
   }

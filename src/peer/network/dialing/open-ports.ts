@@ -7,8 +7,8 @@ import { findOpenPorts, refusesConnection } from './probe.ts';
 
 const maxTrackedPeers = 1_000;
 /**
- * Delays before successive probes. On a busy PC, the OS closes a killed process's ports up to 20 ms after its
- * connections.
+ * Delays before successive probes. On a busy PC, a killed process's ports can stay open for up to 20 ms after its
+ * connections have closed.
  */
 const probeDelaysMs = [0, 30, 100];
 

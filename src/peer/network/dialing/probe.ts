@@ -43,7 +43,7 @@ const tryConnect = ({ host, port }: SocketAddress): Promise<void> =>
       socket.destroy();
       resolve();
     });
-    // Defer the timeout by one event loop phase. If this process was busy, the timer fires before a pending `connect`
-    // event is read.
+    // Let a pending `connect` event run before failing. If this process was busy, the timeout can fire even though the
+    // socket has connected.
     socket.once('error', fail).once('timeout', () => setImmediate(() => fail()));
   });

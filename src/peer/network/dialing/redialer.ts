@@ -1,4 +1,4 @@
-import { spawn } from '../../../base/supervisor.ts';
+import { spawnJob } from '../../../base/supervisor.ts';
 import { Backoff } from './backoff.ts';
 
 /** Dials a target once. Rejects if the dial fails. */
@@ -13,8 +13,8 @@ const maxRetryMs = 3_000;
  */
 const fastRetryWindowMs = 2 * 60_000;
 /**
- * Replaces `fastRetryWindowMs` for a target whose process has exited. The window covers a restart. If the target starts
- * later, it does the dialling.
+ * Replaces `fastRetryWindowMs` for a target whose process has exited. Long enough for a restart. A target that starts
+ * later dials this peer itself.
  */
 const exitedRetryWindowMs = 15_000;
 const slowRetryMs = 60_000;
@@ -61,9 +61,9 @@ export class Redialer {
   addAddresses(target: string, addresses: readonly string[]): boolean {
     if (!this.entries.has(target) && this.entries.size >= maxTargets) return false;
     const entry = this.getOrCreateEntry(target);
-    const isNew = addresses.some((address) => !entry.addresses.includes(address));
+    const hasNewAddress = addresses.some((address) => !entry.addresses.includes(address));
     entry.addresses = [...new Set([...addresses, ...entry.addresses])].slice(0, maxAddressesPerTarget);
-    return isNew;
+    return hasNewAddress;
   }
 
   /** Marks an address as working, so that it is tried first. */
@@ -91,8 +91,8 @@ export class Redialer {
     entry.requestedAt = performance.now();
     entry.backoff.reset();
     // A burst of announcements must not delay the dial repeatedly.
-    const isSooner = entry.timer === null || performance.now() + afterMs < entry.dueAt;
-    if (!entry.isDialling && isSooner) this.schedule(entry, afterMs);
+    const isSoonerThanScheduled = entry.timer === null || performance.now() + afterMs < entry.dueAt;
+    if (!entry.isDialling && isSoonerThanScheduled) this.schedule(entry, afterMs);
   }
 
   /** Records that the target's process has exited, so that retries slow down sooner. */
@@ -165,8 +165,8 @@ export class Redialer {
     if (!this.isRunning || entry.addresses.length === 0) return;
     const delayMs = Math.max(afterMs, entry.suspendedUntil - performance.now());
     entry.dueAt = performance.now() + delayMs;
-    if (delayMs <= 0) spawn('dialling a peer', () => this.attemptDial(entry));
-    else entry.timer = setTimeout(() => spawn('dialling a peer', () => this.attemptDial(entry)), delayMs);
+    if (delayMs <= 0) spawnJob('dialling a peer', () => this.attemptDial(entry));
+    else entry.timer = setTimeout(() => spawnJob('dialling a peer', () => this.attemptDial(entry)), delayMs);
   }
 
   private async attemptDial(entry: TargetState): Promise<void> {
@@ -184,7 +184,7 @@ export class Redialer {
 }
 
 function nextRetryDelayMs({ backoff, requestedAt, hasExited }: TargetState): number {
-  const backoffMs = backoff.nextDelayMs();
+  const backoffMs = backoff.recordFailureAndGetDelayMs();
   return performance.now() - requestedAt < (hasExited ? exitedRetryWindowMs : fastRetryWindowMs)
     ? backoffMs
     : (backoffMs / maxRetryMs) * slowRetryMs;

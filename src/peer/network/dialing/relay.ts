@@ -15,8 +15,8 @@ import type { Transports } from './transports.ts';
 const maxRelaysToTry = 3;
 
 /**
- * Options for libp2p's relay server. Each relayed connection holds one hop stream for its lifetime. The stream limits
- * match libp2p's default of 300 for streams to relayed peers.
+ * Options for libp2p's relay server. Each relayed connection holds one hop stream for its lifetime. By default, libp2p
+ * allows 300 streams to relayed peers, so the hop stream limits are 300 too.
  */
 export const relayOptions = { hopTimeout: handshakeTimeoutMs, maxInboundHopStreams: 300, maxOutboundHopStreams: 300 };
 
@@ -30,8 +30,8 @@ export const relayTransport = (components: CircuitRelayTransportComponents): Tra
 
 /**
  * A data limit that is too high to be reached. Its only purpose is to mark relayed connections as limited, because
- * libp2p sends no gossip over limited connections. The relay already forwards gossip, so each message would otherwise
- * arrive twice.
+ * libp2p sends no gossip over limited connections. Without the limit, each gossip message would arrive twice: once over
+ * the relayed connection, and once from the relay itself.
  */
 const reservationLimit = { data: 2n ** 62n };
 const neverExpires = new Date(8.64e15);

@@ -48,14 +48,17 @@ export function verifyAuthRecord(
   return sender === undefined ? null : { records, sender };
 }
 
-/** Returns the content of the authentication record without verifying it. Anyone can replay a captured record. */
+/**
+ * Returns the content of the authentication record without verifying it. The content does not prove who sent the
+ * packet: anyone can replay a captured record.
+ */
 export function extractAuthData(answers: DnsRecords): Buffer | null {
   const lastRecord = answers.at(-1);
   return lastRecord?.type === 'TXT' ? fromTxtStrings(lastRecord.data) : null;
 }
 
 function computeMac(records: DnsRecords, senderJson: Buffer, meshKey: Uint8Array): Buffer {
-  // Hash the data as text, because a record that is sent as a string arrives as a list of one buffer.
+  // Data that is sent as a string arrives as a list of one buffer. `String` converts both forms to the same text.
   const contents = records.map((record) => [record.type, 'data' in record ? String(record.data) : '']);
   const hmac = createHmac('sha256', meshKey).update('issue-mesh mdns answer\n').update(JSON.stringify(contents));
   return hmac.update(senderJson).digest().subarray(0, macBytes);

@@ -91,7 +91,7 @@ export class LanDiscovery {
   }
 
   /** Returns the error code if the OS blocks multicast, otherwise null. */
-  sendErrorCode(): string | null {
+  multicastErrorCode(): string | null {
     return this.socket.sendErrorCode();
   }
 

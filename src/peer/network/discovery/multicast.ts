@@ -21,7 +21,7 @@ const ipv6MdnsGroup = 'ff02::fb';
  * Returns the source addresses for sending: one IPv4 address per external interface, or `::%eth0` for an IPv6-only
  * interface. Falls back to loopback if there is no external interface.
  */
-export function lanInterfaces(interfaces: NetworkInterfaces = networkInterfaces()): readonly string[] {
+export function lanSourceAddresses(interfaces: NetworkInterfaces = networkInterfaces()): readonly string[] {
   const allInterfaces = Object.entries(interfaces).map(([name, entries = []]) => {
     const ipv4 = entries.find(({ family }) => family === 'IPv4');
     const hasRoutableIpv6 = entries.some(({ family, address }) => family === 'IPv6' && !isLinkLocal(address));
@@ -46,30 +46,30 @@ const isLinkLocal = (address: string): boolean => /^fe[89ab]/i.test(address);
 
 /**
  * An mDNS socket that spans several interfaces. Each interface has its own sending socket, because a single socket
- * would send only on the default route's interface, if there is one. One socket receives on all IPv4 interfaces.
+ * would send only via the default route, which may not even exist. One socket receives on all IPv4 interfaces.
  *
  * The sockets are reopened when the interfaces change, for example when a laptop moves to another network.
  */
 export class LanSocket {
-  private readonly fixedInterfaces: readonly string[] | null;
+  private readonly fixedSourceAddresses: readonly string[] | null;
   private readonly onProblem: (reason: string) => void;
   private readonly reportedProblems = new Set<string>();
   private readonly listeners: { readonly event: 'query' | 'response'; readonly listener: Listener }[] = [];
   /** Maps each sending socket to its error code, if the OS blocked its last query. */
   private readonly sendErrors = new Map<MulticastDNS, string>();
   private changeListener: () => void = () => {};
-  private interfaces: readonly string[];
+  private sourceAddresses: readonly string[];
   private sockets: Sockets;
 
   /**
-   * `interfaces` lists source addresses, as `lanInterfaces` returns them. Pass null to follow this PC's current
+   * `sourceAddresses` has the format that `lanSourceAddresses` returns. Pass null to follow this PC's current
    * interfaces. `onProblem` is called once per problem, such as an interface without multicast or a port that cannot be
    * shared.
    */
-  constructor(interfaces: readonly string[] | null, onProblem: (reason: string) => void) {
-    this.fixedInterfaces = interfaces;
+  constructor(sourceAddresses: readonly string[] | null, onProblem: (reason: string) => void) {
+    this.fixedSourceAddresses = sourceAddresses;
     this.onProblem = onProblem;
-    this.interfaces = interfaces ?? lanInterfaces();
+    this.sourceAddresses = sourceAddresses ?? lanSourceAddresses();
     this.sockets = this.openSockets();
   }
 
@@ -108,9 +108,9 @@ export class LanSocket {
 
   /** Reopens the sockets if this PC's interfaces have changed. */
   updateInterfaces(interfaces: NetworkInterfaces): void {
-    const current = this.fixedInterfaces ?? lanInterfaces(interfaces);
-    if (current.join() === this.interfaces.join()) return;
-    this.interfaces = current;
+    const current = this.fixedSourceAddresses ?? lanSourceAddresses(interfaces);
+    if (current.join() === this.sourceAddresses.join()) return;
+    this.sourceAddresses = current;
     this.destroy();
     this.sendErrors.clear();
     this.sockets = this.openSockets();
@@ -122,17 +122,17 @@ export class LanSocket {
   }
 
   private openSockets(): Sockets {
-    if (this.interfaces.length === 0) this.reportOnce('this PC has no IP address');
+    if (this.sourceAddresses.length === 0) this.reportOnce('this PC has no IP address');
     const receivers = [
       this.withErrorReporting(multicastDns(), ''),
-      ...this.interfaces
+      ...this.sourceAddresses
         .filter(isIPv6)
         .map((sourceAddress) => this.withErrorReporting(createIpv6Receiver(sourceAddress), `${sourceAddress}: `)),
     ];
     for (const { event, listener } of this.listeners)
       for (const receiver of receivers) receiver.on(event as string, listener);
     // With `bind: false`, each sender gets its own port and does not receive a copy of every incoming packet.
-    const senders = this.interfaces.map((sourceAddress) => {
+    const senders = this.sourceAddresses.map((sourceAddress) => {
       const group = isIPv6(sourceAddress) ? ({ type: 'udp6', ip: ipv6MdnsGroup } as const) : {};
       return this.withErrorReporting(
         multicastDns({ ...group, interface: sourceAddress, bind: false }),

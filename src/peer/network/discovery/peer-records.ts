@@ -7,8 +7,8 @@ import type { QueryPacket, ResponsePacket } from 'multicast-dns';
 import type { DnsRecords } from './auth-record.ts';
 
 /**
- * Maximum number of addresses in an announcement. Each address takes about 140 bytes, so the limit is about two
- * packets.
+ * Maximum number of addresses in an announcement. Each address takes about 140 bytes, so a full announcement fills
+ * about two packets.
  */
 const maxAnnouncedAddresses = 16;
 

@@ -38,7 +38,7 @@ export class MeshConnectionGater implements ConnectionGater {
     return this.#getMembershipStatus(peer.toString() as PeerId) === 'removed';
   }
 
-  /** Denies outbound connections to non-members. This includes CLI clients, which accept no connections anyway. */
+  /** Denies outbound connections to non-members. CLI clients count as non-members, but accept no connections anyway. */
   denyOutboundEncryptedConnection(peer: LibraryPeerId): boolean {
     return this.#getMembershipStatus(peer.toString() as PeerId) !== 'member';
   }

@@ -15,7 +15,7 @@ export interface IncomingJoinRequest {
   readonly peer: PeerId;
   /** The invitation secret or mesh key that the connection was encrypted with. */
   readonly key: Uint8Array;
-  /** Whether `key` is an invitation secret, or a current or previous mesh key. */
+  /** The kind of `key`: `invitation` for an invitation secret, `known-key` for a current or previous mesh key. */
   readonly keyScope: Exclude<KeyScope, 'mesh'>;
   readonly request: Uint8Array;
 }
@@ -36,7 +36,7 @@ export const createJoinHandler =
   async (connection, key, keyScope, options) => {
     await skipPreamble(connection, options);
     const { connection: secureConnection, remotePeer } = await createEncrypter(privateKey).secureInbound(connection, {
-      ...withoutMuxer,
+      ...noMuxerOptions,
       ...options,
     });
     const messageStream = lpStream(secureConnection, { maxDataLength: maxMessageBytes });
@@ -66,7 +66,7 @@ export async function sendJoinRequest(
       const { connection: secureConnection, remotePeer } = await createEncrypter(privateKey).secureOutbound(
         protectedConnection,
         {
-          ...withoutMuxer,
+          ...noMuxerOptions,
           signal,
           ...(expectedPeer !== null && { remotePeer: peerIdFromString(expectedPeer) }),
         },
@@ -95,7 +95,7 @@ export interface JoinRequestOptions {
   readonly expectedPeer: PeerId | null;
 }
 
-const withoutMuxer: SecureConnectionOptions = { skipStreamMuxerNegotiation: true };
+const noMuxerOptions: SecureConnectionOptions = { skipStreamMuxerNegotiation: true };
 
 /** Creates a Noise encrypter that works without a libp2p node. It offers no stream muxer. */
 const createEncrypter = (privateKey: PrivateKey) =>

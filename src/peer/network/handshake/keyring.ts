@@ -60,8 +60,8 @@ export class Keyring {
   }
 
   /**
-   * Yields every accepted key with the scope of access that it opens. The current mesh key comes first, because it
-   * matches most often.
+   * Yields every accepted key with the access that it grants. The current mesh key comes first, because it matches most
+   * often.
    */
   *keys(): Generator<readonly [key: Uint8Array, opens: KeyScope]> {
     yield [this.#currentKey, 'mesh'];

@@ -18,7 +18,10 @@ const memberListShape = {
 const requestSchema = z.object({ name: nameSchema, ...memberListShape });
 type JoinRequestMessage = z.infer<typeof requestSchema>;
 
-/** The answer of the join handshake. `mesh` holds the extra data that a new member needs. */
+/**
+ * The answer of the join handshake. `mesh` holds the extra data that a new member needs: the mesh's name, and the key
+ * that the mesh was created with (`firstKey`).
+ */
 const answerSchema = z.object({
   ...memberListShape,
   mesh: z.object({ name: nameSchema, firstKey: bytesSchema }).optional(),

@@ -39,7 +39,7 @@ export type JoinHandler = (
 export const createMeshKeyProtector = (keyring: Keyring, handleJoin?: JoinHandler): ConnectionProtector => ({
   async protect(connection, options) {
     const isInbound = (connection as MultiaddrConnection).direction === 'inbound';
-    if (!isInbound) return protect(connection as MultiaddrConnection, keyring.currentKey, options);
+    if (!isInbound) return protectOutbound(connection as MultiaddrConnection, keyring.currentKey, options);
     const { bytes, localNonce, remoteNonce } = await exchangeNonces(connection as MultiaddrConnection, options);
     const preamble = (await bytes.read({ ...options, bytes: preambles.mesh.length })).subarray();
     const match = findMatchingKey(keyring, (key) => createCipher(key, remoteNonce, localNonce).update(preamble));
@@ -64,7 +64,7 @@ export async function protectForJoin(
   connection: MultiaddrConnection,
   options: AbortOptions,
 ): Promise<ProtectedConnection> {
-  const encrypted = await protect(connection, key, options);
+  const encrypted = await protectOutbound(connection, key, options);
   encrypted.send(preambles.join);
   return encrypted;
 }
@@ -86,7 +86,7 @@ function findMatchingKey(
   return null;
 }
 
-async function protect(
+async function protectOutbound(
   connection: MultiaddrConnection,
   key: Uint8Array,
   options?: AbortOptions,

@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface';
 import { encode } from 'it-length-prefixed';
 import { messageOf } from '../../../base/exit.ts';
-import { spawn } from '../../../base/supervisor.ts';
+import { spawnJob } from '../../../base/supervisor.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { FrameQueue } from './frame-queue.ts';
 import { FrameReader } from './frame-reader.ts';
@@ -14,7 +14,7 @@ const keepAliveFrame = new Uint8Array(0);
  * The reply that accepts the neighbour's hello (its first message). The frame is deliberately larger than the MTU of
  * any local network. A link that loses large packets then fails at once, not in the middle of a task.
  */
-const acceptFrame = new Uint8Array(10_000);
+const acceptanceFrame = new Uint8Array(10_000);
 
 export type LinkEndReason =
   | { readonly type: 'refused'; readonly by: 'us' | 'them'; readonly reason: string }
@@ -63,7 +63,7 @@ export class Link {
   /**
    * Set once the neighbour has closed the stream. The callback ends the link after the last received frame is handled.
    */
-  private onReadComplete: (() => void) | null = null;
+  private onLastFrameHandled: (() => void) | null = null;
   private lastSentAt: number = performance.now();
 
   constructor(stream: Stream, handler: LinkHandler, waitsForHello = false) {
@@ -78,7 +78,7 @@ export class Link {
    */
   start(): void {
     if (!this.waitsForHello) this.sendQueue.push(this.handler.createHello());
-    spawn('writing to a peer', () => this.write());
+    spawnJob('writing to a peer', () => this.write());
     this.listen();
   }
 
@@ -99,7 +99,7 @@ export class Link {
   /** Queues a frame. The link must be up. */
   send(frame: Uint8Array): void {
     this.lastSentAt = performance.now();
-    if (this.sendQueue.push(frame)) spawn('writing to a peer', () => this.write());
+    if (this.sendQueue.push(frame)) spawnJob('writing to a peer', () => this.write());
     else this.abort('it reads too slowly: the queue is full');
   }
 
@@ -144,8 +144,8 @@ export class Link {
   }
 
   /**
-   * Subscribes to the stream's events. The stream's async iterator would add several promises per frame, which cost
-   * more than the decryption.
+   * Reads the stream through its events. Avoids the stream's async iterator, whose several promises per frame cost more
+   * than the decryption.
    */
   private listen(): void {
     this.stream.addEventListener('message', ({ data }) => {
@@ -154,16 +154,16 @@ export class Link {
       this.read();
     });
     const onClosed = (): void => this.end({ type: 'lost', reason: 'closed by the neighbour' });
-    this.stream.addEventListener('remoteCloseWrite', () => this.finishReading(onClosed));
+    this.stream.addEventListener('remoteCloseWrite', () => this.handleRemainingFrames(onClosed));
     this.stream.addEventListener('close', ({ error }) =>
-      this.finishReading(error === undefined ? onClosed : () => this.abort(error.message)),
+      this.handleRemainingFrames(error === undefined ? onClosed : () => this.abort(error.message)),
     );
     // No event fires if the neighbour has already closed the stream.
     if (this.stream.readStatus === 'closed') onClosed();
   }
 
-  private finishReading(callback: () => void): void {
-    this.onReadComplete ??= callback;
+  private handleRemainingFrames(callback: () => void): void {
+    this.onLastFrameHandled ??= callback;
     this.read();
   }
 
@@ -171,7 +171,7 @@ export class Link {
     try {
       while (!this.isPaused) {
         const frame = this.frameReader.next();
-        if (frame === null) return this.onReadComplete?.();
+        if (frame === null) return this.onLastFrameHandled?.();
         const backpressure = this.receive(frame);
         if (backpressure !== undefined) this.pauseUntil(backpressure).catch((error) => this.abort(messageOf(error)));
       }
@@ -208,15 +208,18 @@ export class Link {
     }
   }
 
-  /** Checks the neighbour's hello and sends the reply. Ends the link if the hello is refused. */
+  /**
+   * Checks the neighbour's hello and sends the reply. Ends the link if the hello is refused. With `waitsForHello`, a
+   * refused hello is ignored instead.
+   */
   private handleHello(hello: Uint8Array): void {
     const reason = this.handler.acceptHello(hello);
     if (this.phase !== 'greeting' || (this.waitsForHello && reason !== null)) return;
     if (this.waitsForHello) this.sendQueue.push(this.handler.createHello());
-    this.sendQueue.push(reason === null ? acceptFrame : new TextEncoder().encode(reason));
+    this.sendQueue.push(reason === null ? acceptanceFrame : new TextEncoder().encode(reason));
     if (reason !== null) return this.end({ type: 'refused', by: 'us', reason });
     this.phase = 'judged';
-    spawn('writing to a peer', () => this.write());
+    spawnJob('writing to a peer', () => this.write());
   }
 
   /**
@@ -224,7 +227,7 @@ export class Link {
    * ends.
    */
   private handleHelloReply(reply: Uint8Array): void {
-    if (reply[0] !== acceptFrame[0]) {
+    if (reply[0] !== acceptanceFrame[0]) {
       const reason = new TextDecoder().decode(reply.subarray(0, Limits.line));
       this.end({ type: 'refused', by: 'them', reason });
       return;
@@ -236,7 +239,7 @@ export class Link {
   private end(end: LinkEndReason): void {
     if (this.phase === 'ended') return;
     this.phase = 'ended';
-    spawn('writing to a peer', () => this.write());
+    spawnJob('writing to a peer', () => this.write());
     this.handler.onEnd(end);
   }
 }

@@ -1,5 +1,5 @@
 import type { Stream } from '@libp2p/interface';
-import { spawn } from '../../../base/supervisor.ts';
+import { spawnJob } from '../../../base/supervisor.ts';
 import type { MembershipStatus } from '../../../protocol/mesh/member.ts';
 import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 import { Backoff } from '../dialing/backoff.ts';
@@ -26,7 +26,7 @@ const silentChecksToProbe = 5;
  */
 const maxSilentChecks = 30;
 /**
- * Number of consecutive failed hello exchanges (link handshakes) that indicate packet loss. A single failure can have
+ * Packet loss is assumed after this many hello exchanges (link handshakes) fail in a row. A single failure can have
  * other causes, such as a laptop changing networks.
  */
 const packetLossThreshold = 2;
@@ -88,10 +88,11 @@ export type PeerProbeResult = 'gone' | 'stopped' | 'answers' | 'unknown';
  * - N1: The peer with the smaller id opens the stream. The other peer does so only if no stream arrives in time.
  * - N2: An incoming stream replaces the current link, because the remote peer evidently has no link. Exception: if both
  *   peers open a stream at once, the smaller id wins.
- * - N3: `onDown` is called only for a link that was up. After the loss, a new stream must arrive within `graceMs`, and
- *   its link must be up within 5 s.
- * - N4: Silence alone never ends a link, because a suspended or slow process is not lost. A probe must show that the
- *   link is dead. The same applies to a connection on which no link ever came up.
+ * - N3: `onDown` is called only for a link that was up. The call is skipped if a new stream arrives within `graceMs` of
+ *   the loss, and its link is up within 5 s of the loss.
+ * - N4: A silent link is aborted only if a probe shows that it is dead, because a suspended or slow process is not
+ *   lost. A connection that never had a link is probed too. Exception: a peer that cannot be probed is lost after
+ *   `maxSilentChecks`.
  * - N5: A relayed link moves to a direct connection as soon as one exists, by the same rules.
  */
 export class Neighbour {
@@ -136,6 +137,7 @@ export class Neighbour {
     return this.link?.isUp() ?? false;
   }
 
+  /** Whether either peer has refused the other's hello, and no link has come up since. */
   isRefused(): boolean {
     return this.wasHelloRefused;
   }
@@ -146,8 +148,8 @@ export class Neighbour {
   }
 
   /**
-   * Whether small packets get through but large packets do not: probes succeed, but hello exchanges keep failing. A PC
-   * that is merely slow would answer the earlier hello before the later probe.
+   * Whether small packets get through but large packets do not: probes succeed, but hello exchanges keep failing.
+   * Slowness cannot explain this: the hello is sent before the probe, so a slow PC would answer the hello first.
    */
   losesLargePackets(): boolean {
     return this.failedHelloCount >= packetLossThreshold;
@@ -163,7 +165,7 @@ export class Neighbour {
   /** Called when the last direct connection has closed. A link on that connection detects the close by itself. */
   onDisconnected(hasExited: Promise<boolean>): void {
     if (!this.isStopped) this.deps.requestDial(this.peer);
-    spawn('checking a lost peer', async () => {
+    spawnJob('checking a lost peer', async () => {
       this.hasExited = await hasExited;
       if (this.hasExited) this.deps.onPeerExited(this.peer);
     });
@@ -190,7 +192,7 @@ export class Neighbour {
     const hasConnection = (): boolean => this.isUp() || this.deps.isConnected(this.peer);
     const isSilent = this.link?.consumeActivity() !== true && !this.wasHelloRefused && hasConnection();
     this.silentCheckCount = isSilent ? this.silentCheckCount + 1 : 0;
-    if (this.silentCheckCount >= silentChecksToProbe && !this.isProbing) spawn('probing a peer', () => this.probe());
+    if (this.silentCheckCount >= silentChecksToProbe && !this.isProbing) spawnJob('probing a peer', () => this.probe());
   }
 
   /**
@@ -225,16 +227,16 @@ export class Neighbour {
    * stream.
    */
   private mustWaitForHello(): boolean {
-    return this.wasJustRefused() || this.deps.getMembershipStatus(this.peer) !== 'member';
+    return this.isInRefusalCooldown() || this.deps.getMembershipStatus(this.peer) !== 'member';
   }
 
-  private wasJustRefused(): boolean {
+  private isInRefusalCooldown(): boolean {
     return performance.now() - this.refusedAt < refusalCooldownMs;
   }
 
   private scheduleOpen(delayMs: number): void {
     if (this.openTimer !== null) clearTimeout(this.openTimer);
-    this.openTimer = setTimeout(() => spawn('opening a link', () => this.open()), delayMs);
+    this.openTimer = setTimeout(() => spawnJob('opening a link', () => this.open()), delayMs);
   }
 
   private async open(): Promise<void> {
@@ -307,8 +309,8 @@ export class Neighbour {
       case 'refused':
         this.deps.log({ event: 'link-refused', peer: this.peer, by: end.by, reason: end.reason });
         this.refusedAt = performance.now();
-        this.deps.suspendDialing(this.peer, this.refusalBackoff.nextDelayMs());
-        spawn('closing a link', () =>
+        this.deps.suspendDialing(this.peer, this.refusalBackoff.recordFailureAndGetDelayMs());
+        spawnJob('closing a link', () =>
           closeWithin(link, flushTimeoutMs).then(() => this.deps.abortConnections(this.peer)),
         );
         return;
@@ -321,9 +323,9 @@ export class Neighbour {
 
   /** Recovers from a lost link: opens a stream on another connection if there is one, and otherwise dials. */
   private recover(): void {
-    if (this.isStopped || this.link !== null || this.wasJustRefused()) return;
+    if (this.isStopped || this.link !== null || this.isInRefusalCooldown()) return;
     if (this.deps.isConnected(this.peer))
-      this.scheduleOpen(this.hasSmallerId ? this.retryBackoff.nextDelayMs() : openFallbackMs);
+      this.scheduleOpen(this.hasSmallerId ? this.retryBackoff.recordFailureAndGetDelayMs() : openFallbackMs);
     else this.deps.requestDial(this.peer);
   }
 

@@ -46,7 +46,7 @@ export async function serveTransfer(stream: Stream, handler: TransferHandler): P
   try {
     const request = requestSchema.parse(await channel.readObject());
     if (request.type === 'put') {
-      await channel.sendObject(await toAnswer(() => handler.onPut(request.name, channel.readChunks())));
+      await channel.sendObject(await runAndBuildAnswer(() => handler.onPut(request.name, channel.readChunks())));
     } else {
       const chunks = await handler.onGet(request.name);
       await channel.sendObject({ ok: chunks !== null, reason: chunks === null ? 'not here' : '' });
@@ -103,7 +103,7 @@ export async function* downloadFile(stream: Stream, name: string): AsyncGenerato
   }
 }
 
-async function toAnswer(action: () => Promise<void>): Promise<z.infer<typeof answerSchema>> {
+async function runAndBuildAnswer(action: () => Promise<void>): Promise<z.infer<typeof answerSchema>> {
   try {
     await action();
     return { ok: true, reason: '' };

@@ -33,10 +33,10 @@ test('an answer is priced by the model that it names, or by the one that was ask
 });
 
 test('a stream is assumed to have written for as long as it was open, and a single answer to its end', () => {
-  expect(asking(asked).maxTokensAfter(1_000)).toBe(100_000);
+  expect(asking(asked).maxTokensWithin(1_000)).toBe(100_000);
   const stream = asking({ ...asked, stream: true });
-  expect(stream.maxTokensAfter(1_000)).toBe(250);
-  expect(stream.maxTokensAfter(3_600_000)).toBe(100_000);
+  expect(stream.maxTokensWithin(1_000)).toBe(250);
+  expect(stream.maxTokensWithin(3_600_000)).toBe(100_000);
   expect(stream.estimateUsage(250)).toMatchObject({ outputTokens: 250 });
 });
 

@@ -2,7 +2,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ClaudeCapabilityProbe, claudeCode } from '../../../../src/agents/executors/claude-code/capabilities.ts';
-import { untestedVersionWarnings } from '../../../../src/agents/executors/cli/version.ts';
+import { takeUntestedVersionWarnings } from '../../../../src/agents/executors/cli/version.ts';
 import type { StandInPlan } from '../../../support/stand-in-claude.ts';
 import { useFolder } from '../../support.ts';
 import { standIn } from './support.ts';
@@ -63,8 +63,8 @@ test('a program that does not run is reported with its error and the fix', async
 
 test('only a new minor version is worth a warning, because patches come out daily', () => {
   expect(
-    ['2.1.220', '2.1.9999', '1.9.0'].map((one) => untestedVersionWarnings(claudeCode, one, new Set())[0] ?? null),
+    ['2.1.220', '2.1.9999', '1.9.0'].map((one) => takeUntestedVersionWarnings(claudeCode, one, new Set())[0] ?? null),
   ).toEqual([null, null, null]);
   for (const version of ['2.2.0', '3.0.1-beta'])
-    expect(untestedVersionWarnings(claudeCode, version, new Set())[0] ?? null).toContain(version);
+    expect(takeUntestedVersionWarnings(claudeCode, version, new Set())[0] ?? null).toContain(version);
 });

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { type ClaudeExit, toClaudeOutcome } from '../../../../src/agents/executors/claude-code/outcome.ts';
+import { type EndedClaudeLaunch, toClaudeOutcome } from '../../../../src/agents/executors/claude-code/outcome.ts';
 import type { LaunchOutcome } from '../../../../src/agents/executors/cli/driver.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { LimitedExit } from '../../../../src/sandbox/limits/time-limits.ts';
+import type { TimedCommandExit } from '../../../../src/sandbox/limits/time-limits.ts';
 import { hear, recorded } from './support.ts';
 
-const exited = (code: number | null, signal: string | null = null): LimitedExit => ({
+const exited = (code: number | null, signal: string | null = null): TimedCommandExit => ({
   type: 'exited',
   code,
   signal,
@@ -13,7 +13,11 @@ const exited = (code: number | null, signal: string | null = null): LimitedExit 
 });
 const now = wallMs(1_000_000);
 
-const outcomeIn = (lines: readonly string[], exit: LimitedExit, more: Partial<ClaudeExit> = {}): LaunchOutcome =>
+const outcomeIn = (
+  lines: readonly string[],
+  exit: TimedCommandExit,
+  more: Partial<EndedClaudeLaunch> = {},
+): LaunchOutcome =>
   toClaudeOutcome({
     exit,
     transcript: hear(lines).transcript,

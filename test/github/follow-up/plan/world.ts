@@ -1,4 +1,4 @@
-import type { LineComment, OpenPull, PullCheck, PullReview } from '../../../../src/github/follow-up/open-pull.ts';
+import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../../src/github/follow-up/open-pull.ts';
 import { runPlan } from '../../../../src/github/follow-up/plan/loop.ts';
 import {
   type ActionResult,
@@ -87,7 +87,7 @@ export class PullWorld {
 
   review(by: string): void {
     const id = this.#nextId();
-    const review: PullReview = { id, by, body: this.#request(id, by), at: wallMs(this.nowMs) };
+    const review: PullFeedback = { id, by, body: this.#request(id, by), at: wallMs(this.nowMs) };
     this.pull = { ...this.pull, reviews: [...this.pull.reviews, review] };
   }
 

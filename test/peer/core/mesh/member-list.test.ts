@@ -6,7 +6,7 @@ import {
   mergeRemovals,
   removalHashesOf,
 } from '../../../../src/peer/core/mesh/member-list.ts';
-import { type Member, signKey, signMember } from '../../../../src/protocol/mesh/member.ts';
+import { type MemberListEntry, signKey, signMember } from '../../../../src/protocol/mesh/member.ts';
 import { type PeerId, wallMs } from '../../../../src/protocol/values/ids.ts';
 
 const peers = ['ada', 'bea', 'cid', 'dan', 'eva'] as unknown as readonly PeerId[];
@@ -15,14 +15,14 @@ const sign = () => new Uint8Array(64);
 const open = createMemberList({ key: new Uint8Array(32), change: null }, []);
 
 /** Said at the time `count`. */
-const entry = (peer: PeerId, isMember: boolean, by: PeerId, count: number, known = open): Member =>
+const entry = (peer: PeerId, isMember: boolean, by: PeerId, count: number, known = open): MemberListEntry =>
   signMember(
     { peer, name: peer, isMember, edit: { count, by }, at: wallMs(count), overrides: removalHashesOf(known, peer) },
     sign,
   );
 
 /** With the key that `by` has made. */
-const roll = (by: PeerId, count: number, ...entries: readonly Member[]): MemberList =>
+const roll = (by: PeerId, count: number, ...entries: readonly MemberListEntry[]): MemberList =>
   createMemberList(signKey(new Uint8Array(32).fill(count), { count, by }, sign), entries);
 
 const bothWays = (a: MemberList, b: MemberList): readonly string[] => [

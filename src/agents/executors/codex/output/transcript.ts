@@ -15,7 +15,10 @@ export class CodexTranscript {
   hasStarted = false;
   turnEnd: TurnEnd | null = null;
   lastMessage: string | null = null;
-  /** Whether the last line showed real progress by the model or a tool. API retries do not count. */
+  /**
+   * Whether the last line showed activity by the model or a tool, which resets the idle timer. API retries do not
+   * count.
+   */
   madeProgress = true;
   readonly #cwd: string;
   readonly #lineReader = new JsonLineReader();

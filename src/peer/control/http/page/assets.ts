@@ -22,6 +22,9 @@ button { font: inherit; padding: .5rem 1rem }
 /**
  * The status page's script. Reloads the status after each server event, and at least every 10 s. Reconnects when the
  * page becomes visible or the stream times out, because a phone that wakes from sleep may hold a dead connection.
+ *
+ * In the script, `lose` marks the page as disconnected, `dueAt` is when the stream times out, and `isDue` means that a
+ * reload is already scheduled.
  */
 export const pageScript = `
 const main = document.querySelector('main');

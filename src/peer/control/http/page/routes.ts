@@ -43,8 +43,8 @@ export function addStatusPageRoutes(
     return c.html(renderSignInPage(c.req.query('code') ?? '', nonce), c.req.query('code') === undefined ? 401 : 200);
   });
   app.post('/sign-in', async (c) => {
-    // A signed-in user can reach this form too: browsers omit the `SameSite` cookie when a link is opened from a chat
-    // or email. The link's code is then often used up, so skip it.
+    // Do not check the code of a user who is already signed in: the code has often been used. Such a user sees the form
+    // when opening the link from a chat or email, because browsers then omit the `SameSite` cookie.
     if (isSignedIn(c)) return c.redirect('/', 303);
     if (!anonymousLimiter.tryTake(performance.now())) return c.text('try again in a second', 429);
     const code = (await c.req.parseBody().catch(() => ({ code: '' }))).code;
