@@ -103,6 +103,11 @@ const stripApiPrefix = (pathname: string): string => pathname.replace(/^(?:\/api
 /** Returns the `<branch>/<folder>` of a tree or blob URL. For a file, that is its parent folder. */
 function treePathOf(kind: string, subPath: string): string | null {
   const path = kind === 'blob' ? subPath.replace(/\/[^/]*$/, '') : subPath;
-  if ((kind !== 'tree' && kind !== 'blob') || /%(?![\da-f]{2})/i.test(path)) return null;
-  return decodeURIComponent(path).replace(/\/+$/, '');
+  if (kind !== 'tree' && kind !== 'blob') return null;
+  try {
+    return decodeURIComponent(path).replace(/\/+$/, '');
+  } catch {
+    // A percent escape is malformed, or is not UTF-8.
+    return null;
+  }
 }

@@ -166,8 +166,8 @@ export class CheckClient {
   }
 
   /**
-   * Whether the token can read the repository's check runs and commit statuses. True until GitHub denies such a
-   * request.
+   * Whether the token can read the repository's check runs and commit statuses. False if GitHub denied the latest
+   * such request.
    */
   canReadAllChecks({ owner, repo }: RepoParams): boolean {
     return !['runs', 'statuses'].some((endpoint) => this.#forbiddenUntil.has(`${endpoint} ${owner}/${repo}`));
@@ -193,7 +193,9 @@ export class CheckClient {
     const endpointKey = `${endpoint} ${owner}/${repo}`;
     if ((this.#forbiddenUntil.get(endpointKey) ?? 0) > this.#now()) return null;
     try {
-      return await send();
+      const response = await send();
+      this.#forbiddenUntil.delete(endpointKey);
+      return response;
     } catch (error) {
       if (!(error instanceof ForgeError && error.code === 'forbidden')) throw error;
       this.#forbiddenUntil.set(endpointKey, this.#now() + forbiddenRetryMs);
@@ -302,7 +304,7 @@ export class CheckClient {
       request.then(({ data }) => parseResponse(z.array(annotationSchema), data)),
     );
     return (annotations ?? []).map(({ path, start_line, message }) =>
-      stripControlCharacters(`${path}:${start_line}: ${message ?? ''}`),
+      stripControlCharacters(`${path}:${start_line}: ${message ?? ''}`.replaceAll('\n', ' ')),
     );
   }
 }

@@ -27,8 +27,7 @@ const noop = async (): Promise<void> => {};
 
 /**
  * Routes the CLI through the API proxy. The CLI gets the proxy's session token instead of the real key. The token goes
- * into ANTHROPIC_API_KEY even if the proxy forwards to a gateway, because the CLI's bare mode reads credentials from no
- * other variable.
+ * into ANTHROPIC_API_KEY even if the proxy forwards to a gateway.
  */
 export async function setUpProxyAccess(
   { url, sessionToken }: Pick<ApiProxy, 'url' | 'sessionToken'>,
