@@ -40,7 +40,7 @@ export const describeAgents = (catalogue: SpecialistReadResult, terminalWidth: n
       formatSpecialistOrigin(specialist),
       specialist.overriddenBy === null ? specialist.description : `overridden by ${specialist.overriddenBy}`,
     ]),
-    { terminalWidth: terminalWidth, optionalColumns: ['TOOLS', 'MODEL'] },
+    { terminalWidth, optionalColumns: ['TOOLS', 'MODEL'] },
   );
 
 const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>

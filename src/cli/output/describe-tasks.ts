@@ -45,7 +45,7 @@ export function describeTasks(
   ];
   const optionalColumns = ['STARTED BY', 'ATTEMPT', 'AGE', 'WORKER'];
   const table = formatTable(headings, rows, {
-    terminalWidth: terminalWidth,
+    terminalWidth,
     flexibleColumn: 'TITLE',
     optionalColumns,
     ownLineColumn: 'RESULT',

@@ -33,7 +33,7 @@ export async function findRemoteFor(
       parseContext,
     ).catch(() => null);
     if (candidate !== null && normalizeAddress(candidate) === normalizeAddress(repository))
-      return { name: name, url: candidate.type === 'path' ? candidate.path : url };
+      return { name, url: candidate.type === 'path' ? candidate.path : url };
   }
   return null;
 }

@@ -17,7 +17,7 @@ const gitHubWaitMs = 3_000;
 
 /**
  * Prints the startup overview asynchronously, because the overview waits for the check of the GitHub token. With JSON
- * logs, only warns if the token is missing or invalid.
+ * logs, only warns if the token is missing or its check fails.
  */
 export function announceStart(peer: RunningPeer, api: HttpApiInfo | null, isNewMesh: boolean): void {
   const { context, service, options, offer, isFirstStart, isAlone, log } = peer;

@@ -12,8 +12,8 @@ export interface IndexBase {
   /** The tree of HEAD. */
   readonly tree: string;
   /**
-   * Whether HEAD derives from the base commit: HEAD is the base itself, an amended base, or a descendant. If true, a
-   * base file that is missing from the index was removed on purpose.
+   * Whether HEAD derives from the base commit: HEAD is the base itself, an amended base, or a descendant. If true,
+   * and the index still has at least one base file, a missing base file was removed on purpose.
    */
   readonly isAfterBase: boolean;
 }

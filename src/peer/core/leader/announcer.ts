@@ -35,7 +35,7 @@ export class Announcer {
   readonly #deps: ElectorDeps;
   /** History events recorded since the last summary. The next summary carries them in its `story` field. */
   #unsentEvents: TaskHistoryEvent[] = [];
-  #lastSentProgress: { readonly reportProgress: Progress; readonly atMs: MonoMs } | null = null;
+  #lastSentProgress: { readonly progress: Progress; readonly atMs: MonoMs } | null = null;
   /** The bids and declines of the last auction, for display. Cleared once they have been sent in a summary. */
   rankedAnswers: readonly RankedAnswer[] = [];
 
@@ -88,8 +88,8 @@ export class Announcer {
     const isLatest = catalogue.get(this.#task.id)?.progress?.at === progress.at;
     const lastSent = this.#lastSentProgress;
     const isDue = lastSent === null || step.monoMs - lastSent.atMs >= config.timing.progressIntervalMs;
-    if (!isDue || !isLatest || lastSent?.reportProgress.at === progress.at) return;
-    this.#lastSentProgress = { reportProgress: progress, atMs: step.monoMs };
+    if (!isDue || !isLatest || lastSent?.progress.at === progress.at) return;
+    this.#lastSentProgress = { progress, atMs: step.monoMs };
     step.broadcast({ type: 'progress', task: this.#task.id, attempt, progress });
   }
 

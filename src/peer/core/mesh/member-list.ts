@@ -78,10 +78,11 @@ export function mergeMemberLists(local: MemberList, remote: MemberList): MemberL
  * author had seen, so all local admissions stay.
  */
 export function mergeRemovals(local: MemberList, removals: readonly MemberListEntry[]): MemberList {
-  const voidEntries = findVoidEntries(local, createMemberList(local.key, removals));
+  const activeRemovals = removals.filter((removal) => !local.entries.some((entry) => overridesRemoval(entry, removal)));
+  const voidEntries = findVoidEntries(local, createMemberList(local.key, activeRemovals));
   const entries = [
     ...dropVoidRemovals(local, voidEntries).entries,
-    ...removals.filter((entry) => !voidEntries.has(entry)),
+    ...activeRemovals.filter((entry) => !voidEntries.has(entry)),
   ];
   const mergedList = createMemberList(local.key, entries);
   return hasSameEntries(mergedList, local) ? local : mergedList;

@@ -98,6 +98,12 @@ it('a PC that hears of its own removal drops the removals by the PCs that it has
   expect(textOf(mergeRemovals(cutOff, [entry(dan, false, ada, 2)]))).toContain('+cid');
 });
 
+it('a PC that was invited again keeps its removals when it hears of its earlier removal', () => {
+  const body = { peer: dan, name: dan, isMember: true, edit: { count: 3, by: bea }, at: wallMs(3) };
+  const invitedAgain = roll(dan, 4, ...all.slice(0, 3), signMember(body, sign), entry(cid, false, dan, 4));
+  expect(mergeRemovals(invitedAgain, [entry(dan, false, ada, 2)])).toBe(invitedAgain);
+});
+
 it('of two removals at the same time, both count, and one key remains', () => {
   const withoutCid = roll(bea, 2, ...all.filter(({ body }) => body.peer !== cid), entry(cid, false, bea, 2));
   for (const both of [mergeMemberLists(withoutCid, withoutDan), mergeMemberLists(withoutDan, withoutCid)])
