@@ -24,6 +24,8 @@ const impatient = `--import=data:text/javascript,${encodeURIComponent(
   'const { timeout } = AbortSignal; AbortSignal.timeout = (ms) => timeout(ms === 15000 ? 2000 : ms);',
 )}`;
 
+const throwingObservers = `--import=${new URL('throwing-observers.ts', import.meta.url)}`;
+
 /**
  * Stands between the peer and GitHub's API. Each request fails the first time that it is made, and now and then later.
  * GitHub has carried out half of those that fail.
@@ -48,7 +50,7 @@ function failingProxy(origin: string, fail: (response: ServerResponse) => unknow
 }
 
 it.concurrent.for(Object.entries(failures))(
-  'if each request to GitHub gets %s, the peer goes on and opens one pull request',
+  'if each request to GitHub gets %s and each observer throws, the peer goes on and opens one pull request',
   async ([way, fail], { expect }) => {
     await using scene = await Scene.start([], '', { tokens: [tokenOf('alpha')] });
     const { serverUrl } = scene.github;
@@ -60,7 +62,7 @@ it.concurrent.for(Object.entries(failures))(
       GITHUB_TOKEN: tokenOf('alpha'),
     };
     const args = ['--sandbox', 'off', '--command', 'echo hello > greeting.txt'];
-    const peer = scene.mesh.add({ name: 'alpha', args }, { ...env, NODE_OPTIONS: impatient });
+    const peer = scene.mesh.add({ name: 'alpha', args }, { ...env, NODE_OPTIONS: `${impatient} ${throwingObservers}` });
     await peer.start();
     // A command says what has failed, and the person runs it again.
     for (const command of [['watch'], ['submit', '7']]) {
@@ -77,6 +79,7 @@ it.concurrent.for(Object.entries(failures))(
     await waitFor('the comment on the issue', hasComment, () => peer.log);
     expect(scene.pullsFor(7)).toBe(1);
     expect([...failed]).toContain(`POST /api/v3/repos/${slug}/pulls`);
+    expect(peer.log).toContain('a broken observer');
     expect(peer.events().filter(({ event }) => event === 'fatal')).toEqual([]);
   },
 );

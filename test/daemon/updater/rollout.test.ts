@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -313,4 +314,13 @@ it('a PC that cannot unpack the package says why, and counts as failed', async (
   await one.rollout?.issueManifest(hash, '9.0.0');
   await waitFor('it has failed', async () => (await one.rollout?.pollProgress())?.get(two.identity.peer) === 'failed');
   expect(two.logged.at(-1)).toMatch(/^this PC cannot change to version 9\.0\.0: this is not a package/);
+});
+
+it('refuses the first release, from which `peer update` could not go back', async () => {
+  const source = join(folder, 'first-release');
+  mkdirSync(join(source, 'package'), { recursive: true });
+  writeFileSync(join(source, 'package', 'package.json'), JSON.stringify({ name: 'issue-mesh', version: '0.1.0' }));
+  execFileSync('tar', ['-czf', 'package.tgz', 'package'], { cwd: source });
+  const adding = addVersion(first, join(source, 'package.tgz'), readVersionChoice(first, installed));
+  await expect(adding).rejects.toThrow('there would be no way back');
 });
