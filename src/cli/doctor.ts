@@ -164,8 +164,8 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
 }
 
 /**
- * Reports the running peer's GitHub login, or this shell's if no peer responds. Also warns if GitHub rejects this
- * shell's login, because the next `peer start` from this shell would use it.
+ * Reports the running peer's GitHub login, or the login in this terminal's environment if no peer responds. Also warns
+ * if GitHub rejects the terminal's login, because the next `peer start` here would use it.
  */
 async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);

@@ -120,7 +120,8 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     adopted: z.literal(true).optional(),
     /**
      * Set if the pull request's branch is in a fork. The outer `branch` field then holds a ref such as `pull/12/head`.
-     * Given the real branch name, an older peer without fork support could push to an unrelated branch of that name.
+     * If that field held the real branch name, an older peer without fork support could push to an unrelated branch of
+     * that name.
      */
     fork: forkSchema.optional(),
     /**
@@ -242,8 +243,8 @@ export const taskBodySchema = extensible({
    */
   unsavedWork: unsavedWorkSchema.optional(),
   /**
-   * For a follow-up: the last published work on the pull request. The agent resumes that session, but takes the files
-   * from the branch. Absent if no session was saved.
+   * For a follow-up: the last published work on the pull request. The agent resumes the session saved with that work,
+   * but takes the files from the branch. Absent if no session was saved.
    */
   savedSession: savedWorkSchema.optional(),
 });

@@ -55,7 +55,7 @@ async function readSource(source: SpecialistSource): Promise<SpecialistReadResul
     else if (paths.push(pathOrProblem) > maxFiles) break;
   }
   const hasTooManyFiles = paths.length > maxFiles;
-  // Too many files in the user's folder prevent the peer from starting, so skip reading them.
+  // If the user's folder has too many files, the start fails anyway, so do not read them.
   const shouldRead = !hasTooManyFiles || source.origin === 'repository';
   for (const path of shouldRead ? paths.slice(0, maxFiles) : []) results.push(await readSpecialistFile(path, source));
   if (hasTooManyFiles) results.push(tooManyFilesProblem(source, maxFiles));

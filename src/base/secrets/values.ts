@@ -1,4 +1,4 @@
-/** Shorter values are not treated as secrets: they are too likely to appear in ordinary text. */
+/** Minimum length of a secret. A shorter value is too likely to appear in ordinary text. */
 export const minSecretLength = 8;
 
 /** Matches variable names that suggest a secret: `OPENAI_API_KEY`, `DB_PASSWORD`, `NPM_TOKEN_2`. */

@@ -31,7 +31,7 @@ export async function installPackage(
 ): Promise<PackageVersion> {
   if (cliPath.endsWith('.ts')) throw usageError('this program runs from its sources: update them instead');
   const home = await openHome(context.env);
-  // Use the system's temp folder: in the state folder, the leftovers of an interrupted update would never be deleted.
+  // Use the system's temp folder. Nothing would delete an interrupted update's files from the state folder.
   const tempFolder = await mkdtemp(join(tmpdir(), 'peer-update-'));
   try {
     if (statSync(resolve(context.cwd, source), { throwIfNoEntry: false })?.isDirectory()) await confirm(null);
@@ -45,8 +45,8 @@ export async function installPackage(
 }
 
 /**
- * Asks the user for confirmation. `packageInfo` is null before a source folder is packed. The user then confirms `npm
- * pack`, which runs that folder's scripts.
+ * Asks the user for confirmation. `packageInfo` is null before a source folder is packed. In that case the user
+ * confirms `npm pack`, which runs that folder's scripts.
  */
 type ConfirmPackage = (packageInfo: PackageVersion | null) => Promise<void>;
 

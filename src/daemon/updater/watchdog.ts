@@ -69,8 +69,8 @@ export async function runWatchdog(
     const currentStage = (): ReturnType<typeof stageOf> => stageOf(loadVersionChoice(), packageHash, Date.now());
     const child = spawn(findNodeExecutable(), [...process.execArgv, cliPath, ...args], {
       env: { ...process.env, PEER_WATCHDOG: `${process.pid}:${packageHash ?? ''}` },
-      // The stdin pipe lets the child detect that the watchdog has died. `detached` keeps the terminal's Ctrl-C from
-      // the child, which would otherwise get the signal twice.
+      // The stdin pipe lets the child detect that the watchdog has died. Without `detached`, the child would get Ctrl-C
+      // twice: from the terminal and from the watchdog.
       stdio: ['pipe', 'inherit', 'inherit'],
       detached: true,
     });

@@ -184,8 +184,8 @@ export class Workspace {
 
   async #moveToCurrentBase(commit: CommitId, signal: AbortSignal): Promise<CommitId> {
     const { task, mergedCommit, mirror } = this.#context;
-    // For a pull request, check only the branch that was merged in. The push itself detects a rewrite of the pull
-    // request's own branch.
+    // For a pull request, check only its base branch. The push itself detects a rewrite of the pull request's own
+    // branch.
     const isPull = task.body.source.type === 'pull';
     const [branch, oldTip] = isPull ? [task.body.base, mergedCommit] : [this.base.branch, this.base.commit];
     const newTip = branch === null || oldTip === null ? null : await findForcePushedTip(oldTip, branch, mirror, signal);

@@ -361,7 +361,7 @@ function branchStateJson({ task, resolution }: TaskView): { readonly branchState
 
 /**
  * Returns `unknownSince` if an open pull request's state is stale. `seenAt` is when a peer last saw the pull request on
- * GitHub. If no poll result is known, the caller passes the task's end time, when the pull request was open.
+ * GitHub. If no poll result is known, the caller passes the task's end time instead.
  */
 const stalenessJson = (state: PullRequestStatus['state'], seenAt: WallMs | null): { readonly unknownSince?: string } =>
   state === 'open' && seenAt !== null && Date.now() - seenAt > pullStaleAfterMs ? { unknownSince: toIso(seenAt) } : {};

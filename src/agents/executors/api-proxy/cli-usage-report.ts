@@ -23,9 +23,9 @@ export const cliUsageReportSchema = z.record(
 export type CliUsageReport = z.infer<typeof cliUsageReportSchema>;
 
 /**
- * Returns the factor that corrects the prices that `prices` guesses for unknown models: Claude Code's cost divided by
- * the guessed cost of the same tokens. Returns null if Claude Code has no price for these models either.
- * The report's totals are not used, because the report and the API proxy may have counted different calls.
+ * Returns a correction factor for the guessed prices of unknown models: Claude Code's cost divided by the guessed cost
+ * of the same tokens. Returns null if Claude Code has no price for these models either. The report's totals are not
+ * used, because the report and the API proxy may have counted different calls.
  */
 export function priceCorrectionFactor(report: CliUsageReport, prices: PriceList): number | null {
   const modelsPricedOnlyByCli = Object.entries(report).filter(

@@ -28,7 +28,7 @@ export async function listenOn(
   description: ListenerDescription,
 ): Promise<HttpListener> {
   const server = createAdaptorServer({ fetch }) as Server;
-  // The keep-alive timeout is longer than the clients' own, so a client never reuses a connection that the server is
+  // The server's keep-alive timeout is longer than a client's, so a client never reuses a connection that the server is
   // closing.
   Object.assign(server, { maxConnections, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 60_000 });
   server.listen(address.port, address.host);

@@ -13,8 +13,8 @@ import type { StoredQuota, StoredState } from '../step/stored.ts';
 const maxLimitDurationMs = 8 * 24 * 3_600_000;
 
 /**
- * Retry delay for a usage limit that is reported after its end time. This is common, because the agent first saves its
- * work. The peer does not retry immediately: if its clock is ahead, the limit still applies.
+ * Retry delay for a usage limit that has already expired when it is reported. This is common, because saving the work
+ * delays the report. The peer does not retry immediately: if the PC's clock is ahead, the limit still applies.
  */
 const expiredLimitRetryMs = 10_000;
 
