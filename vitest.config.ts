@@ -24,7 +24,8 @@ const pure = testsIn(
  * A file that takes more than 10 s belongs here.
  */
 const slow = [
-  ...testsIn('git', 'project', 'agents/attempt', 'agents/publish', 'agents/review', 'agents/forge'),
+  ...testsIn('git', 'project', 'agents/attempt', 'agents/publish', 'agents/review'),
+  'test/forge/{git,github}/{code-host,templates}.test.ts',
   ...testsIn('cli/service', 'cli/start', 'cli/work', 'daemon/updater'),
   'test/cli/{run,process,follow,logs,secrets,completion}.test.ts',
   'test/agents/executors/{acp,*/executor}.test.ts',

@@ -1,14 +1,14 @@
 import { messageOf } from '../base/exit.ts';
 import { oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
+import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
+import { ForgeError, type ForgeErrorCode } from '../forge/github/api/errors.ts';
 import { WorkspaceError } from '../git/errors.ts';
 import { GitError, type GitErrorCode } from '../git/git.ts';
-import { ForgeError, type ForgeErrorCode } from '../github/api/errors.ts';
 import type { AgentReport } from '../protocol/agent.ts';
 import type { Cause } from '../protocol/causes.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { HostFaultError } from '../sandbox/host-fault-error.ts';
-import { formatRefusal, remedyFor } from './forge/refusal.ts';
 
 export type AttemptResult = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
 

@@ -8,12 +8,12 @@ import { badFinding, type Check, type Finding, goodFinding, warningFinding } fro
 import { checkStart } from '../daemon/checks/start-checks.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
+import { checkToken } from '../forge/github/api/access.ts';
+import { gitHubSettings } from '../forge/github/api/settings.ts';
 import { freeBytesOf, requireWritableDisk } from '../git/disk-space.ts';
 import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained.ts';
-import { checkToken } from '../github/api/access.ts';
-import { gitHubSettings } from '../github/api/settings.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';
 import { findTools } from '../sandbox/files/tools.ts';

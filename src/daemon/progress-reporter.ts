@@ -1,8 +1,7 @@
 import type { ProcessContext } from '../base/process-context.ts';
 import { every, spawnJob } from '../base/supervisor.ts';
-import { GitHub } from '../github/api/github.ts';
-import { gitHubSettings } from '../github/api/settings.ts';
-import { ProgressComments } from '../github/report/progress-comments.ts';
+import { GitHub } from '../forge/github/api/github.ts';
+import { gitHubSettings } from '../forge/github/api/settings.ts';
 import { taskJson } from '../peer/control/json.ts';
 import type { TaskView } from '../peer/core/step/io.ts';
 import type { PeerService } from '../peer/service.ts';
@@ -10,6 +9,7 @@ import { type TaskKey, type WallMs, wallMs } from '../protocol/values/ids.ts';
 import { extractPullKeyPrefix, pullKeyPrefix } from '../protocol/values/task-key.ts';
 import { findUnresolvedFailures } from '../view/follow-ups.ts';
 import type { TaskJson } from '../view/task-json.ts';
+import { ProgressComments } from '../watch/report/progress-comments.ts';
 import { underCurrentNames } from './watching/renamed-view.ts';
 import { supervisedClock } from './watching/start-watching.ts';
 

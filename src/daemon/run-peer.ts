@@ -4,7 +4,7 @@ import { DisposeStack } from '../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
-import { hasGitHubCredentials } from '../github/api/access.ts';
+import { hasGitHubCredentials } from '../forge/github/api/access.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
 import { createMeshCredentials, loadMesh } from '../peer/home/mesh.ts';

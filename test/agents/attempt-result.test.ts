@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { errorToAttemptResult } from '../../src/agents/attempt-result.ts';
+import { ForgeError, type ForgeErrorCode } from '../../src/forge/github/api/errors.ts';
 import { WorkspaceError, type WorkspaceErrorCode } from '../../src/git/errors.ts';
 import { GitError, type GitErrorCode } from '../../src/git/git.ts';
-import { ForgeError, type ForgeErrorCode } from '../../src/github/api/errors.ts';
 import { HostFaultError } from '../../src/sandbox/host-fault-error.ts';
 
 test.each([

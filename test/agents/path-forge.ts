@@ -1,7 +1,7 @@
-import type { Forge, NewPullRequest } from '../../src/agents/forge/forge.ts';
-import { readLocalTip } from '../../src/agents/forge/git-branches.ts';
+import type { Forge, NewPullRequest } from '../../src/forge/code-host.ts';
+import { readLocalTip } from '../../src/forge/git/branches.ts';
+import type { ReviewReply } from '../../src/forge/text/replies.ts';
 import { GitError, git } from '../../src/git/git.ts';
-import type { ReviewReply } from '../../src/github/text/replies.ts';
 import type { TaskResult } from '../../src/protocol/state.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { person } from './support.ts';

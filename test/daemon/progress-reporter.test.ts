@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Context } from '../../src/cli/context.ts';
 import { startProgressReporter } from '../../src/daemon/progress-reporter.ts';
-import { IssueClient } from '../../src/github/api/issue-client.ts';
-import { progressMarker } from '../../src/github/report/marker.ts';
+import { IssueClient } from '../../src/forge/github/api/issue-client.ts';
+import { progressMarker } from '../../src/forge/text/marker.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { WatchView } from '../../src/peer/core/step/io.ts';
 import type { TaskSource } from '../../src/protocol/record.ts';
@@ -10,7 +10,7 @@ import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
 import { findUnresolvedFailures } from '../../src/view/follow-ups.ts';
-import { name, Setup } from '../agents/forge/github-setup.ts';
+import { name, Setup } from '../forge/github/setup.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
 

@@ -1,13 +1,13 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { GitHubForge } from '../../src/agents/forge/github-forge.ts';
+import { GitHub } from '../../src/forge/github/api/github.ts';
+import { gitHubSettings } from '../../src/forge/github/api/settings.ts';
+import { GitHubForge } from '../../src/forge/github/code-host.ts';
 import { resolveSubmoduleRemote } from '../../src/git/commit/submodules.ts';
 import type { GitRemote } from '../../src/git/git.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
-import { GitHub } from '../../src/github/api/github.ts';
-import { gitHubSettings } from '../../src/github/api/settings.ts';
 import { type Files, makeRepository, person, personPushes, taskFor, useFolder } from '../agents/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { type LocalServer, startGitServer } from '../support/git-server.ts';

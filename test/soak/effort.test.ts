@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { inferRequirements } from '../../src/agents/intake/classify/requirements.ts';
-import { visibleText } from '../../src/github/issue-text.ts';
-import { parsePeerCommand } from '../../src/github/watch/peer-command.ts';
+import { visibleText } from '../../src/forge/text/issue-text.ts';
+import { parsePeerCommand } from '../../src/watch/intake/peer-command.ts';
 import { effortFor } from './effort.ts';
 
 /** As long as GitHub allows for an issue. A pattern that backtracks would take minutes. */

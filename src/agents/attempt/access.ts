@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isFolder } from '../../base/files/inspect.ts';
 import { oneLine } from '../../base/lines.ts';
+import type { ForgeResolver } from '../../forge/code-host.ts';
 import { folderId } from '../../git/folder-id.ts';
 import type { Mirrors } from '../../git/mirror.ts';
 import type { RepositoryFitness } from '../../protocol/agent.ts';
@@ -9,7 +10,6 @@ import type { Cause } from '../../protocol/causes.ts';
 import type { Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { ForgeResolver } from '../forge/forge.ts';
 
 const cacheTtlMs = 1_000;
 

@@ -1,12 +1,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clip } from '../../base/lines.ts';
-import { visibleText } from '../../github/issue-text.ts';
-import { findFileUrls, replaceFileUrls } from '../../github/text/attached-files.ts';
-import { findImageIds, replaceImagePlaceholders } from '../../github/text/images.ts';
+import type { Forge } from '../../forge/code-host.ts';
+import { findFileUrls, replaceFileUrls } from '../../forge/text/attached-files.ts';
+import { findImageIds, replaceImagePlaceholders } from '../../forge/text/images.ts';
+import { visibleText } from '../../forge/text/issue-text.ts';
 import type { Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { Forge } from '../forge/forge.ts';
 
 /** Maximum number of images to download. The same limit applies separately to other files. */
 const maxAttachments = 10;

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { defaultBackoffMs } from '../../base/retry.ts';
+import type { Forge } from '../../forge/code-host.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
 import { Mirrors } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -9,7 +10,6 @@ import { defaultSetup, defaultVerify } from '../../project/settings.ts';
 import { BaseCommitResultCache } from '../../project/testing/base-result-cache.ts';
 import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
-import type { Forge } from '../forge/forge.ts';
 import { readGitIdentity } from '../publish/identity.ts';
 import type { PreflightResult } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';

@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
+import type { Forge } from '../../forge/code-host.ts';
+import { toAgentMessageOrThrow } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -31,8 +33,6 @@ import {
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
 import type { Executor } from '../executors/executor.ts';
-import type { Forge } from '../forge/forge.ts';
-import { toAgentMessageOrThrow } from '../forge/refusal.ts';
 import { ExistingBranchPublisher } from '../publish/existing-branch.ts';
 import { Grants } from '../publish/grants.ts';
 import { NewBranchPublisher } from '../publish/new-branch.ts';

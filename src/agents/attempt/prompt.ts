@@ -1,5 +1,5 @@
 import { oneLine } from '../../base/lines.ts';
-import { replyFormatPrompt, replyInstructionFor } from '../../github/text/replies.ts';
+import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies.ts';
 import { type Draft, existingBranchOf, handoverOf, type Task, type TaskSource } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';

@@ -1,3 +1,4 @@
+import type { ForgeResolver } from '../../forge/code-host.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
@@ -7,7 +8,6 @@ import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 import type { CheckpointFiles } from '../checkpoint/files.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
 import type { Executor } from '../executors/executor.ts';
-import type { ForgeResolver } from '../forge/forge.ts';
 import type { readGitIdentity } from '../publish/identity.ts';
 import type { AskForReview } from '../review/ports.ts';
 import type { SpecialistCatalogue } from '../specialists/catalogue.ts';

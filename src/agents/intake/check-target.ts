@@ -1,12 +1,12 @@
 import type { Environment } from '../../base/process-context.ts';
+import { readBranchCommit } from '../../forge/git/branches.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
+import type { GitHubRepositoryInfo } from '../../forge/github/api/github.ts';
+import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { GitError, type GitRemote, git } from '../../git/git.ts';
 import { readDefaultBase } from '../../git/mirror.ts';
-import { ForgeError } from '../../github/api/errors.ts';
-import type { GitHubRepositoryInfo } from '../../github/api/github.ts';
-import { gitHubSettings } from '../../github/api/settings.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
-import { readBranchCommit } from '../forge/git-branches.ts';
 import { RepositoryError } from './errors.ts';
 
 /** The repository, branch and folder that a task changes. */
@@ -67,7 +67,7 @@ async function checkGitHubTarget(
   { base, path }: TaskTarget,
   signal: AbortSignal,
 ): Promise<TargetCheckResult> {
-  const { GitHub } = await import('../../github/api/github.ts');
+  const { GitHub } = await import('../../forge/github/api/github.ts');
   // The check is optional, so failed requests are not retried.
   const github = new GitHub(gitHubSettings(env), { retryDelaysMs: [], signal });
   const info = await github.fetchRepository(repository);

@@ -1,13 +1,13 @@
 import { withRetries } from '../../base/retry.ts';
+import { findCommitForEvent } from '../../forge/git/branches.ts';
+import { buildReplies, splitReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
-import { buildReplies, splitReplies } from '../../github/text/replies.ts';
 import { toVerifiedFlag } from '../../project/testing/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
-import { findCommitForEvent } from '../forge/git-branches.ts';
 import { judgePullTip } from './judge-tip.ts';
 import {
   acquireGrant,

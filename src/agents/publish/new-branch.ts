@@ -1,15 +1,15 @@
 import { waitBeforeRetry, withRetries } from '../../base/retry.ts';
+import type { BranchTip } from '../../forge/code-host.ts';
+import { readLocalTip } from '../../forge/git/branches.ts';
+import { buildReplies, type ChangeSummary, splitReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { type Mirror, readBranchTip } from '../../git/mirror.ts';
-import { buildReplies, type ChangeSummary, splitReplies } from '../../github/text/replies.ts';
 import { toVerifiedFlag } from '../../project/testing/verdict.ts';
 import { candidateBranchesOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
-import type { BranchTip } from '../forge/forge.ts';
-import { readLocalTip } from '../forge/git-branches.ts';
 import { judgeTip, type TipVerdict } from './judge-tip.ts';
 import {
   acquireGrant,

@@ -1,11 +1,11 @@
 import { awaitAll } from '../../base/await-all.ts';
+import type { Forge } from '../../forge/code-host.ts';
+import { emailFix, RefusalError, signingFix } from '../../forge/git/refusal.ts';
+import { describePattern, noCommitRules, satisfiesPattern } from '../../forge/patterns.ts';
+import { toConventionalTitle } from '../../forge/text/conventional-commits.ts';
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import type { GitRemote } from '../../git/git.ts';
-import { describePattern, noCommitRules, satisfiesPattern } from '../../github/patterns.ts';
-import { toConventionalTitle } from '../../github/text/conventional-commits.ts';
 import { resultBranchOf, type Task } from '../../protocol/record.ts';
-import type { Forge } from '../forge/forge.ts';
-import { emailFix, RefusalError, signingFix } from '../forge/refusal.ts';
 import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 
 /** The information needed to commit and publish an agent's work. `preflight` collects it before the agent starts. */

@@ -1,4 +1,5 @@
 import { awaitAll } from '../../base/await-all.ts';
+import { workaroundFor } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { findMergeBase } from '../../git/git-queries.ts';
@@ -6,7 +7,6 @@ import { readBranchTip } from '../../git/mirror.ts';
 import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { workaroundFor } from '../forge/refusal.ts';
 import type { Review } from '../review/review.ts';
 import { describeWork } from './describe-work.ts';
 import type { PreflightResult } from './preflight.ts';

@@ -1,4 +1,5 @@
 import { withRetries } from '../../base/retry.ts';
+import type { BranchTip, Forge } from '../../forge/code-host.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';
@@ -7,7 +8,6 @@ import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptResult } from '../attempt-result.ts';
-import type { BranchTip, Forge } from '../forge/forge.ts';
 import type { Grant, Grants } from './grants.ts';
 import type { WorkDescription } from './pull-request-text.ts';
 

@@ -1,9 +1,9 @@
 import { oneLine } from '../../base/lines.ts';
 import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { sanitizeSummary } from '../../forge/text/summary.ts';
 import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
-import { toCodeBlock } from '../../github/text/code-block.ts';
-import { sanitizeSummary } from '../../github/text/summary.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { shortTaskId } from '../../protocol/values/ids.ts';

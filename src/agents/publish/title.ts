@@ -1,4 +1,4 @@
-import { isConventional, toConventionalTitle } from '../../github/text/conventional-commits.ts';
+import { isConventional, toConventionalTitle } from '../../forge/text/conventional-commits.ts';
 import type { Task } from '../../protocol/record.ts';
 
 export const labelsOf = ({ body: { source } }: Task): readonly string[] =>

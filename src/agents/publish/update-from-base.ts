@@ -1,5 +1,6 @@
 import { mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { RefusalError } from '../../forge/git/refusal.ts';
 import { commitTree, type GitIdentity, readCommitMessage } from '../../git/commit/commit.ts';
 import { mergeTrees } from '../../git/commit/merge.ts';
 import { removeFolder } from '../../git/folders.ts';
@@ -7,7 +8,6 @@ import { findMergeBase, gitOutput } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { RefusalError } from '../forge/refusal.ts';
 
 interface UpdateFromBaseDeps {
   readonly workspace: Workspace;

@@ -1,7 +1,7 @@
 import { pluralize } from '../../base/console-text.ts';
 import { sanitizeForForge, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { toCodeBlock } from '../../forge/text/code-block.ts';
 import type { ReviewTrailer } from '../../git/commit/commit.ts';
-import { toCodeBlock } from '../../github/text/code-block.ts';
 
 /** The result of a second agent's review of a change before it is published. */
 export interface Review extends ReviewTrailer {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { toCodeBlock } from '../../github/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/code-block.ts';
 import type { SetupStep } from '../../project/setup/installer.ts';
 import type { LendResult } from '../../project/setup/lend.ts';
 import type { ShellEvent } from '../../project/shell/shell.ts';

@@ -1,5 +1,5 @@
 import { inlineCode } from '../../base/lines.ts';
-import { toCodeBlock } from '../../github/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/code-block.ts';
 import { type SuiteReport, toTestProblem, type Verdict } from '../../project/testing/verdict.ts';
 import { testProblemText } from '../../view/test-problem-text.ts';
 

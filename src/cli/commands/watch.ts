@@ -132,6 +132,6 @@ async function resolveGitHubRepository(context: Context, repo: string | undefine
         )
       : resolved;
   if (repository.type === 'github') return `${repository.owner}/${repository.name}`;
-  const { serverUrl } = (await import('../../github/api/settings.ts')).gitHubSettings(context.env);
+  const { serverUrl } = (await import('../../forge/github/api/settings.ts')).gitHubSettings(context.env);
   throw usageError(`only repositories on ${serverUrl} can be watched: ${fix}`);
 }

@@ -1,5 +1,4 @@
 import { mkdir } from 'node:fs/promises';
-import { createForgeResolver } from '../../agents/forge/select.ts';
 import { projectSettingsFor } from '../../agents/testing/project-settings.ts';
 import { formatWithFolder } from '../../agents/testing/setup-text.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
@@ -9,6 +8,7 @@ import { badFinding, type Check, goodFinding, warningFinding } from '../../daemo
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
 import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/startup/start-options.ts';
+import { createForgeResolver } from '../../forge/open.ts';
 import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { noTestsExitCode } from '../../project/checkout.ts';

@@ -3,11 +3,11 @@ import type { TargetCheckResult } from '../../agents/intake/check-target.ts';
 import type { Environment } from '../../base/process-context.ts';
 import type { SubmissionLookups } from '../../daemon/requests/draft.ts';
 import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
-import type { BranchPull, PullQuery } from '../../github/api/pulls.ts';
-import type { IssueWithBlockers } from '../../github/blocked/blockers.ts';
+import type { BranchPull, PullQuery } from '../../forge/github/api/pulls.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { ControlErrorCode } from '../../peer/control/errors.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
+import type { IssueWithBlockers } from '../../watch/blocked/blockers.ts';
 
 export const issueSchema = z.object({
   repository: z.object({ owner: z.string(), name: z.string() }),
@@ -85,7 +85,7 @@ const createRequester =
 
 export const findPull = (client: ControlClient, env: Environment, query: PullQuery): Promise<BranchPull | null> =>
   createRequester(client, env)(gitHubRoutePaths.pull, branchPullSchema, query, async () =>
-    (await import('../../github/api/pulls.ts')).findBranchPull(env, query),
+    (await import('../../forge/github/api/pulls.ts')).findBranchPull(env, query),
   );
 
 /** Creates the GitHub lookups that submitting a task needs. */
@@ -98,7 +98,7 @@ export function createSubmissionLookups(client: ControlClient, env: Environment)
         issueSchema,
         { owner, name, number, allComments },
         async () => {
-          const { fetchIssueWithBlockers } = await import('../../github/blocked/blockers.ts');
+          const { fetchIssueWithBlockers } = await import('../../watch/blocked/blockers.ts');
           return fetchIssueWithBlockers(env, { owner, name }, number, { allComments });
         },
       ),
@@ -132,7 +132,7 @@ const hasCode = (error: unknown, code: ControlErrorCode): boolean =>
   error instanceof ControlError && error.code === code;
 
 const hasShellLogin = async (env: Environment): Promise<boolean> =>
-  (await import('../../github/api/access.ts')).hasGitHubCredentials(env);
+  (await import('../../forge/github/api/access.ts')).hasGitHubCredentials(env);
 
 /** Fetches the running peer's GitHub login. Returns null if the peer does not respond. */
 export async function fetchPeerLogin(client: ControlClient): Promise<GitHubLoginView | null> {

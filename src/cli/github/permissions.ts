@@ -2,9 +2,9 @@ import { RepositoryError } from '../../agents/intake/errors.ts';
 import { readOriginRepository } from '../../agents/intake/repository.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
-import { ForgeError } from '../../github/api/errors.ts';
-import type { MissingPermission, PermissionReport } from '../../github/api/permissions.ts';
-import { gitHubSettings } from '../../github/api/settings.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
+import type { MissingPermission, PermissionReport } from '../../forge/github/api/permissions.ts';
+import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { isWatched } from './is-watched.ts';
@@ -88,8 +88,8 @@ async function fetchPermissions(
   } catch (error) {
     if (!(error instanceof ControlError) || error.code === 'forge') throw error;
     const [{ hasGitHubCredentials }, { checkPermissions }] = await Promise.all([
-      import('../../github/api/access.ts'),
-      import('../../github/api/permissions.ts'),
+      import('../../forge/github/api/access.ts'),
+      import('../../forge/github/api/permissions.ts'),
     ]);
     return (await hasGitHubCredentials(env)) ? checkPermissions(gitHubSettings(env), repository) : null;
   }

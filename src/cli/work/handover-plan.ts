@@ -1,11 +1,11 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { messageOf, usageError } from '../../base/exit.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
+import type { BranchPull } from '../../forge/github/api/pulls.ts';
 import { gitOutputOrNull, isAncestor } from '../../git/git-queries.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { findParentBranch, type LocalBranch, readCurrentBranch } from '../../git/local/target.ts';
 import { type RemoteBranches, readRemoteBranches } from '../../git/mirror.ts';
-import type { BranchPull } from '../../github/api/pulls.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { LineageJson } from '../../peer/control/work-schemas.ts';
 import { type ContinuedBranch, formatRepository } from '../../protocol/record.ts';

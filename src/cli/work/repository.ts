@@ -1,9 +1,9 @@
 import { realpath } from 'node:fs/promises';
 import { parseRepository } from '../../agents/intake/repository.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
+import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { GitError, type GitRemote, redactUrlCredentials } from '../../git/git.ts';
 import { findLocalClone, type LocalClone, listRemotes } from '../../git/local/clone.ts';
-import { ForgeError } from '../../github/api/errors.ts';
-import { gitHubSettings } from '../../github/api/settings.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import type { Context } from '../context.ts';
@@ -65,7 +65,7 @@ export async function withRemote<T>(
     return await operation({ url: cloneRemote?.url ?? url, authorization: null });
   } catch (error) {
     if (repository.type !== 'github' || !(error instanceof GitError)) throw error;
-    const { createForgeResolver } = await import('../../agents/forge/select.ts');
+    const { createForgeResolver } = await import('../../forge/open.ts');
     const forge = createForgeResolver(env)(repository);
     if ('noAccess' in forge) throw error;
     return operation(await forge.remote());

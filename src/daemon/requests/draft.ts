@@ -12,10 +12,8 @@ import { clip } from '../../base/lines.ts';
 import type { OptionText } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
-import { gitHubSettings } from '../../github/api/settings.ts';
-import type { IssueWithBlockers } from '../../github/blocked/blockers.ts';
-import type { IssueSnapshot } from '../../github/issues.ts';
-import { stripInvisible } from '../../github/text/invisible.ts';
+import { gitHubSettings } from '../../forge/github/api/settings.ts';
+import { stripInvisible } from '../../forge/text/invisible.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { type Draft, formatRepository, type Repository } from '../../protocol/record.ts';
@@ -23,6 +21,8 @@ import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
+import type { IssueWithBlockers } from '../../watch/blocked/blockers.ts';
+import type { IssueSnapshot } from '../../watch/intake/read-issue.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
 /** The options that a user can set when submitting a task. */

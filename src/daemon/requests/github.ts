@@ -3,14 +3,14 @@ import { z } from 'zod';
 import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import type { Environment } from '../../base/process-context.ts';
-import { checkToken, hasGitHubCredentials } from '../../github/api/access.ts';
-import { ForgeError } from '../../github/api/errors.ts';
-import { checkPermissions } from '../../github/api/permissions.ts';
-import { findBranchPull } from '../../github/api/pulls.ts';
-import { gitHubSettings } from '../../github/api/settings.ts';
-import { fetchIssueWithBlockers } from '../../github/blocked/blockers.ts';
+import { checkToken, hasGitHubCredentials } from '../../forge/github/api/access.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
+import { checkPermissions } from '../../forge/github/api/permissions.ts';
+import { findBranchPull } from '../../forge/github/api/pulls.ts';
+import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import { knownRepositorySchema } from '../../protocol/record.ts';
+import { fetchIssueWithBlockers } from '../../watch/blocked/blockers.ts';
 import { gitHubRoutePaths } from './github-paths.ts';
 
 export const issueRequestSchema = z.strictObject({

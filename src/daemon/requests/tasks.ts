@@ -5,14 +5,14 @@ import { CliError } from '../../base/exit.ts';
 import { invalidFolderMessage, parseSubfolder } from '../../base/files/subfolder.ts';
 import { asField } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { ForgeError } from '../../github/api/errors.ts';
-import { fetchIssueWithBlockers } from '../../github/blocked/blockers.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { findTask } from '../../peer/control/lookup.ts';
 import type { TaskRequest } from '../../peer/control/schemas.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { fetchIssueWithBlockers } from '../../watch/blocked/blockers.ts';
 import {
   buildCheckedDraft,
   createIssueRequest,

@@ -1,12 +1,12 @@
 import { Runner } from '../../agents/attempt/runner.ts';
-import { createForgeResolver } from '../../agents/forge/select.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { gitHubSettings } from '../../forge/github/api/settings.ts';
+import { findLoginProblem } from '../../forge/github/logins/login.ts';
+import { createForgeResolver } from '../../forge/open.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
 import { removeFolder } from '../../git/folders.ts';
 import { setTraceFolder } from '../../git/remote-failure.ts';
-import { gitHubSettings } from '../../github/api/settings.ts';
-import { findLoginProblem } from '../../github/logins/login.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';

@@ -1,7 +1,7 @@
-import { ForgeError } from '../../github/api/errors.ts';
-import type { RepositoryName } from '../../github/api/github.ts';
-import { type PullClient, toPullStatus } from '../../github/follow-up/client.ts';
-import { pullDigestOf } from '../../github/follow-up/overview.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
+import type { RepositoryName } from '../../forge/github/api/github.ts';
+import { pullDigestOf } from '../../forge/github/pulls/overview.ts';
+import { type PullClient, toPullStatus } from '../../forge/github/reviews.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';

@@ -5,7 +5,7 @@ import { usageError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isSameToken } from '../../base/secrets/values.ts';
-import { fromWebhook, type WebhookDelivery } from '../../github/watch/events.ts';
+import { fromWebhook, type WebhookDelivery } from '../../forge/github/issues/events.ts';
 import { type HttpListener, listenOn } from '../../peer/control/http/listen.ts';
 import type { HttpAddress } from '../../peer/home/address.ts';
 

@@ -6,10 +6,10 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { checkTarget, type TaskTarget } from '../../../src/agents/intake/check-target.ts';
 import type { Repository } from '../../../src/protocol/record.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
+import { name, Setup } from '../../forge/github/setup.ts';
 import { listenLocally, startGitServer } from '../../support/git-server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
 import { patientMs } from '../../support/wait.ts';
-import { name, Setup } from '../forge/github-setup.ts';
 
 const files = { 'a.txt': 'a\n', 'packages/web/index.html': '<p>\n' };
 let folder = '';

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { GitHubForge } from '../../../src/agents/forge/github-forge.ts';
-import { GitHub } from '../../../src/github/api/github.ts';
-import { gitHubSettings } from '../../../src/github/api/settings.ts';
+import { GitHub } from '../../../src/forge/github/api/github.ts';
+import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
+import { GitHubForge } from '../../../src/forge/github/code-host.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
 import type { FakeRepository, FakeToken } from '../../support/fake-github/given.ts';

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { gitHubSettings } from '../../../src/github/api/settings.ts';
-import { WatchClient } from '../../../src/github/watch/client.ts';
-import { RepositoryWatcher } from '../../../src/github/watch/repository-watcher.ts';
+import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
+import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { name, Setup } from '../../agents/forge/github-setup.ts';
+import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { World } from '../../cli/world.ts';
+import { name, Setup } from '../../forge/github/setup.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { git } from '../../support/repository.ts';

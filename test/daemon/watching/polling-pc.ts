@@ -2,23 +2,23 @@ import { join } from 'node:path';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { IdlePullCache } from '../../../src/daemon/watching/idle-pull-cache.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { GitHub } from '../../../src/github/api/github.ts';
-import { gitHubSettings } from '../../../src/github/api/settings.ts';
-import { ProgressComments } from '../../../src/github/report/progress-comments.ts';
-import { WatchClient } from '../../../src/github/watch/client.ts';
-import { RepositoryWatcher } from '../../../src/github/watch/repository-watcher.ts';
+import { GitHub } from '../../../src/forge/github/api/github.ts';
+import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
+import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import type { Watch } from '../../../src/protocol/watch.ts';
-import { name, Setup } from '../../agents/forge/github-setup.ts';
+import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
+import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { World } from '../../cli/world.ts';
-import { VirtualClock } from '../../github/watch/virtual-clock.ts';
+import { name, Setup } from '../../forge/github/setup.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { FakeIssue } from '../../support/fake-github/given.ts';
 import { git } from '../../support/repository.ts';
+import { VirtualClock } from '../../watch/intake/virtual-clock.ts';
 
 /** A watched repository in virtual time, and a mesh whose tasks a test ends by hand. `anna` may write. */
 export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {

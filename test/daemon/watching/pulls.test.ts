@@ -1,13 +1,13 @@
 import { beforeEach, expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { isUnhandled, type TriggerEvent } from '../../../src/github/watch/triggers.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Draft, TaskSource } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { isUnhandled, type TriggerEvent } from '../../../src/watch/intake/triggers.ts';
 import { World } from '../../cli/world.ts';
 import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 

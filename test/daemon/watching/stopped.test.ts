@@ -6,8 +6,8 @@ import { statusJson } from '../../../src/peer/control/json.ts';
 import { stubWatchService } from '../../../src/peer/control/watches.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { World } from '../../cli/world.ts';
-import { WatchedWorld } from '../../github/watch/watched-world.ts';
 import { beta, FakeService } from '../../peer/control/fake-service.ts';
+import { WatchedWorld } from '../../watch/intake/watched-world.ts';
 
 test('a pause for the quota stands under "Needs you" and in `peer doctor`, with its end, unless another PC polls', async () => {
   await using watched = await WatchedWorld.start();

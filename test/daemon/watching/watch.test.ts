@@ -5,8 +5,8 @@ import { type RunningWatcher, startWatching } from '../../../src/daemon/watching
 import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
-import { Setup } from '../../agents/forge/github-setup.ts';
 import { World } from '../../cli/world.ts';
+import { Setup } from '../../forge/github/setup.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/repository.ts';
 import { waitFor } from '../../support/wait.ts';

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { createWebhookApp, startWebhookListener, webhookPath } from '../../../src/daemon/watching/webhooks.ts';
-import type { WebhookDelivery } from '../../../src/github/watch/events.ts';
+import type { WebhookDelivery } from '../../../src/forge/github/issues/events.ts';
 import { World } from '../../cli/world.ts';
 
 /** GitHub's own examples. */

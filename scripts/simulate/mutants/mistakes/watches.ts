@@ -69,12 +69,12 @@ export const watchMutants: readonly Mutant[] = [
     breaks: ['I15'],
     edits: [
       {
-        file: 'src/github/follow-up/pull-to-task.ts',
+        file: 'src/watch/follow-up/pull-to-task.ts',
         find: 'newestRequest.id}`), threads, reviews };',
         replace: 'pull.number}`), threads, reviews };',
       },
       {
-        file: 'src/github/follow-up/pull-to-task.ts',
+        file: 'src/watch/follow-up/pull-to-task.ts',
         find: "'checks', pull.head), failedChecks",
         replace: "'checks', 'any'), failedChecks",
       },

@@ -1,0 +1,28 @@
+import type { Environment } from '../../../base/process-context.ts';
+
+export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+
+/**
+ * Returns a `fetch` that honors `http_proxy`, `https_proxy` and `no_proxy`, as git and `gh` do. Node's own `fetch`
+ * ignores these variables.
+ */
+export function createProxyAwareFetch(env: Environment): Fetch {
+  const readVariable = (name: string): string => env[name] || env[name.toUpperCase()] || '';
+  const [httpProxy = '', httpsProxy = ''] = ['http_proxy', 'https_proxy'].map((name) => withScheme(readVariable(name)));
+  if (httpProxy === '' && httpsProxy === '') return (url, init) => fetch(url, init);
+  let proxiedFetch: Promise<Fetch> | undefined;
+  const loadProxiedFetch = async (): Promise<Fetch> => {
+    // Import undici lazily, because it is slow to load. Its proxy agent works only with undici's own `fetch`. The casts
+    // are safe: undici's types are equivalent to Node's.
+    const undici = await import('undici');
+    const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy: readVariable('no_proxy') });
+    return (url, init) => undici.fetch(url, { ...(init as object), dispatcher }) as Promise<Response>;
+  };
+  return async (url, init) => {
+    proxiedFetch ??= loadProxiedFetch();
+    return (await proxiedFetch)(url, init);
+  };
+}
+
+/** Adds a default scheme, so that `proxy:3128` works as it does in curl. */
+const withScheme = (proxy: string): string => (proxy === '' || proxy.includes('://') ? proxy : `http://${proxy}`);

@@ -1,0 +1,56 @@
+import type { Environment } from '../../../base/process-context.ts';
+import { AppLogin } from '../logins/app-login.ts';
+import { GhLogin } from '../logins/gh-login.ts';
+import { type GitHubLogin, TokenLogin } from '../logins/login.ts';
+import { createProxyAwareFetch, type Fetch } from './proxy.ts';
+
+/** The GitHub server and the credentials to use. */
+export interface GitHubSettings {
+  /** The base URL of the API, without a trailing slash. */
+  readonly apiUrl: string;
+  /** The base URL of the website and of git remotes, without a trailing slash. */
+  readonly serverUrl: string;
+  /** The source of credentials: a GitHub App, a token or the `gh` CLI. */
+  readonly login: GitHubLogin;
+  /** Use this for every request to GitHub, so that proxy settings apply. */
+  readonly fetch: Fetch;
+}
+
+/** Caches the settings per environment, so that all callers share the same credentials and cached tokens. */
+const settingsCache = new WeakMap<Environment, GitHubSettings>();
+
+/**
+ * Reads GITHUB_API_URL, GITHUB_SERVER_URL and the credentials. Prefers a GitHub App, then GH_TOKEN or GITHUB_TOKEN,
+ * then the `gh` login. An empty variable counts as unset.
+ */
+export function gitHubSettings(env: Environment): GitHubSettings {
+  const settings = settingsCache.get(env) ?? readSettings(env);
+  settingsCache.set(env, settings);
+  return settings;
+}
+
+/** In order of precedence, as in `gh`. */
+const tokenVariables = ['GH_TOKEN', 'GITHUB_TOKEN'] as const;
+
+const defaultServerUrl = 'https://github.com';
+
+/** Returns the API URL for GitHub.com, GitHub Enterprise Cloud on its own domain, or Enterprise Server. */
+function apiUrlFor(serverUrl: string): string {
+  const [, host] = /^https?:\/\/(?:www\.)?(github\.com|[^./]+\.ghe\.com)$/i.exec(serverUrl) ?? [];
+  return host === undefined ? `${serverUrl}/api/v3` : `https://api.${host.toLowerCase()}`;
+}
+
+function readSettings(env: Environment): GitHubSettings {
+  const serverUrl = env.GITHUB_SERVER_URL || defaultServerUrl;
+  const apiUrl = env.GITHUB_API_URL || apiUrlFor(serverUrl);
+  const { GITHUB_APP_ID: appId = '', GITHUB_APP_PRIVATE_KEY_FILE: keyFile = '' } = env;
+  const tokenVariable = tokenVariables.find((name) => env[name]);
+  const fetch = createProxyAwareFetch(env);
+  const login =
+    appId !== '' || keyFile !== ''
+      ? new AppLogin({ apiUrl, serverUrl, fetch, appId, keyFile })
+      : tokenVariable !== undefined
+        ? new TokenLogin(env[tokenVariable] ?? '', tokenVariable)
+        : new GhLogin(env, serverUrl);
+  return { apiUrl, serverUrl, login, fetch };
+}

@@ -1,0 +1,53 @@
+import type { Environment } from '../../../base/process-context.ts';
+import { run } from '../../../base/run.ts';
+import { secrets } from '../../../base/secrets/secrets.ts';
+import { spawnJob } from '../../../base/supervisor.ts';
+import type { GitHubLogin } from './login.ts';
+
+/** How long the token is cached. The user may log in, log out or switch accounts while the peer runs. */
+const tokenTtlMs = 60_000;
+
+/** Uses the token of the `gh` CLI, if `gh` is installed and logged in. */
+export class GhLogin implements GitHubLogin {
+  readonly type = 'gh';
+  readonly renewalHint = 'run `gh auth login`';
+  readonly #env: Environment;
+  readonly #serverUrl: string;
+  #cachedToken: { readonly at: number; readonly token: Promise<string | null> } | null = null;
+  #isAvailable = false;
+
+  constructor(env: Environment, serverUrl: string) {
+    this.#env = env;
+    this.#serverUrl = serverUrl;
+  }
+
+  /**
+   * Whether `gh` had a token at the last check. Reading this property also starts a new check in the background if that
+   * result is stale.
+   */
+  get isAvailable(): boolean {
+    spawnJob('asking gh for its login', () => this.token());
+    return this.#isAvailable;
+  }
+
+  token(): Promise<string | null> {
+    const now = performance.now();
+    if (this.#cachedToken === null || now - this.#cachedToken.at > tokenTtlMs)
+      this.#cachedToken = { at: now, token: this.#refresh() };
+    return this.#cachedToken.token;
+  }
+
+  async #refresh(): Promise<string | null> {
+    const token = await this.#readGhToken();
+    this.#isAvailable = token !== null;
+    if (token !== null) secrets.register('the token of `gh`', token);
+    return token;
+  }
+
+  async #readGhToken(): Promise<string | null> {
+    if (!URL.canParse(this.#serverUrl) || !this.#env.PATH) return null;
+    const args = ['auth', 'token', '--hostname', new URL(this.#serverUrl).host];
+    const { failed, stdout } = await run('gh', args, { env: this.#env });
+    return failed ? null : stdout.trim() || null;
+  }
+}

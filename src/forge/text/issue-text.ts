@@ -1,0 +1,99 @@
+import { oneLine } from '../../base/lines.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { toImagePlaceholder } from './images.ts';
+import { stripInvisible } from './invisible.ts';
+import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
+
+/**
+ * Rules that reduce Markdown to what users see on GitHub. Hidden text could give an agent instructions that no user has
+ * read.
+ */
+const visibleTextRules: RewriteRules = {
+  renderText: stripInvisible,
+  renderCode: stripInvisible,
+  renderLink: (text, address) => (text === address ? `<${address}>` : `[${text}](${address})`),
+  renderHeading: (text, level) => `${'#'.repeat(level)} ${text}`,
+  renderImage: toImagePlaceholder,
+  graphicPlaceholder: '[image]',
+};
+
+export const visibleText = (markdown: string | null | undefined): string =>
+  rewriteMarkdown(markdown ?? '', visibleTextRules);
+
+/**
+ * Like `visibleText`, but without code. GitHub does not link issues in code, where `#1` may be a stack frame and
+ * `#333333` a color.
+ */
+export const visibleProse = (markdown: string | null | undefined): string =>
+  rewriteMarkdown(markdown ?? '', { ...visibleTextRules, renderCode: () => '' });
+
+/** Sanitizes a title. Titles are not Markdown: GitHub shows `List<String>` literally. */
+export const visibleTitle = (title: string, maxLength: number): string => oneLine(stripInvisible(title), maxLength);
+
+export interface IssueTextSource {
+  readonly body: string;
+  /** Oldest first. */
+  readonly comments: readonly string[];
+  /** The texts of related issues. If space is short, these are truncated first. */
+  readonly linkedIssueTexts?: readonly string[];
+  /** The number of older comments that are missing from `comments`. */
+  readonly missingCommentCount: number;
+  /** Explanations of other omissions, one line each, such as comments by untrusted users. */
+  readonly notes: readonly string[];
+}
+
+/**
+ * The share of the size limit that the body is guaranteed. The rest is for the latest comments, which often clarify the
+ * request.
+ */
+const minBodyShare = 0.75;
+/** Bytes reserved for the lines that say what was left out. */
+const omissionNoteBytes = 500;
+
+/** Formats an issue: the body, then as many of the newest comments as fit, oldest first. */
+export function formatIssueText(
+  { body: fullBody, comments, linkedIssueTexts = [], missingCommentCount, notes }: IssueTextSource,
+  maxBytes: number = Limits.prompt,
+): { readonly text: string; readonly truncated: boolean } {
+  const availableBytes = maxBytes - omissionNoteBytes;
+  const commentBytes = comments.reduce((sum, text) => sum + sizeWithSeparator(text), 0);
+  const body = truncateUtf8(
+    fullBody,
+    Math.max(availableBytes - commentBytes - separatorBytes, Math.floor(availableBytes * minBodyShare)),
+  );
+  const bodyText = body.length < fullBody.length ? `${body}\n\n[The rest of the body was left out.]` : body;
+  const includedComments = newestThatFit(comments, availableBytes - sizeWithSeparator(body));
+  const omittedCount = missingCommentCount + comments.length - includedComments.length;
+  const omissionNotes = [
+    ...(omittedCount === 0
+      ? []
+      : [`[${omittedCount} earlier ${omittedCount === 1 ? 'comment was' : 'comments were'} left out.]`]),
+    ...notes.map((note) => `[${note}]`),
+  ];
+  const mainText = [bodyText, ...omissionNotes, ...includedComments].filter((part) => part !== '').join('\n\n');
+  const linkedText = truncateUtf8(linkedIssueTexts.join('\n\n'), Math.max(0, maxBytes - sizeWithSeparator(mainText)));
+  const text = linkedText === '' ? mainText : `${mainText}\n\n${linkedText}`;
+  return { text, truncated: omittedCount > 0 || body.length < fullBody.length };
+}
+
+/** The size of the blank line after each part. */
+const separatorBytes = 2;
+
+const sizeWithSeparator = (text: string): number => Buffer.byteLength(text) + separatorBytes;
+
+function newestThatFit(comments: readonly string[], availableBytes: number): readonly string[] {
+  let remainingBytes = availableBytes;
+  const start = comments.findLastIndex((text) => {
+    remainingBytes -= sizeWithSeparator(text);
+    return remainingBytes < 0;
+  });
+  return comments.slice(start + 1);
+}
+
+/** Truncates text to at most `maxBytes` of UTF-8, at a character boundary. */
+function truncateUtf8(text: string, maxBytes: number): string {
+  const encoded = Buffer.from(text);
+  if (encoded.length <= maxBytes) return text;
+  const decoder = new TextDecoder();
+  return decoder.decode(encoded.subarray(0, maxBytes), { stream: true });
+}

@@ -1,0 +1,162 @@
+import type { FailedCheck, PullCheck } from '../../../forge/reviews.ts';
+import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
+import { type ChecksNeed, type FollowUpContext, findQueueChecksNeed } from '../pull-to-task.ts';
+import { findMissingChecks } from './merge-blockers.ts';
+import {
+  commentOnce,
+  formatCodeSpans,
+  type PlanInput,
+  type PullAction,
+  type PullStep,
+  queryIfStale,
+  unlessPerformed,
+  waitStep,
+} from './state.ts';
+
+/** How long GitHub may take to show that a check has restarted. */
+const restartGraceMs = 60_000;
+/**
+ * How long the details of a removal from the merge queue are cached. They can change, because more checks may fail
+ * after the removal.
+ */
+const removalTtlMs = 5 * 60_000;
+
+/** Failed checks that a new commit may fix. */
+export interface FixableChecks {
+  readonly type: 'fixable';
+  readonly need: ChecksNeed;
+  readonly failures: readonly FailedCheck[];
+}
+
+/**
+ * Narrows the failed checks down to those that a commit can fix. Returns a step instead if a query, an action or a wait
+ * must come first. Returns null if no check is fixable and users have been notified.
+ */
+export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep | FixableChecks | null {
+  const { pull, cache } = input;
+  const baseChecksQuery = queryIfStale(input, 'baseChecks', pull.base, 0);
+  if (baseChecksQuery !== null) return baseChecksQuery;
+  const failsOnBase = ({ name }: PullCheck): boolean =>
+    cache.queryResults.baseChecks?.value.some(
+      (baseCheck) => baseCheck.name === name && baseCheck.state === 'failed',
+    ) === true;
+  const failedChecks = need.failedChecks.filter((check) => !failsOnBase(check));
+  const baseFailureNames = need.failedChecks.filter(failsOnBase).map(({ name }) => name);
+  // Every failed check also fails on the base. Wait instead of going idle: a fix on the base does not change the pull
+  // request, so an idle pull request would miss the fix.
+  if (failedChecks.length === 0)
+    return commentOnce(input, 'fails on the base', baseFailureText(input, baseFailureNames)) ?? waitStep;
+  // Rerun first, in case the tests are flaky. Skip that for the merge queue, which does not wait for reruns.
+  const rerunStep = need.isFromQueue
+    ? null
+    : performThenWait(input, { type: 'rerun', id: `rerun ${need.key}`, checks: failedChecks });
+  const cacheKey = JSON.stringify([need.key, failedChecks]);
+  const pendingStep = rerunStep ?? queryIfStale(input, 'failures', cacheKey, Number.POSITIVE_INFINITY, failedChecks);
+  if (pendingStep !== null) return pendingStep;
+  const allFailures = cache.queryResults.failures?.value ?? [];
+  const failures = allFailures.filter((failure) => findUnfixableCause(failure) === null);
+  const unfixableStep = allFailures.map((failure) => planUnfixableCheck(input, failure)).find((step) => step !== null);
+  return (
+    unfixableStep ??
+    (failures.length === 0 ? null : { type: 'fixable', need: { ...need, failedChecks, baseFailureNames }, failures })
+  );
+}
+
+/**
+ * Plans an action that restarts checks. Returns `action` until it has been performed. Then returns a wait step until
+ * GitHub has had time to show the restart. After that, returns null.
+ */
+function performThenWait({ cache, now }: PlanInput, action: PullAction): PullStep | null {
+  const performedAction = cache.performedActions.find(({ id }) => id === action.id);
+  if (performedAction === undefined) return action;
+  return performedAction.outcome === 'changed' && now - performedAction.at < restartGraceMs ? waitStep : null;
+}
+
+/**
+ * Matches checks that validate a pull request's metadata, such as its title. The API does not say what a check
+ * validates, so the pattern looks at names and error messages.
+ */
+const metadataCheckPattern =
+  /\b(?:PR|pull[ _-]?request)(?:'s)?[ _-]+(title|description|body|label|checklist|milestone)s?\b|\bsemantic[ _-](?:PR|pull)\b/i;
+const metadataCheckNamePattern =
+  /^(?:(?:check|lint|validate|required?)[ _-])?(title|label)s?(?:[ _-](?:check|lint))?$/i;
+
+/**
+ * Returns why no commit can fix a check: `start` if it never started, or the pull request field that it examines.
+ * Returns null if a commit may fix it.
+ */
+function findUnfixableCause({ name, step: failedJobStep, outputText, log, hasNoSteps }: FailedCheck): string | null {
+  // A check that was created through the API has no steps even if it ran. Unlike a job that never started, such a check
+  // has output text.
+  if (hasNoSteps && outputText === '') return 'start';
+  const errors = (log ?? '').split('\n').filter((line) => line.startsWith('##[error]'));
+  const match =
+    metadataCheckNamePattern.exec(name) ??
+    metadataCheckPattern.exec([name, failedJobStep, outputText.split('\n', 1)[0], ...errors].join('\n'));
+  return match && (match[1] ?? 'title').toLowerCase();
+}
+
+/**
+ * Returns the step for a check that no commit can fix: retitle the pull request, wait for the check to restart after a
+ * retitle, or post a comment.
+ */
+function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | null {
+  const cause = findUnfixableCause(failure);
+  if (cause === null) return null;
+  const { name, outputText, log, annotations } = failure;
+  const needsConventionalTitle =
+    cause === 'title' && /conventional|semantic|release type|\bfeat\b/i.test([name, outputText, log].join());
+  const retitleAction = { type: 'retitle', id: 'retitle', title: toConventionalTitle(input.pull.title, []) } as const;
+  const isRetitleNeededOrDone =
+    retitleAction.title !== input.pull.title || unlessPerformed(input, retitleAction) === null;
+  const retitleStep =
+    needsConventionalTitle && input.trackedPull.task !== null && isRetitleNeededOrDone
+      ? performThenWait(input, retitleAction)
+      : null;
+  const explanation =
+    cause === 'start'
+      ? `never started, so no commit can fix it. ${annotations.length > 0 ? `GitHub says: ${formatCodeSpans(annotations.slice(0, 1))}.` : 'Its page says why.'} Solve that, and run it again`
+      : `is about the ${cause} of this pull request, so no commit can fix it. Its page says what to change`;
+  // Post one comment per cause: if the account is out of Actions minutes, a hundred jobs may fail alike.
+  return (
+    retitleStep ?? commentOnce(input, `no commit fixes the ${cause}`, `${formatCodeSpans([name])} ${explanation}.`)
+  );
+}
+
+function baseFailureText({ pull: { base }, mergeRules }: PlanInput, names: readonly string[]): string {
+  const isBlocking = names.some((name) => mergeRules.requiredChecks.has(name));
+  const requiredNotice = isBlocking
+    ? ` GitHub merges nothing until \`${base}\` is fixed, because this check is required.`
+    : '';
+  const verb = names.length === 1 ? 'fails' : 'fail';
+  return `${formatCodeSpans(names)} also ${verb} on \`${base}\`, so this pull request cannot fix it.${requiredNotice}`;
+}
+
+/**
+ * Returns the next step after the merge queue removed a pull request, or the failed checks to fix. Checks that fail
+ * only in the queue get one fix attempt per head commit.
+ */
+export function planAfterQueueRemoval(input: PlanInput, context: FollowUpContext): PullStep | ChecksNeed | null {
+  const { pull, queueState, cache, canReadAllChecks } = input;
+  if (queueState.type !== 'removed') return null;
+  const query = queryIfStale(input, 'removal', `${queueState.eventId} ${pull.head}`, removalTtlMs);
+  const removal = cache.queryResults.removal?.value ?? null;
+  if (query !== null || removal === null) return query;
+  const { reason, testedCommit, checks } = removal;
+  const isConflict = /conflict/i.test(reason);
+  // Once GitHub reports the conflict on the pull request itself, the normal conflict handling applies.
+  if (isConflict && pull.isMergeable !== true) return null;
+  const failedChecks = checks.filter(({ state }) => state === 'failed');
+  const need = failedChecks.length === 0 ? null : findQueueChecksNeed(pull, failedChecks, context);
+  if (need !== null) return { ...need, isFromQueue: true };
+  const missingChecks = canReadAllChecks ? findMissingChecks(checks, input) : [];
+  const cause = isConflict
+    ? 'it conflicts with one that was ahead of it'
+    : failedChecks.length > 0
+      ? `${formatCodeSpans(failedChecks.map(({ name }) => name))} failed there`
+      : missingChecks.length > 0
+        ? `${formatCodeSpans(missingChecks)} must pass, but did not run there. Workflows run in the queue if they have the trigger \`merge_group\``
+        : `GitHub’s reason is ${formatCodeSpans([reason])}`;
+  const text = `The merge queue has removed this pull request: ${cause}. Once that is solved, add it to the queue again.`;
+  return commentOnce(input, `removed from the queue ${testedCommit ?? pull.head}`, text);
+}

@@ -1,0 +1,83 @@
+import type { LineComment, OpenPull } from '../../../forge/reviews.ts';
+import { isMeshPullComment } from '../../../forge/text/replies.ts';
+import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
+import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
+import type { FollowUpTask } from '../pull-mesh.ts';
+import type { FollowUpContext } from '../pull-to-task.ts';
+import type { PlanInput } from './state.ts';
+
+/** Derives what the planner knows about earlier follow-ups and about who may request work. */
+export function buildFollowUpContext({
+  pull,
+  trackedPull,
+  tasks,
+  writers,
+  resumedAt,
+  cache,
+  now,
+}: PlanInput): FollowUpContext {
+  const resumeTime = resumedAt ?? wallMs(0);
+  const wasStopped = (key: TaskKey): boolean =>
+    tasks.some((task) => task.key === key && task.cancelledAt !== null && task.cancelledAt < resumeTime);
+  return {
+    now,
+    effectiveKey: (key) => (wasStopped(key) ? addTimestampToKey(key, resumeTime) : key),
+    // Also check the performed actions: some follow-ups never get a task, for example because the budget is spent.
+    isHandled: (key) => tasks.some((task) => task.key === key) || cache.performedActions.some(({ id }) => id === key),
+    hasReply: (reviewId) =>
+      trackedPull.acknowledgedCommentIds?.includes(reviewId) ||
+      tasks.some(({ answeredCommentIds }) => answeredCommentIds.includes(reviewId)),
+    canRequestWork: (login) => writers.has(login),
+    checkFixCount: countCommitsThatFixChecks(tasks, pull.head),
+  };
+}
+
+/**
+ * Counts the consecutive commits, ending at `head`, that the mesh made to fix checks. A user's commit resets the count.
+ */
+function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitId): number {
+  const fixTask = tasks.find(({ key, commit }) => commit === head && parsePullKey(key)?.event.kind === 'checks');
+  if (fixTask === undefined) return 0;
+  const previousHead = parsePullKey(fixTask.key)?.event.id as CommitId;
+  const otherTasks = tasks.filter((task) => task !== fixTask);
+  return 1 + countCommitsThatFixChecks(otherTasks, previousHead);
+}
+
+/** Returns the pull request without the threads and reviews that users have already handled. */
+export function withoutHandledComments(input: PlanInput): OpenPull {
+  const { pull, trackedPull, cache } = input;
+  const resolvedThreadIds = cache.queryResults.conversations?.value?.resolvedThreadIds;
+  // If the mesh did not open the pull request, its author may have answered reviewers already.
+  const externalAuthor = trackedPull.task === null ? pull.author : null;
+  const threads = [...Map.groupBy(pull.comments, ({ thread }) => thread)]
+    .map(([id, comments]) => ({ id, comments: moveReplyBeforeUnread(input, id, comments) }))
+    .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && comments.at(-1)?.by !== externalAuthor);
+  return {
+    ...pull,
+    comments: threads.flatMap(({ comments }) => comments),
+    reviews: pull.reviews.filter(({ by, isComment }) => isComment === true || by !== externalAuthor),
+  };
+}
+
+/**
+ * Sorts a thread so that the agent's reply comes before any comment that the agent had not read. This way, a comment
+ * that was added while the agent worked still counts as unanswered.
+ *
+ * Each task key contains the id of the newest comment that the agent read.
+ */
+function moveReplyBeforeUnread({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
+  const sorted = comments.toSorted((a, b) => a.id - b.id);
+  const lastReadTimes = tasks
+    .filter(({ threadIds, cancelledAt }) => cancelledAt === null && threadIds?.includes(thread))
+    .map(({ key }) => Number(parsePullKey(key)?.event.id))
+    .map(
+      (id) => [...pull.comments, ...pull.reviews].find((comment) => comment.id === id)?.at ?? Number.POSITIVE_INFINITY,
+    );
+  const reply = sorted.findLast(({ body }) => isMeshPullComment(body));
+  const firstUnread = sorted.find(({ at, body }) => at > Math.max(...lastReadTimes) && !isMeshPullComment(body));
+  if (lastReadTimes.length === 0 || reply === undefined || firstUnread === undefined || reply.id < firstUnread.id)
+    return sorted;
+  return sorted
+    .map((comment) => (comment === reply ? { ...comment, id: firstUnread.id - 0.25 } : comment))
+    .sort((a, b) => a.id - b.id);
+}

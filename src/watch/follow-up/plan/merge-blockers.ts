@@ -1,0 +1,87 @@
+import { clip } from '../../../base/lines.ts';
+import type { MergeBlocker, PullCheck } from '../../../forge/reviews.ts';
+import { sanitizeSummary } from '../../../forge/text/summary.ts';
+import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
+
+/** A required check that has not reported within this time is assumed never to report. */
+const checkReportTimeoutMs = 10 * 60_000;
+/**
+ * Poll intervals for review threads. The `open` interval applies while an open thread blocks the merge, and the `none`
+ * interval while no thread does. GitHub sends no event when a thread is resolved, and each query counts against the
+ * rate limit.
+ */
+const threadPollIntervalMs = { open: 60_000, none: 5 * 60_000 };
+
+/** Returns the next query that `findMergeBlockers` needs, or null. */
+export function planMergeBlockerQuery(input: PlanInput): PullQuery | null {
+  const { pendingReviewerCount, reviewDecision, head } = input.pull;
+  const ownersQuery = queryIfStale(
+    input,
+    'owners',
+    `${pendingReviewerCount} ${reviewDecision} ${head}`,
+    Number.POSITIVE_INFINITY,
+  );
+  if (mayNeedCodeOwnerReview(input) && ownersQuery !== null) return ownersQuery;
+  return planThreadQuery(input, threadPollIntervalMs[countBlockingThreads(input) > 0 ? 'open' : 'none']);
+}
+
+/**
+ * Returns a query for the state of the review threads, or null if there are no threads or the cached result is fresh.
+ */
+export const planThreadQuery = (input: PlanInput, maxAgeMs: number): PullQuery | null =>
+  input.pull.comments.length === 0
+    ? null
+    : queryIfStale(input, 'conversations', `${input.pull.comments.length}`, maxAgeMs);
+
+/** Whether a review by a code owner may be missing. GitHub requests these reviews automatically, except on a draft. */
+const mayNeedCodeOwnerReview = ({ pull }: PlanInput): boolean => pull.pendingReviewerCount > 0 && !pull.isDraft;
+
+/** Counts the unresolved threads that block the merge. Returns 0 if the base does not require resolved threads. */
+export function countBlockingThreads({ pull, mergeRules, cache }: PlanInput): number {
+  const threadStatus = pull.comments.length === 0 ? null : cache.queryResults.conversations?.value;
+  return mergeRules.requiresResolvedThreads || threadStatus?.isResolutionRequired ? (threadStatus?.openCount ?? 0) : 0;
+}
+
+/** Lists the actions that users must take before the pull request can be merged. */
+export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
+  const { pull, mergeRules, cache, canReadAllChecks } = input;
+  if (pull.isEmpty) return [{ waitsFor: 'somebody to close it', commentText: emptyPullText(pull.base) }];
+  const missingCodeOwners = (mayNeedCodeOwnerReview(input) && cache.queryResults.owners?.value) || [];
+  const openCount = countBlockingThreads(input);
+  const threadCountText = openCount === 1 ? 'a conversation' : `${openCount} conversations`;
+  const waitingChecks = pull.checks.filter(
+    ({ name, state }) => mergeRules.requiredChecks.has(name) && needsUserAction(state),
+  );
+  const mayStillReport = isHeadNew(input) || pull.checks.some(({ state }) => state === 'running');
+  const missingChecks = mayStillReport || !canReadAllChecks ? [] : findMissingChecks(pull.checks, input);
+  return [
+    ...waitingChecks.map((check) => ({ waitsFor: check.name, commentText: waitingCheckText(check) })),
+    ...missingChecks.map((name) => ({ waitsFor: name, commentText: missingCheckText(name) })),
+    ...(missingCodeOwners.length === 0
+      ? []
+      : [{ waitsFor: `a review by ${missingCodeOwners.join(' or ')}`, commentText: null }]),
+    ...(openCount === 0 ? [] : [{ waitsFor: `${threadCountText} to be resolved`, commentText: null }]),
+  ];
+}
+
+/** Whether the head commit is so new that more checks may still appear. */
+export const isHeadNew = ({ cache, now }: PlanInput): boolean =>
+  now - (cache.head?.since ?? now) < checkReportTimeoutMs;
+
+/**
+ * Returns the required checks that have not reported, for example because their workflow's path filter skips the
+ * changed files.
+ */
+export const findMissingChecks = (checks: readonly PullCheck[], { mergeRules }: PlanInput): readonly string[] =>
+  [...mergeRules.requiredChecks].filter((name) => !checks.some((check) => check.name === name));
+
+const needsUserAction = (state: PullCheck['state']): boolean => state === 'waiting' || state === 'stopped';
+
+const waitingCheckText = ({ name, outputText }: PullCheck): string =>
+  `${formatCodeSpans([name])} is required, and waits for a person.${outputText === '' ? '' : ` It says:\n\n${sanitizeSummary(clip(outputText, 500))}`}`;
+
+const missingCheckText = (name: string): string =>
+  `${formatCodeSpans([name])} is required, but nothing has reported it. Perhaps its workflow waits for an approval, leaves out the changed files, or has a mistake.`;
+
+const emptyPullText = (base: string): string =>
+  `This pull request changes nothing any more. If ${formatCodeSpans([base])} has its change by now, close it and its issue.`;

@@ -1,0 +1,192 @@
+import type { FailedCheck, OpenPull } from '../../../forge/reviews.ts';
+import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { parsePullKey } from '../../../protocol/values/task-key.ts';
+import { buildFollowUpPrompt, followUpTitle } from '../prompt.ts';
+import { stopResumeIssueOf } from '../pull-mesh.ts';
+import {
+  type FollowUpContext,
+  type FollowUpNeed,
+  findNeed,
+  hasExhaustedCheckFixes,
+  toPullSource,
+} from '../pull-to-task.ts';
+import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
+import { buildFollowUpContext, withoutHandledComments } from './context.ts';
+import {
+  countBlockingThreads,
+  findMergeBlockers,
+  findMissingChecks,
+  isHeadNew,
+  planMergeBlockerQuery,
+  planThreadQuery,
+} from './merge-blockers.ts';
+import {
+  commentOnce,
+  type PlanInput,
+  type PullAction,
+  type PullCache,
+  type PullSnapshot,
+  type PullStep,
+  unlessPerformed,
+  waitStep,
+} from './state.ts';
+
+/**
+ * Maximum number of follow-ups per pull request. Otherwise a bot that reviews every commit would cause an endless,
+ * costly loop.
+ */
+const maxFollowUps = 20;
+
+/** Returns the next step for an open pull request. This function is pure. */
+export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: WallMs): PullStep {
+  const input = { ...snapshot, cache, now };
+  const context = buildFollowUpContext(input);
+  const step =
+    planMergeBlockerQuery(input) ??
+    (input.isStopped
+      ? planCancel(input)
+      : (planBlockerComment(input) ?? planMerge(input, context) ?? planFollowUp(input, context)));
+  return step ?? (canStepChangeUndetected(input) ? waitStep : { type: 'rest' });
+}
+
+function planCancel(input: PlanInput): PullAction | null {
+  // A person may ask for more with `peer answer` after they have stopped the follow-ups.
+  const openTasks = input.tasks.filter(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
+  const reason = `the work on #${stopResumeIssueOf(input.trackedPull).number} was stopped on GitHub`;
+  return openTasks.length === 0 ? null : { type: 'cancel', id: 'cancel', reason };
+}
+
+const planBlockerComment = (input: PlanInput): PullAction | null =>
+  findMergeBlockers(input)
+    .map(({ waitsFor, commentText }) =>
+      commentText === null ? null : commentOnce(input, `waits for ${encodeURIComponent(waitsFor)}`, commentText),
+    )
+    .find((action) => action !== null) ?? null;
+
+/** Whether GitHub will merge the pull request as soon as its checks and reviews pass. */
+export const isNextInLineToMerge = ({ isAutoMergeEnabled, isDraft, isBehind, checks }: OpenPull): boolean =>
+  isAutoMergeEnabled && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
+
+/**
+ * Whether the mesh must merge the base into the branch. If the base requires up-to-date branches, GitHub's auto-merge
+ * waits but does not update the branch itself.
+ */
+const needsBranchUpdate = ({ canAutoMerge, pull: { isAutoMergeEnabled, isBehind, checks } }: PlanInput): boolean =>
+  canAutoMerge &&
+  isAutoMergeEnabled &&
+  isBehind &&
+  checks.length > 0 &&
+  checks.every(({ state }) => state === 'passed');
+
+function planMerge(input: PlanInput, { checkFixCount }: FollowUpContext): PullAction | null {
+  const { head, checks, isDraft, isEmpty, isAutoMergeEnabled } = input.pull;
+  if (!input.canAutoMerge || isDraft || isEmpty) return null;
+  if (isAutoMergeEnabled)
+    return needsBranchUpdate(input) && !input.isAnotherPullNext
+      ? unlessPerformed(input, { type: 'update-branch', id: `update ${head}` })
+      : null;
+  // The id includes the head and the checks, so a rejected attempt is retried only after they change.
+  const id = `auto-merge ${head} ${checks.map(({ name, jobId, state }) => `${name} ${jobId} ${state}`).join()}`;
+  return unlessPerformed(input, { type: 'auto-merge', id, hasFixedChecks: checkFixCount > 0 });
+}
+
+function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | null {
+  const { pull, tasks } = input;
+  if (input.isMeshFull) return waitStep;
+  if (!isHeadTrusted(input)) {
+    const text = 'There are new commits by somebody without write access. Read them, then comment `/peer` again.';
+    return commentOnce(input, `unread ${pull.head}`, text);
+  }
+  // Run one follow-up at a time, because each starts from the previous one's commit.
+  if (tasks.some(({ hasEnded }) => !hasEnded)) return null;
+  const giveUpStep = hasExhaustedCheckFixes(pull, context) ? planGiveUp(input, context) : null;
+  if (giveUpStep !== null) return giveUpStep;
+  const pullWithUnhandledComments = withoutHandledComments(input);
+  const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
+  const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep);
+  // Reviews are debounced. Search again with a far-future `now` to find a review that is still in its debounce period.
+  // Keep polling if there is one.
+  const upcomingNeed = findNeed(pullWithUnhandledComments, { ...context, now: wallMs(Number.MAX_SAFE_INTEGER) });
+  return (
+    step ??
+    (upcomingNeed?.kind === 'reviews' && upcomingNeed.key !== findNeed(pullWithUnhandledComments, context)?.key
+      ? waitStep
+      : null)
+  );
+}
+
+/**
+ * Whether a user with write access has vouched for the head commit. In a fork, an outsider can push after the work was
+ * requested, and an agent would then run unreviewed code.
+ */
+const isHeadTrusted = ({ pull: { fork, head, author }, trackedPull, tasks, writers }: PlanInput): boolean =>
+  fork === null ||
+  fork.pushedAt <= (trackedPull.askedAt ?? 0) ||
+  tasks.some(({ commit }) => commit === head) ||
+  writers.has(author);
+
+function planGiveUp(input: PlanInput, { checkFixCount }: FollowUpContext): PullAction | null {
+  const { head } = input.pull;
+  const problem = `checks still fail after ${checkFixCount} attempts to fix them`;
+  const text = `The ${problem}, so this needs a person. Push a commit, and the mesh continues from there.`;
+  return (
+    commentOnce(input, `stopped at ${head}`, text) ??
+    unlessPerformed(input, { type: 'warn', id: `red ${head}`, problem: `its ${problem}` })
+  );
+}
+
+function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null {
+  const { pushObstacle = null } = input.pull;
+  if (pushObstacle !== null)
+    return commentOnce(input, 'no access', `**issue-mesh** cannot continue here: ${pushObstacle}.`);
+  // Refresh the threads first, so that no agent is paid to address a thread that was just resolved.
+  if (need.kind === 'reviews') return (need.threads.length > 0 && planThreadQuery(input, 0)) || planSubmit(input, need);
+  // A new commit would remove the pull request from the merge queue. Only a reviewer's request for changes justifies
+  // that.
+  if (input.queueState.type === 'queued') return null;
+  if (need.kind === 'conflict') return planSubmit(input, need);
+  const triageResult = triageFailedChecks(input, need);
+  return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;
+}
+
+function planSubmit(
+  { pull, trackedPull, tasks }: PlanInput,
+  need: FollowUpNeed,
+  failures: readonly FailedCheck[] = [],
+): PullAction {
+  const { key } = need;
+  if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps)
+    return {
+      type: 'warn',
+      id: key,
+      problem: `it has had ${maxFollowUps} follow-ups, the limit: a person must continue`,
+    };
+  const source = { ...toPullSource(pull, need), ...(trackedPull.task === null && { adopted: true as const }) };
+  const draft = {
+    key,
+    title: followUpTitle(pull, need),
+    prompt: buildFollowUpPrompt(pull, need, failures),
+    source,
+    base: pull.base,
+  };
+  return { type: 'submit', id: key, draft };
+}
+
+/**
+ * Whether the next step can change although the pull request's fingerprint (see overview.ts) stays the same. If so, the
+ * pull request must be read at every poll.
+ */
+function canStepChangeUndetected(input: PlanInput): boolean {
+  const { checks, isMergeable } = input.pull;
+  const canChecksChangeUnseen =
+    !input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed'));
+  return (
+    canChecksChangeUnseen ||
+    isMergeable === null ||
+    checks.some(({ state }) => state === 'running') ||
+    (isHeadNew(input) && findMissingChecks(checks, input).length > 0) ||
+    countBlockingThreads(input) > 0 ||
+    input.queueState.type === 'queued' ||
+    needsBranchUpdate(input)
+  );
+}

@@ -1,0 +1,166 @@
+import type { MergeRules } from '../../../forge/github/api/branch-rules.ts';
+import type { MergeQueueRemoval, QueueState } from '../../../forge/github/pulls/merge-queue.ts';
+import type { ReviewThreadStatus } from '../../../forge/github/pulls/resolved-threads.ts';
+import type { FailedCheck, OpenPull, PullCheck } from '../../../forge/reviews.ts';
+import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
+
+/** The state of an open pull request on GitHub and in the mesh, at one poll. */
+export interface PullSnapshot {
+  readonly pull: OpenPull;
+  readonly trackedPull: TrackedPull;
+  /**
+   * The follow-up tasks of the pull request. Read the tasks before `pull`. Otherwise a task could end between the two
+   * reads, and the comments that it answered would look unanswered.
+   */
+  readonly tasks: readonly FollowUpTask[];
+  readonly mergeRules: MergeRules;
+  readonly queueState: QueueState;
+  /** The logins of the participants who have write access. */
+  readonly writers: ReadonlySet<string>;
+  readonly canReadAllChecks: boolean;
+  /** Whether the pull request's fingerprint, which is used to detect changes, covers its checks. */
+  readonly areChecksInFingerprint: boolean;
+  /** Whether a user has stopped the work on this pull request. */
+  readonly isStopped: boolean;
+  /** When a user last resumed the work after a stop. */
+  readonly resumedAt: WallMs | null;
+  /** Whether the mesh has reached its limit of open tasks. */
+  readonly isMeshFull: boolean;
+  readonly canAutoMerge: boolean;
+  /** Whether another pull request is about to be merged, which would make this branch outdated again. */
+  readonly isAnotherPullNext: boolean;
+}
+
+/** Results of the queries that are too expensive to run at every poll, by topic. */
+export interface PullQueryResults {
+  /** The code owners whose review is missing. */
+  readonly owners: readonly string[];
+  /** The state of the review threads. Null if the token cannot read them. */
+  readonly conversations: ReviewThreadStatus | null;
+  /** The last removal from the merge queue, with the checks of the commit that the queue tested. */
+  readonly removal: (MergeQueueRemoval & { readonly checks: readonly PullCheck[] }) | null;
+  readonly baseChecks: readonly PullCheck[];
+  /** Failure details for the checks in `PullQuery.checks`. */
+  readonly failures: readonly FailedCheck[];
+}
+
+export interface PullQuery {
+  readonly type: 'ask';
+  readonly topic: keyof PullQueryResults;
+  /** The cached result is stale once this value changes. */
+  readonly cacheKey: string;
+  /** The checks to fetch details for. Used only by the topic `failures`. */
+  readonly checks: readonly PullCheck[];
+}
+
+/**
+ * A side effect on GitHub or the mesh. Actions are deduplicated by `id`. `say` posts a comment. `hasFixedChecks` is
+ * true if the mesh has fixed failing checks of the pull request.
+ */
+export type PullAction = { readonly id: string } & (
+  | { readonly type: 'say'; readonly text: string }
+  | { readonly type: 'warn'; readonly problem: string }
+  | { readonly type: 'submit'; readonly draft: FollowUpDraft }
+  | { readonly type: 'cancel'; readonly reason: string }
+  | { readonly type: 'rerun'; readonly checks: readonly PullCheck[] }
+  | { readonly type: 'retitle'; readonly title: string }
+  | { readonly type: 'auto-merge'; readonly hasFixedChecks: boolean }
+  | { readonly type: 'update-branch' }
+);
+
+/**
+ * `changed`: the action made the snapshot stale. `later`: the action was not performed, and the next poll retries it.
+ */
+export type ActionResult = 'done' | 'changed' | 'later';
+
+/**
+ * The planner's next step. `wait` and `rest` both end the poll. `wait`: plan again at the next poll. `rest`: the pull
+ * request is idle until something changes on GitHub or in the mesh.
+ */
+export type PullStep = PullAction | PullQuery | { readonly type: 'wait' } | { readonly type: 'rest' };
+
+export const waitStep: PullStep = { type: 'wait' };
+
+interface CachedResult<T> {
+  readonly cacheKey: string;
+  readonly pollNumber: number;
+  readonly fetchedAt: WallMs;
+  readonly value: T;
+}
+
+/**
+ * The poller's cache for one pull request. Losing the cache only causes extra requests: comments are deduplicated by
+ * their hidden markers, and tasks by their keys.
+ */
+export interface PullCache {
+  readonly pollCount: number;
+  /** The head commit, and when it was first seen. */
+  readonly head: { readonly commit: string; readonly since: WallMs } | null;
+  readonly queryResults: { readonly [Topic in keyof PullQueryResults]?: CachedResult<PullQueryResults[Topic]> };
+  readonly performedActions: readonly { readonly id: string; readonly at: WallMs; readonly outcome: ActionResult }[];
+}
+
+export const emptyPullCache: PullCache = { pollCount: 0, head: null, queryResults: {}, performedActions: [] };
+
+/**
+ * Maximum length of `performedActions`. The limit is far above the number of actions in one poll, or in all follow-ups
+ * of a pull request.
+ */
+const maxRecordedActions = 1_000;
+
+export const recordPoll = (cache: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({
+  ...cache,
+  pollCount: cache.pollCount + 1,
+  head: cache.head?.commit === commit ? cache.head : { commit, since: now },
+});
+
+export function recordQueryResult(
+  cache: PullCache,
+  { topic, cacheKey }: PullQuery,
+  value: unknown,
+  at: WallMs,
+): PullCache {
+  const result: CachedResult<unknown> = { cacheKey, pollNumber: cache.pollCount, fetchedAt: at, value };
+  return { ...cache, queryResults: { ...cache.queryResults, [topic]: result } };
+}
+
+export const recordAction = (cache: PullCache, { id }: PullAction, outcome: ActionResult, at: WallMs): PullCache =>
+  outcome === 'later'
+    ? cache
+    : { ...cache, performedActions: [...cache.performedActions, { id, at, outcome }].slice(-maxRecordedActions) };
+
+export interface PlanInput extends PullSnapshot {
+  readonly cache: PullCache;
+  readonly now: WallMs;
+}
+
+export const unlessPerformed = ({ cache }: PlanInput, action: PullAction): PullAction | null =>
+  cache.performedActions.some(({ id }) => id === action.id) ? null : action;
+
+/**
+ * Returns an action that posts a comment, or null if the comment was already posted. `dedupeKey` goes into a hidden
+ * marker in the comment, so it must not change between releases.
+ */
+export const commentOnce = (input: PlanInput, dedupeKey: string, text: string): PullAction | null =>
+  unlessPerformed(input, { type: 'say', id: dedupeKey, text });
+
+/**
+ * Returns a query, or null if the cached result is fresh. A fresh result has the same `cacheKey`, and is from this poll
+ * or younger than `maxAgeMs`.
+ */
+export function queryIfStale(
+  { cache, now }: PlanInput,
+  topic: keyof PullQueryResults,
+  cacheKey: string,
+  maxAgeMs: number,
+  checks: readonly PullCheck[] = [],
+): PullQuery | null {
+  const cached = cache.queryResults[topic];
+  const isFresh =
+    cached?.cacheKey === cacheKey && (cached.pollNumber === cache.pollCount || now - cached.fetchedAt < maxAgeMs);
+  return isFresh ? null : { type: 'ask', topic, cacheKey, checks };
+}
+
+export const formatCodeSpans = (names: readonly string[]): string =>
+  names.map((name) => `\`${name.replaceAll('`', "'")}\``).join(', ');

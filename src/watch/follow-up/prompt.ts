@@ -1,0 +1,77 @@
+import { oneLine } from '../../base/lines.ts';
+import type { FailedCheck, OpenPull } from '../../forge/reviews.ts';
+import { stripInvisible } from '../../forge/text/invisible.ts';
+import { visibleText } from '../../forge/text/issue-text.ts';
+import { isMeshPullComment } from '../../forge/text/replies.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
+
+const maxHunkLines = 12;
+
+export function buildFollowUpPrompt(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): string {
+  // Truncation may have split a surrogate pair, and some models reject malformed text.
+  const text = promptSections(pull, need, failedChecks).join('\n\n').toWellFormed();
+  return Buffer.byteLength(text) <= Limits.prompt
+    ? text
+    : new TextDecoder().decode(Buffer.from(text).subarray(0, Limits.prompt - 3));
+}
+
+function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): readonly string[] {
+  switch (need.kind) {
+    case 'reviews':
+      return [
+        ...need.reviews.map(
+          ({ id, by, body }) => `Comment ${id} on the whole pull request:\n${by}: ${visibleText(body).trim()}`,
+        ),
+        ...need.threads.map(formatThread),
+      ];
+    case 'checks':
+      return [
+        ...(need.isFromQueue
+          ? [
+              `These checks pass on the branch alone. They failed in the merge queue, together with the newest \`${pull.base}\`. To see why, merge \`origin/${pull.base}\` first.`,
+            ]
+          : []),
+        ...failedChecks.map(formatFailedCheck),
+        ...(need.baseFailureNames.length === 0
+          ? []
+          : [
+              `These checks fail on \`${pull.base}\` too, so leave them as they are: ${need.baseFailureNames.join(', ')}.`,
+            ]),
+      ];
+    case 'conflict':
+      return [`The branch \`${pull.branch}\` conflicts with \`${pull.base}\`.`];
+  }
+}
+
+function formatThread({ id, comments }: ReviewThread): string {
+  const [firstComment] = comments;
+  if (firstComment === undefined) return '';
+  const commentLines = comments.map(
+    ({ by, body }) => `${isMeshPullComment(body) ? 'You' : by}: ${visibleText(body).trim()}`,
+  );
+  return [
+    `Comment ${id} on ${firstComment.path}, ${firstComment.position}:`,
+    ...firstComment.hunk.split('\n').slice(-maxHunkLines),
+    ...commentLines,
+  ].join('\n');
+}
+
+function formatFailedCheck({ name, step, outputText, annotations, log }: FailedCheck): string {
+  const details = [
+    ...(outputText === '' ? [] : [`It says:\n${outputText}`]),
+    ...(annotations.length === 0 ? [] : [`Its comments on lines:\n${annotations.join('\n')}`]),
+    ...(log === null ? [] : [`The end of its log:\n${log}`]),
+  ];
+  const headline = `The check \`${name}\` failed${step === null ? '' : ` in the step \`${step}\``}.`;
+  return [headline, ...(details.length === 0 ? ['(GitHub does not show why.)'] : details)].join('\n');
+}
+
+const titlePrefixes = {
+  reviews: 'Answer the review of',
+  checks: 'Fix the checks of',
+  conflict: 'Resolve the conflicts of',
+} as const;
+
+export const followUpTitle = ({ number, title }: OpenPull, { kind }: FollowUpNeed): string =>
+  oneLine(stripInvisible(`${titlePrefixes[kind]} #${number}: ${title}`), Limits.title);

@@ -1,0 +1,67 @@
+import type { RepositoryName } from '../../forge/github/api/github.ts';
+import type { TaskSource } from '../../protocol/record.ts';
+import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
+
+/**
+ * A pull request that the mesh follows. Either the mesh opened it, or it is adopted: a user asked the mesh to follow
+ * someone else's pull request.
+ */
+export interface TrackedPull {
+  readonly number: number;
+  /** The task that opened the pull request. Null if someone else opened it. */
+  readonly task: TaskId | null;
+  /** The issue that the pull request addresses. `askedAt` is when a user requested the task for that issue. */
+  readonly issue: { readonly number: number; readonly askedAt: WallMs } | null;
+  /** The ids of the comments that the agent already received while it worked on the issue. */
+  readonly acknowledgedCommentIds?: readonly number[];
+  /** For an adopted pull request: when a user last asked the mesh to follow it. */
+  readonly askedAt?: WallMs;
+  readonly lastStatus?: PullRequestStatus | null;
+}
+
+export interface FollowUpTask {
+  readonly key: TaskKey;
+  readonly hasEnded: boolean;
+  readonly cancelledAt: WallMs | null;
+  /** The commit that the task pushed. */
+  readonly commit: CommitId | null;
+  /** The ids of the reviews and top-level comments that the task answered. */
+  readonly answeredCommentIds: readonly number[];
+  /** The review threads that the task addresses. */
+  readonly threadIds?: readonly number[];
+}
+
+/** A follow-up task that has not been submitted yet. */
+export interface FollowUpDraft {
+  readonly key: TaskKey;
+  readonly title: string;
+  readonly prompt: string;
+  readonly source: Extract<TaskSource, { type: 'pull' }>;
+  readonly base: string;
+}
+
+export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge'>;
+
+export interface FollowUpMesh {
+  /** Returns the pull requests that the mesh opened in a repository and that may still be open. */
+  listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
+  /** Whether the mesh has reached its limit of open tasks. */
+  isFull(): boolean;
+  listFollowUps(prefix: string): readonly FollowUpTask[];
+  /**
+   * Submits a follow-up with the limits of `originalTask`. Uses the limits of `repository` if `originalTask` is null.
+   * Returns false if the caller must retry.
+   */
+  submitFollowUp(originalTask: TaskId | null, draft: FollowUpDraft, repository: FollowedRepository): Promise<boolean>;
+  /** Cancels the open tasks whose key starts with the prefix. */
+  cancelFollowUps(prefix: string, reason: string): Promise<void>;
+  warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void;
+  /** Warns this PC's user that pull requests cannot be merged automatically. */
+  warnAutoMergeProblem(repository: RepositoryName, problem: string): void;
+  broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
+}
+
+/** Returns the issue on which users stop and resume the work. Falls back to the pull request itself. */
+export const stopResumeIssueOf = ({ number, issue }: TrackedPull): NonNullable<TrackedPull['issue']> =>
+  issue ?? { number, askedAt: wallMs(0) };

@@ -1,0 +1,254 @@
+import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../forge/reviews.ts';
+import { isMeshPullComment } from '../../forge/text/replies.ts';
+import type { TaskSource } from '../../protocol/record.ts';
+import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
+
+type PullSource = Extract<TaskSource, { type: 'pull' }>;
+
+const keyOf = ({ repository, number }: OpenPull, kind: PullEvent['kind'], id: string): TaskKey =>
+  pullKey(repository, number, { kind, id });
+
+/**
+ * Follow-up work that an open pull request needs. The key identifies the triggering event, so submitting the same need
+ * twice is harmless.
+ */
+export type FollowUpNeed =
+  | {
+      readonly kind: 'reviews';
+      readonly key: TaskKey;
+      readonly threads: readonly ReviewThread[];
+      readonly reviews: readonly PullFeedback[];
+    }
+  | ChecksNeed
+  | { readonly kind: 'conflict'; readonly key: TaskKey };
+
+export interface ChecksNeed {
+  readonly kind: 'checks';
+  readonly key: TaskKey;
+  readonly failedChecks: readonly PullCheck[];
+  /** The names of checks that also fail on the base, and that this pull request therefore cannot fix. */
+  readonly baseFailureNames: readonly string[];
+  /** Set if the checks failed only in the merge queue, against the latest base. */
+  readonly isFromQueue?: true;
+}
+
+/** A review thread, oldest comment first. */
+export interface ReviewThread {
+  readonly id: number;
+  readonly comments: readonly LineComment[];
+}
+
+/** What the mesh knows about a pull request's earlier follow-ups and its participants. */
+export interface FollowUpContext {
+  readonly now: WallMs;
+  /**
+   * Returns the task key to submit, normally `key` itself. Returns a new key if a user stopped that task and later
+   * resumed the work, so that the task can run again.
+   */
+  effectiveKey(key: TaskKey): TaskKey;
+  /** Whether a need with this key has been handled or is being handled. */
+  isHandled(key: TaskKey): boolean;
+  /** Whether a task has already answered the review body or top-level comment with this id. */
+  hasReply(reviewId: number): boolean;
+  /** Whether this user is authorized to give the mesh work. */
+  canRequestWork(login: string): boolean;
+  /** The number of consecutive commits that the mesh has made to fix checks. */
+  readonly checkFixCount: number;
+}
+
+/** Debounce: wait this long after the last review comment, because reviewers often write several in a row. */
+const reviewDebounceMs = 2 * 60_000;
+/** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
+const maxRepliesPerThread = 5;
+/** Maximum number of consecutive commits to fix checks. After that, a user must step in. */
+export const maxCheckFixes = 3;
+
+/** Returns the pull request's most urgent unhandled need, or null. */
+export function findNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+  const candidates = [findReviewNeed(pull, context), findConflictNeed(pull), findChecksNeed(pull, context)].filter(
+    (need) => need !== null,
+  );
+  const needs = candidates.map((need): FollowUpNeed => ({ ...need, key: context.effectiveKey(need.key) }));
+  // Skip needs that already had a task, even if it failed, so that they do not block other needs.
+  return needs.find(({ key }) => !context.isHandled(key)) ?? null;
+}
+
+function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+  const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
+  const isTrusted = (comment: AuthoredComment): boolean =>
+    !isForOtherBot(comment) && isTrustedComment(comment, context);
+  const threadRequests = groupIntoThreads(pull.comments, isTrusted)
+    .flatMap((thread) => {
+      const request = findOpenRequest(thread, isTrusted);
+      return request === null ? [] : [{ thread, request }];
+    })
+    .slice(0, Limits.reviewThreads);
+  const reviews = pull.reviews
+    .filter((comment) => !isNonActionable(comment.body) && !isMeshPullComment(comment.body) && !isForOtherBot(comment))
+    .filter(({ id, by }) => context.canRequestWork(by) && !context.hasReply(id))
+    .slice(0, Limits.reviewThreads);
+  const newestRequest = [...threadRequests.map(({ request }) => request), ...reviews]
+    .toSorted((a, b) => a.at - b.at || a.id - b.id)
+    .at(-1);
+  if (newestRequest === undefined || context.now - newestRequest.at < reviewDebounceMs) return null;
+  const threads = threadRequests.map(({ thread }) => thread);
+  return { kind: 'reviews', key: keyOf(pull, 'review', `${newestRequest.id}`), threads, reviews };
+}
+
+const praisePattern = /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love)$/i;
+/** Words that may surround thanks, praise or agreement without requesting work. */
+const fillerPattern =
+  /^(?:looks?|to|me|you|very|so|much|a|lot|this|that|is|it|work|job|one|all|well|done|really|and|for|the|by)$/i;
+/**
+ * Words of agreement. In a reply, such a word approves a suggestion and so requests work. Elsewhere it is only a
+ * courtesy.
+ */
+const agreementPattern = /^(?:ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
+
+/** Whether a comment requests no work: it has no words, or only words of courtesy. */
+function isNonActionable(body: string, isReply = false): boolean {
+  if (/[?👎]/u.test(body)) return false;
+  const words = body.match(/[\p{L}\p{N}]+/gu) ?? [];
+  const isCourtesyWord = (word: string): boolean =>
+    praisePattern.test(word) || (!isReply && agreementPattern.test(word));
+  return (
+    words.length === 0 ||
+    (words.some(isCourtesyWord) && words.every((word) => isCourtesyWord(word) || fillerPattern.test(word)))
+  );
+}
+
+type AuthoredComment = Pick<LineComment, 'by' | 'body'>;
+
+const botSuffix = '[bot]';
+
+/**
+ * Whether a comment is from an authorized user or from the mesh, which comments as a bot when it uses a GitHub App. The
+ * mesh's hidden marker counts only in a bot's comment, because anyone can copy the marker.
+ */
+const isTrustedComment = ({ by, body }: AuthoredComment, { canRequestWork }: FollowUpContext): boolean =>
+  canRequestWork(by) || (by.endsWith(botSuffix) && isMeshPullComment(body));
+
+/** Returns the mention names of other bots that reviewed the pull request: `coderabbitai` for `coderabbitai[bot]`. */
+const otherBotNames = ({ comments, reviews }: OpenPull): ReadonlySet<string> =>
+  new Set(
+    [...comments, ...reviews].flatMap(({ by, body }) =>
+      by.endsWith(botSuffix) && !isMeshPullComment(body) ? [by.slice(0, -botSuffix.length).toLowerCase()] : [],
+    ),
+  );
+
+/**
+ * Returns a predicate for comments that address one of these bots rather than the mesh, such as `@coderabbitai ignore`.
+ */
+const createBotMentionMatcher =
+  (bots: ReadonlySet<string>) =>
+  ({ body }: AuthoredComment): boolean =>
+    bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
+
+/**
+ * Returns the latest comment that requests work and follows the mesh's last reply. Returns null if the mesh has replied
+ * `maxRepliesPerThread` times, or if another user has since answered that comment.
+ */
+function findOpenRequest(
+  { comments }: ReviewThread,
+  isTrusted: (comment: AuthoredComment) => boolean,
+): LineComment | null {
+  const firstUnansweredIndex = comments.findLastIndex(isMeshReply) + 1;
+  const requestIndex = comments.findLastIndex((comment, index) => {
+    const previous = comments[index - 1];
+    const isReply = previous !== undefined && (!isMeshReply(previous) || /\?\s*$/m.test(previous.body));
+    return index >= firstUnansweredIndex && isTrusted(comment) && !isNonActionable(comment.body, isReply);
+  });
+  const request = comments[requestIndex];
+  const isAnsweredByAnotherUser = comments.slice(requestIndex + 1).some(({ by }) => by !== request?.by);
+  return request === undefined || isAnsweredByAnotherUser || comments.filter(isMeshReply).length >= maxRepliesPerThread
+    ? null
+    : request;
+}
+
+const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isMeshPullComment(body);
+
+/**
+ * Groups comments into threads, each ending at its last trusted comment. Earlier untrusted comments are kept as
+ * context. Untrusted comments posted or edited later are dropped, because no trusted user has read them.
+ */
+function groupIntoThreads(
+  comments: readonly LineComment[],
+  isTrusted: (comment: AuthoredComment) => boolean,
+): readonly ReviewThread[] {
+  const threads = Map.groupBy(comments, ({ thread }) => thread);
+  return [...threads].flatMap(([id, threadComments]) => {
+    const sorted = threadComments.toSorted((a, b) => a.id - b.id);
+    const lastTrusted = sorted.findLast(isTrusted);
+    if (lastTrusted === undefined) return [];
+    const isVetted = (comment: LineComment): boolean =>
+      isTrusted(comment) || (comment.id < lastTrusted.id && comment.editedAt <= lastTrusted.at);
+    return [{ id, comments: sorted.filter(isVetted) }];
+  });
+}
+
+/**
+ * Returns a need if the pull request has a conflict. The key contains the head commit and not the base commit, because
+ * the base may move many times a day while the conflict stays the same.
+ */
+const findConflictNeed = (pull: OpenPull): FollowUpNeed | null =>
+  pull.isMergeable === false ? { kind: 'conflict', key: keyOf(pull, 'conflict', pull.head) } : null;
+
+/** Whether the checks still fail after the maximum number of fix attempts. */
+export const hasExhaustedCheckFixes = (
+  { checks }: OpenPull,
+  { checkFixCount }: Pick<FollowUpContext, 'checkFixCount'>,
+): boolean => checkFixCount >= maxCheckFixes && haveChecksFailed(checks);
+
+const haveChecksFailed = (checks: readonly PullCheck[]): boolean =>
+  checks.every(({ state }) => state !== 'running') && checks.some(({ state }) => state === 'failed');
+
+/**
+ * Returns a need if all checks have finished and some failed. The key contains the head commit, so each commit gets one
+ * follow-up.
+ */
+function findChecksNeed(pull: OpenPull, { checkFixCount }: FollowUpContext): ChecksNeed | null {
+  if (!haveChecksFailed(pull.checks) || checkFixCount >= maxCheckFixes) return null;
+  const failedChecks = pull.checks.filter(({ state }) => state === 'failed');
+  return { kind: 'checks', key: keyOf(pull, 'checks', pull.head), failedChecks, baseFailureNames: [] };
+}
+
+/**
+ * Like `findChecksNeed`, but for checks in the merge queue. Returns null if the mesh already tried to fix this commit,
+ * or has reached the attempt limit.
+ */
+export function findQueueChecksNeed(
+  pull: OpenPull,
+  failedChecks: readonly PullCheck[],
+  context: FollowUpContext,
+): ChecksNeed | null {
+  const key = context.effectiveKey(keyOf(pull, 'checks', pull.head));
+  return context.isHandled(key) || context.checkFixCount >= maxCheckFixes
+    ? null
+    : { kind: 'checks', key, failedChecks, baseFailureNames: [] };
+}
+
+export const toPullSource = ({ number, url, branch, fork }: OpenPull, need: FollowUpNeed): PullSource => ({
+  type: 'pull',
+  number,
+  url,
+  branch,
+  why: need.kind,
+  threads: need.kind === 'reviews' ? need.threads.map(({ id }) => id) : [],
+  ...(need.kind === 'reviews' && requestIdsOf(need.reviews)),
+  ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
+});
+
+function requestIdsOf(requests: readonly PullFeedback[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
+  const [reviews, comments] = [false, true].map((isComment) =>
+    requests.filter((request) => (request.isComment === true) === isComment).map(({ id }) => id),
+  );
+  const issueRequests = requests.filter(({ issue }) => issue !== undefined);
+  const number = issueRequests[0]?.issue;
+  return {
+    ...(reviews?.length && { reviews }),
+    ...(comments?.length && { comments }),
+    ...(number !== undefined && { onIssue: { number, comments: issueRequests.map(({ id }) => id) } }),
+  };
+}

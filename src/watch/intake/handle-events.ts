@@ -1,0 +1,177 @@
+import { isTransient } from '../../base/retry.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
+import type { Permission } from '../../forge/github/api/writers.ts';
+import type { IssueEvent } from '../../forge/github/issues/events.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import type { Watch } from '../../protocol/watch.ts';
+import { findRefusalReason } from './authorization.ts';
+import type { TriggerHistory } from './history.ts';
+import {
+  clarify,
+  findStoppedPull,
+  type IssueRound,
+  isInstructionDuringWork,
+  isUnhandled,
+  latestPerIssue,
+  relevantSince,
+  type TriggerEvent,
+  toTrigger,
+} from './triggers.ts';
+import { formatUnactionableReply } from './unactionable-reply.ts';
+
+/** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
+export interface EventContext {
+  readonly watch: Watch;
+  readonly history: Pick<TriggerHistory, 'add' | 'stoppedSince'>;
+  now(): WallMs;
+  isSpecialty(name: string): boolean;
+  /** Returns all tasks of the issue. Each task is one round of work. */
+  listRounds(issue: number): readonly IssueRound[];
+  fetchPermission(login: string): Promise<Permission>;
+  /**
+   * Returns whether the issue must wait until other issues are closed. If so, posts a comment on the issue that
+   * explains the wait.
+   */
+  reportIfBlocked(issue: number): Promise<boolean>;
+  /** Whether the limit of open tasks has been reached. */
+  isAtTaskLimit(): boolean;
+  /** Defers the issue's events to the next poll. */
+  postpone(issue: number): void;
+  /** Starts work on the issue. Returns null on success, or the reason for the refusal. */
+  start(trigger: TriggerEvent): Promise<string | null>;
+  /**
+   * Returns the follow-up tasks of a pull request. The agents of these tasks receive the pull request's comments.
+   * Defaults to `listRounds`.
+   */
+  readonly followUps?: (pull: number) => readonly IssueRound[];
+  /** Forwards the comment to the running agent. If no agent is running, the comment starts a new task later. */
+  sendNote(trigger: TriggerEvent): Promise<void>;
+  /** Cancels the issue's open task. */
+  stop(trigger: TriggerEvent): Promise<void>;
+  /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
+  isSolvedByMesh(issue: number): Promise<boolean>;
+  /** Whether the pull request was open at the time `at`. */
+  wasOpen(pull: number, at: WallMs): Promise<boolean>;
+  /** Replies to the trigger's comment at most once. */
+  reply(trigger: TriggerEvent, text: string): Promise<void>;
+  /** Adds a reaction on GitHub that shows whether the trigger was accepted. Never throws. */
+  react(trigger: TriggerEvent, isAccepted: boolean): Promise<void>;
+  /** Notifies the owner of the mesh. `refusal` is null if the trigger was accepted. */
+  notify(trigger: TriggerEvent, refusal: string | null): void;
+}
+
+/**
+ * Starts and stops work as the events request. Idempotent. Returns false on a transient GitHub error, in which case the
+ * caller must retry all events.
+ */
+export async function handleEvents(events: readonly IssueEvent[], context: EventContext): Promise<boolean> {
+  const watch = { ...context.watch, since: relevantSince(context.watch, context.now()) };
+  const replyFor = (trigger: TriggerEvent): string | null =>
+    formatUnactionableReply(trigger, context.listRounds(trigger.issue), context.now());
+  const needsAction = (trigger: TriggerEvent): boolean =>
+    isUnhandled(trigger, context.listRounds(trigger.issue)) || replyFor(trigger) !== null;
+  const triggers = events
+    .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
+    .map((trigger) => clarify(trigger, context.listRounds(trigger.issue)));
+  const actionableIssues = new Set(triggers.filter(needsAction).map(({ issue }) => issue));
+  const authorizedTriggers: TriggerEvent[] = [];
+  // Include triggers that were already handled, because a later trigger overrides an earlier one: re-adding a label
+  // undoes its removal.
+  const relevantTriggers = triggers.filter(({ issue }) => actionableIssues.has(issue));
+  const allChecked = await tryEach(relevantTriggers, async (trigger) => {
+    const { by, event, issue } = trigger;
+    if (event === 'closed') {
+      // Closing an issue stops its work and needs no permission check. Do not stop if the mesh's own merged pull
+      // request closed the issue, because the issue may have other tasks.
+      if (!(await context.isSolvedByMesh(issue))) authorizedTriggers.push(trigger);
+      return;
+    }
+    const refusal = findRefusalReason(
+      by,
+      by === null || by.isBot ? null : await context.fetchPermission(by.login),
+      watch,
+    );
+    if (refusal === null) authorizedTriggers.push(trigger);
+    else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
+  });
+  // Apply nothing if a permission lookup hit a transient error: the trigger whose lookup failed may be the latest,
+  // which overrides all earlier triggers.
+  if (!allChecked) return false;
+  const unambiguousTriggers = authorizedTriggers.filter(({ isVague }) => !isVague);
+  for (const trigger of unambiguousTriggers) context.history.add(trigger);
+  const allApplied = await tryEach(latestPerIssue(unambiguousTriggers), (trigger) => applyTrigger(context, trigger));
+  const allAnswered = await tryEach(latestPerIssue(authorizedTriggers), async (trigger) => {
+    const reply = replyFor(trigger);
+    if (reply !== null) await context.reply(trigger, reply);
+  });
+  const recipientsOf = context.followUps ?? context.listRounds;
+  const noteTriggers = triggers.filter((trigger) => isInstructionDuringWork(trigger, recipientsOf(trigger.issue)));
+  const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
+    const { by } = trigger;
+    const permission = by === null || by.isBot ? null : await context.fetchPermission(by.login);
+    if (findRefusalReason(by, permission, watch) !== null) return;
+    await context.sendNote(trigger);
+    await context.react(trigger, true);
+  });
+  return allApplied && allAnswered && allNotesSent;
+}
+
+async function applyTrigger(context: EventContext, trigger: TriggerEvent): Promise<void> {
+  // Another event may have started a task in the meantime.
+  if (!isUnhandled(trigger, context.listRounds(trigger.issue))) return;
+  const mustPostpone = (): boolean => trigger.type === 'start' && context.isAtTaskLimit();
+  if (mustPostpone()) return context.postpone(trigger.issue);
+  const refusal = await startOrStop(context, trigger);
+  // Another task may have taken the last free slot in the meantime.
+  if (refusal !== null && mustPostpone()) return context.postpone(trigger.issue);
+  if (refusal !== null) return refuse(context, trigger, refusal);
+  context.notify(trigger, null);
+  if (trigger.event !== 'closed') await context.react(trigger, true);
+}
+
+/** Starts or stops the work. Returns null on success, or the reason for the refusal. */
+async function startOrStop(context: EventContext, trigger: TriggerEvent): Promise<string | null> {
+  if (trigger.type === 'stop') {
+    await context.stop(trigger);
+    return null;
+  }
+  if (await resumesStoppedPull(context, trigger)) return null;
+  // Only a label waits for blocking issues. A `/peer` comment starts the work anyway.
+  return trigger.event === 'label' && (await context.reportIfBlocked(trigger.issue)) ? null : context.start(trigger);
+}
+
+/**
+ * Whether the trigger only resumes stopped work on an open pull request. Resuming must not start a new task, which
+ * would open a second pull request.
+ */
+async function resumesStoppedPull(
+  { history, listRounds, wasOpen }: EventContext,
+  { issue, at, isBareCommand }: TriggerEvent,
+): Promise<boolean> {
+  const stoppedAt = history.stoppedSince(issue, at);
+  if (!isBareCommand || stoppedAt === null) return false;
+  const pull = findStoppedPull(stoppedAt, listRounds(issue));
+  return pull !== null && wasOpen(pull, at);
+}
+
+async function refuse(context: EventContext, trigger: TriggerEvent, refusal: string): Promise<void> {
+  context.notify(trigger, refusal);
+  await context.react(trigger, false);
+}
+
+/**
+ * Calls `handle` for each item in order, and continues after a transient GitHub error. Returns false if such an error
+ * occurred.
+ */
+async function tryEach<T>(items: readonly T[], handle: (item: T) => Promise<void>): Promise<boolean> {
+  let allSucceeded = true;
+  for (const item of items) {
+    try {
+      await handle(item);
+    } catch (error) {
+      if (!(error instanceof ForgeError) || !isTransient(error)) throw error;
+      allSucceeded = false;
+    }
+  }
+  return allSucceeded;
+}

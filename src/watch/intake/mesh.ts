@@ -1,0 +1,33 @@
+import type { RepositoryName } from '../../forge/github/api/github.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
+import type { Watch, WatchKey } from '../../protocol/watch.ts';
+import type { FollowUpMesh } from '../follow-up/pull-mesh.ts';
+import type { IssueRound, TriggerEvent } from './triggers.ts';
+
+export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'base'>;
+
+/** The mesh operations that the watcher depends on. */
+export interface WatcherMesh extends FollowUpMesh {
+  /** Lists all watched repositories. */
+  watches(): readonly {
+    readonly key: WatchKey;
+    readonly watch: Watch;
+    /** Whether this PC polls the repository. */
+    readonly isOurs: boolean;
+    /** Set if this PC has left the polling to a peer on a newer, incompatible release. */
+    readonly isLeft?: true;
+  }[];
+  /** Advertises which watched repositories this PC can currently poll. */
+  advertisePollable(keys: readonly WatchKey[]): Promise<void>;
+  /** Returns all tasks with this key. Each task is one round of work on the issue. */
+  rounds(key: TaskKey): readonly IssueRound[];
+  /** Returns the issues of a repository that have an open task. */
+  listIssuesWithOpenTask(repository: RepositoryName): readonly number[];
+  isSpecialty(name: string): boolean;
+  /** Submits the issue. Returns null on success, or the reason for the refusal. @throws ForgeError */
+  startTask(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null>;
+  /** Sends a comment as a note to the agents of the tasks whose key starts with `keyPrefix`. */
+  sendNote(keyPrefix: string, trigger: TriggerEvent): Promise<void>;
+  /** Cancels the open tasks with this key. */
+  cancelTasks(key: TaskKey, trigger: TriggerEvent): Promise<void>;
+}

@@ -1,0 +1,101 @@
+import MarkdownIt from 'markdown-it';
+import { stripInvisible } from '../../forge/text/invisible.ts';
+import { type CommandIntent, classifyIntent } from './command-intent.ts';
+
+/** A parsed `/peer` command. */
+export interface PeerCommand extends CommandIntent {
+  /** Specialties that a PC must have to take the task. Empty means any PC. */
+  readonly specialties: readonly string[];
+}
+
+/** Allows up to 3 leading spaces. In Markdown, 4 spaces start a code block. */
+const commandPattern = /^ {0,3}\/peer(?![\w/-])/i;
+/** Matches near misses such as `/peer-stop` and `__/peer stop__`. */
+const nearMissPattern = /^ {0,3}[*_]{0,3}\/peer[-_/]?/i;
+/** Matches a line that is only a command in backticks, as when copied from documentation. */
+const codeSpanPattern = /^ {0,3}`(\/peer[^`]*)`[ \t]*$/i;
+
+const markdown = new MarkdownIt('commonmark');
+
+/**
+ * Parses the first `/peer` line of a comment. Ignores code blocks, quotes, lists and HTML comments, because users paste
+ * and quote text from others.
+ *
+ * - `/peer` starts work.
+ * - `/peer backend: use the new client` starts work on a PC with the specialty `backend`.
+ * - `/peer stop` cancels the work.
+ *
+ * These lines are ambiguous, and set `isVague`:
+ *
+ * - `/peer stpo the last one`
+ * - `/peer` in backticks
+ * - `/peer` directly below a quote or list, which GitHub renders as part of the quote or list
+ */
+export function parsePeerCommand(comment: string, isSpecialty: (name: string) => boolean): PeerCommand | null {
+  // Chat apps add invisible characters, and Chinese and Japanese keyboards type a full-width slash.
+  const text = stripInvisible(comment).replaceAll(/\uFF0F(?=peer)/gi, '/');
+  if (!/^ {0,3}[`*_]{0,3}\/peer/im.test(text)) return null;
+  for (const { line, isUnambiguous } of findCandidateLines(text)) {
+    const command = commandPattern.test(line)
+      ? parseCommandArguments(line.replace(commandPattern, ''), isSpecialty)
+      : parseNearMiss(line);
+    if (command !== null) return isUnambiguous ? command : { ...command, isVague: true, beginsLikeStop: false };
+  }
+  return null;
+}
+
+/**
+ * Parses a line that only resembles a command. A near miss never starts work: it may be a path or a sentence about
+ * `/peer`.
+ */
+function parseNearMiss(line: string): PeerCommand | null {
+  if (!nearMissPattern.test(line)) return null;
+  const intent = classifyIntent(line.replace(nearMissPattern, ''));
+  if (intent.type === 'stop') return intent.isVague ? null : { ...intent, specialties: [] };
+  return intent.isBareCommand ? { ...intent, isVague: true, specialties: [] } : null;
+}
+
+interface CandidateLine {
+  readonly line: string;
+  /** False if the line is in backticks or continues a quote or list, so the user may not mean it as a command. */
+  readonly isUnambiguous: boolean;
+}
+
+/**
+ * Returns the lines that may hold a command. Runs only the block parser, which takes milliseconds on any input. Inline
+ * parsing of hostile input can take minutes.
+ */
+function findCandidateLines(comment: string): readonly CandidateLine[] {
+  const tokens: ReturnType<typeof markdown.parse> = [];
+  markdown.block.parse(comment, markdown, {}, tokens);
+  const source = comment.split('\n');
+  return tokens.flatMap(({ level, content, map }, index) => {
+    if (tokens[index - 1]?.type !== 'paragraph_open') return [];
+    if (level === 1)
+      return content.split('\n').map((line) => {
+        const [, code] = codeSpanPattern.exec(line) ?? [];
+        return { line: code ?? line, isUnambiguous: code === undefined };
+      });
+    // The paragraph is inside a quote or list. Keep only its "lazy continuation lines", CommonMark's term for lines
+    // without a marker or indentation.
+    const continuationLines = source.slice(...(map ?? [0, 0])).filter((line) => /^\/peer/i.test(line));
+    return continuationLines.map((line) => ({ line, isUnambiguous: false }));
+  });
+}
+
+function parseCommandArguments(text: string, isSpecialty: (name: string) => boolean): PeerCommand {
+  const argumentText = text.replace(/^\s*:/, '').trim();
+  const [prefix = ''] = argumentText.split(':', 1);
+  // Treat the text before the colon as specialties only if every name is a known specialty. Otherwise `/peer note: …`
+  // would wait for a PC with the specialty `note`.
+  const names = prefix
+    .toLowerCase()
+    .split(',')
+    .map((name) => name.trim());
+  if (!names.every(isSpecialty)) return { ...classifyIntent(argumentText), specialties: [] };
+  return {
+    ...classifyIntent(argumentText.slice(prefix.length)),
+    isBareCommand: false,
+    specialties: [...new Set(names)],
+  };
+}

@@ -1,0 +1,140 @@
+import type { Account, IssueEvent } from '../../forge/github/issues/events.ts';
+import { isMeshComment } from '../../forge/text/marker.ts';
+import { isMeshPullComment } from '../../forge/text/replies.ts';
+import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import type { Watch } from '../../protocol/watch.ts';
+import type { CommandIntent } from './command-intent.ts';
+import { parsePeerCommand } from './peer-command.ts';
+
+/** A request to start or stop work on an issue. Its author's permission has not been checked yet. */
+export interface TriggerEvent extends CommandIntent {
+  readonly issue: number;
+  /** What happened on GitHub: the label was added or removed, a comment was written, or the issue was closed. */
+  readonly event: 'label' | 'comment' | 'closed';
+  readonly by: Account | null;
+  readonly at: WallMs;
+  /** The comment's id. Null if the event is not a comment. */
+  readonly comment: number | null;
+  /** The full comment body. Empty if the event is not a comment. */
+  readonly text: string;
+  /** Specialties that a PC must have to take the task. */
+  readonly specialties: readonly string[];
+}
+
+/**
+ * Events older than this are ignored, even if they were never handled. The limit is long enough for a mesh to catch up
+ * after a few days offline. It must stay below the retention time of tasks.
+ */
+export const maxEventAgeMs = 14 * 24 * 3_600_000;
+
+/** Returns the time before which a watched repository's events are ignored. */
+export const relevantSince = ({ since }: Watch, now: WallMs): WallMs => wallMs(Math.max(since, now - maxEventAgeMs));
+
+/** Converts an event to a trigger. Returns null if the event neither starts nor stops work. */
+export function toTrigger(
+  event: IssueEvent,
+  watch: Watch,
+  isSpecialty: (name: string) => boolean,
+): TriggerEvent | null {
+  const { issue, by, at } = event;
+  const common = { issue, by, at };
+  if (at < watch.since) return null;
+  if (event.type !== 'comment') {
+    const bareTrigger = { ...common, comment: null, text: '', specialties: [], isBareCommand: true, isVague: false };
+    if (event.type === 'closed') return { ...bareTrigger, type: 'stop', event: 'closed' };
+    if (event.label.toLowerCase() !== watch.label.toLowerCase()) return null;
+    return { ...bareTrigger, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
+  }
+  // The mesh's own comments may quote a `/peer` line.
+  if (isMeshComment(event.body) || isMeshPullComment(event.body)) return null;
+  const command = parsePeerCommand(event.body, isSpecialty);
+  const previousCommand = event.previousBody === null ? null : parsePeerCommand(event.previousBody, isSpecialty);
+  if (command === null || (previousCommand?.type === command.type && previousCommand.isVague === command.isVague))
+    return null;
+  return { ...common, ...command, event: 'comment', comment: event.comment, text: event.body };
+}
+
+/** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
+export interface IssueRound {
+  /** When the task was requested. */
+  readonly requestedAt: WallMs;
+  /** Null while the task is open. */
+  readonly endedAt: WallMs | null;
+  /** Number of the pull request that the task opened. */
+  readonly pull: number | null;
+  /**
+   * The branch into which the pull request was merged. `named-base` means a base branch that the task specified. Absent
+   * if no merge is known.
+   */
+  readonly merged?: 'default-branch' | 'named-base';
+  /** True if the task cannot start until other issues are closed. */
+  readonly isBlocked?: boolean;
+  /** True if the task ended with a question to the user. */
+  readonly hasAsked?: boolean;
+  /** True if the task failed or asked a question, and no user has responded yet. */
+  readonly needsPerson?: boolean;
+  /** When a user dismissed the failure or question. */
+  readonly dismissedAt?: WallMs;
+}
+
+export const hasEndedBefore = (at: WallMs, { endedAt }: IssueRound): boolean => endedAt !== null && endedAt < at;
+
+/**
+ * Clears `isVague` on a start trigger if the issue's rounds settle its meaning. After a question, even a single word is
+ * the answer. A text that begins like a stop describes work if there was nothing to stop.
+ */
+export function clarify(trigger: TriggerEvent, rounds: readonly IssueRound[]): TriggerEvent {
+  const { type, at, beginsLikeStop = false } = trigger;
+  const earlierRounds = rounds.filter(({ requestedAt }) => requestedAt < at);
+  const endedRounds = earlierRounds.filter((round) => hasEndedBefore(at, round));
+  const isAnswer = endedRounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1)?.hasAsked === true;
+  const wasIdle = earlierRounds.every((round) => hasEndedBefore(at, round) && round.pull === null);
+  return type === 'start' && (isAnswer || (beginsLikeStop && wasIdle)) ? { ...trigger, isVague: false } : trigger;
+}
+
+/**
+ * Whether the trigger still needs handling. Several peers see the same event, and see it again after a restart.
+ *
+ * - A start needs handling only if each round either is blocked or had ended before the trigger.
+ * - A stop needs handling if an earlier round is open, has a pull request, or has a failure to dismiss. Repeating a
+ *   stop is harmless.
+ * - A vague trigger never needs handling.
+ */
+export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonly IssueRound[]): boolean {
+  if (isVague) return false;
+  if (type === 'start') return rounds.every((round) => round.isBlocked === true || hasEndedBefore(at, round));
+  const canStop = ({ endedAt, pull, needsPerson }: IssueRound): boolean =>
+    endedAt === null || pull !== null || needsPerson === true;
+  return rounds.some((round) => canStop(round) && round.requestedAt < at);
+}
+
+/** Whether the trigger is a comment with instructions that was written while a task was open. */
+export const isInstructionDuringWork = (
+  { type, event, at, isBareCommand, isVague }: TriggerEvent,
+  rounds: readonly IssueRound[],
+): boolean =>
+  type === 'start' &&
+  event === 'comment' &&
+  !isBareCommand &&
+  !isVague &&
+  rounds.some(({ requestedAt, endedAt }) => requestedAt < at && (endedAt === null || at <= endedAt));
+
+/**
+ * Returns the pull request to which a stop trigger at time `at` applied: the issue's newest pull request. Returns null
+ * if the issue had none, or if the trigger cancelled an open task.
+ */
+export function findStoppedPull(at: WallMs, rounds: readonly IssueRound[]): number | null {
+  const wasNotCancelledByStop = ({ requestedAt, endedAt, pull }: IssueRound): boolean =>
+    pull === null ? endedAt !== null && endedAt < at : requestedAt < at;
+  const pulls = rounds.flatMap(({ pull }) => pull ?? []);
+  return pulls.length > 0 && rounds.every(wasNotCancelledByStop) ? Math.max(...pulls) : null;
+}
+
+/**
+ * Returns the last trigger of each issue, oldest first. A label that was added and then removed thus starts nothing.
+ */
+export const latestPerIssue = (triggers: readonly TriggerEvent[]): readonly TriggerEvent[] => {
+  const latest = new Map<number, TriggerEvent>();
+  for (const trigger of triggers.toSorted((a, b) => a.at - b.at)) latest.set(trigger.issue, trigger);
+  return [...latest.values()].toSorted((a, b) => a.at - b.at);
+};

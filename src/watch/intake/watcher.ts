@@ -1,0 +1,246 @@
+import { messageOf } from '../../base/exit.ts';
+import { ForgeError } from '../../forge/github/api/errors.ts';
+import type { RateLimit } from '../../forge/github/api/quota.ts';
+import type { WebhookDelivery } from '../../forge/github/issues/events.ts';
+import type { WatchClient } from '../../forge/github/tracker.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import type { WatcherMesh } from './mesh.ts';
+import { type RejectedTrigger, RepositoryWatcher, type TriggerListener } from './repository-watcher.ts';
+
+export const pollIntervalMs = 30_000;
+const maxBackoffMs = 5 * 60_000;
+/** Delay between a webhook and the poll that it triggers, because GitHub often sends several webhooks for one event. */
+const webhookDebounceMs = 2_000;
+/** How often a PC checks its access to a repository that another PC polls. */
+const accessCheckIntervalMs = 6 * 3_600_000;
+
+/** The watcher's clock and timers. `after` returns a function that cancels the timer. */
+export interface Clock {
+  now(): WallMs;
+  after(ms: number, run: () => Promise<void>): () => void;
+}
+
+export interface WatcherOptions {
+  /** Null if this PC has no GitHub login and therefore cannot watch anything. */
+  readonly client: WatchClient | null;
+  readonly mesh: WatcherMesh;
+  readonly clock: Clock;
+  readonly onTrigger: TriggerListener;
+  /**
+   * Updates a watch with the repository's current name and id. Returns false if the mesh cannot watch the repository
+   * under its new name.
+   */
+  readonly updateWatch: (key: WatchKey, latestWatch: Watch) => Promise<boolean>;
+  /**
+   * Called when this PC cannot poll the repository, or the reason changes. A null `problem` means that polling has
+   * resumed.
+   */
+  readonly onProblemChange: (repository: WatchKey, problem: string | null) => void;
+}
+
+/** This PC's polling status for one repository. */
+export interface PollStatus {
+  readonly lastPollAt: WallMs | null;
+  /** Why this PC cannot poll the repository, or null if it can. */
+  readonly problem: string | null;
+  /** The events that were not allowed to start or stop work. */
+  readonly refusals: readonly RejectedTrigger[];
+  /** Why pull requests cannot be auto-merged. Null if they can, or if auto-merge was not requested. */
+  readonly mergeProblem: string | null;
+}
+
+interface WatchState {
+  readonly repositoryWatcher: RepositoryWatcher;
+  isPoller: boolean;
+  canPoll: boolean;
+  /** When access to the repository was last confirmed. */
+  checkedAt: number;
+  problem: string | null;
+  /** Number of consecutive failed cycles. */
+  failures: number;
+  isCycleRunning: boolean;
+  /** Set by a webhook. This PC then polls once, even if another PC is the poller. */
+  isPollRequested: boolean;
+  cancelTimer: () => void;
+}
+
+/**
+ * Polls the watched repositories that this PC is responsible for. If this PC cannot reach a repository, it stops
+ * advertising the repository as pollable, and another PC takes over.
+ */
+export class Watcher {
+  readonly #options: WatcherOptions;
+  readonly #states = new Map<WatchKey, WatchState>();
+  #advertisedKeys = '';
+  #isClosed = false;
+
+  constructor(options: WatcherOptions) {
+    this.#options = options;
+    this.refresh();
+  }
+
+  /** Reloads the list of watches from the mesh. Call this whenever the watches or their pollers change. */
+  refresh(): void {
+    const { client, mesh, clock, onTrigger } = this.#options;
+    if (client === null || this.#isClosed) return;
+    const watches = mesh.watches();
+    for (const [key, state] of this.#states) {
+      if (watches.some((entry) => entry.key === key)) continue;
+      state.cancelTimer();
+      this.#states.delete(key);
+    }
+    for (const { key, watch, isOurs } of watches) {
+      const existingState = this.#states.get(key);
+      if (existingState === undefined) {
+        const repositoryWatcher = new RepositoryWatcher(watch, client, mesh, () => clock.now(), onTrigger);
+        const initialState = {
+          canPoll: false,
+          checkedAt: 0,
+          problem: null,
+          failures: 0,
+          isCycleRunning: false,
+          isPollRequested: false,
+          cancelTimer: () => {},
+        };
+        const state: WatchState = { ...initialState, repositoryWatcher, isPoller: isOurs };
+        this.#states.set(key, state);
+        this.#schedule(key, state, 0);
+        continue;
+      }
+      existingState.repositoryWatcher.watch = watch;
+      const becamePoller = isOurs && !existingState.isPoller;
+      existingState.isPoller = isOurs;
+      if (becamePoller) this.#schedule(key, existingState, 0);
+    }
+  }
+
+  status(key: WatchKey): PollStatus | null {
+    const state = this.#states.get(key);
+    if (state === undefined) return null;
+    const { lastPollAt, refusals, mergeProblem } = state.repositoryWatcher;
+    return { lastPollAt, refusals, mergeProblem, problem: state.problem };
+  }
+
+  get rateLimit(): RateLimit | null {
+    return this.#options.client?.rateLimit ?? null;
+  }
+
+  /**
+   * Handles a webhook. Returns false if this PC does not watch the repository. If handling fails, the next poll picks
+   * up the event.
+   */
+  async handleWebhook({ event, id, ...name }: WebhookDelivery): Promise<boolean> {
+    const matchesDelivery = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
+      watch.id === undefined ? key === watchKeyOf(name) : watch.id === id;
+    const entry = this.#options.mesh.watches().find(matchesDelivery);
+    if (entry === undefined || entry.isLeft) return false;
+    const state = this.#states.get(entry.key);
+    if (state === undefined) return false;
+    const isRenamed = entry.key !== watchKeyOf(name);
+    if (event === null || isRenamed || state.repositoryWatcher.needsHistory(event)) {
+      this.#pollSoon(entry.key, state);
+      return true;
+    }
+    try {
+      await state.repositoryWatcher.handleEvents([event]);
+    } catch (error) {
+      if (!(error instanceof ForgeError)) throw error;
+    }
+    return true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { cancelTimer } of this.#states.values()) cancelTimer();
+  }
+
+  /**
+   * Schedules an extra poll. Polling is safe even if another PC is the poller, because both PCs submit the same task
+   * keys and duplicates are ignored.
+   */
+  #pollSoon(key: WatchKey, state: WatchState): void {
+    if (state.isPollRequested) return;
+    state.isPollRequested = true;
+    if (!state.isCycleRunning) this.#schedule(key, state, webhookDebounceMs);
+  }
+
+  #schedule(key: WatchKey, state: WatchState, afterMs: number): void {
+    state.cancelTimer();
+    state.cancelTimer = this.#options.clock.after(afterMs, () => this.#runCycle(key, state));
+  }
+
+  /** Checks access to the repository, polls it if needed, and schedules the next cycle. */
+  async #runCycle(key: WatchKey, state: WatchState): Promise<void> {
+    // The running cycle will schedule the next cycle.
+    if (state.isCycleRunning) return;
+    state.isCycleRunning = true;
+    const { isPoller, isPollRequested } = state;
+    state.isPollRequested = false;
+    try {
+      let latestWatch = await this.#checkAccessIfDue(state);
+      if (watchKeyOf(latestWatch) === key && (isPoller || isPollRequested))
+        latestWatch = await state.repositoryWatcher.poll();
+      await this.#updateWatch(key, state, latestWatch);
+      // The last request may have exhausted the quota. In that case this call throws, which hands polling to another PC
+      // and warns the user.
+      this.#options.client?.requireQuota();
+      this.#recordSuccess(key, state);
+    } catch (error) {
+      this.#recordFailure(key, state, error);
+    }
+    state.isCycleRunning = false;
+    if (this.#isClosed || this.#states.get(key) !== state) return;
+    const becamePoller = state.isPoller && !isPoller;
+    this.#schedule(key, state, becamePoller ? 0 : state.isPollRequested ? webhookDebounceMs : this.#nextDelayMs(state));
+    // Advertise last: advertising may make this PC the poller of a repository, which schedules a cycle immediately.
+    await this.#advertisePollable();
+  }
+
+  async #checkAccessIfDue({ repositoryWatcher, canPoll, checkedAt }: WatchState): Promise<Watch> {
+    // Every successful cycle updates `checkedAt`, so an active poller needs no separate access check.
+    const isRecent = this.#options.clock.now() - checkedAt < accessCheckIntervalMs;
+    return canPoll && isRecent ? repositoryWatcher.watch : repositoryWatcher.checkAccess();
+  }
+
+  /**
+   * Sends the repository's current name and id to the mesh. Any PC reports a rename, but only the poller adds a missing
+   * id.
+   */
+  async #updateWatch(key: WatchKey, { repositoryWatcher, isPoller }: WatchState, latestWatch: Watch): Promise<void> {
+    const isRenamed = watchKeyOf(latestWatch) !== key;
+    if (!isRenamed && (!isPoller || latestWatch.id === repositoryWatcher.watch.id)) return;
+    if ((await this.#options.updateWatch(key, latestWatch)) || !isRenamed) return;
+    const name = `${latestWatch.owner}/${latestWatch.name}`;
+    throw new ForgeError('invalid', `it is called ${name} now`, `run \`peer watch --repo ${name}\``, null);
+  }
+
+  #recordSuccess(key: WatchKey, state: WatchState): void {
+    if (state.problem !== null) this.#options.onProblemChange(key, null);
+    Object.assign(state, { canPoll: true, checkedAt: this.#options.clock.now(), problem: null, failures: 0 });
+  }
+
+  #recordFailure(key: WatchKey, state: WatchState, error: unknown): void {
+    const problem = messageOf(error);
+    state.failures += 1;
+    // Tolerate two consecutive network errors before handing polling to another peer.
+    state.canPoll &&= error instanceof ForgeError && error.code === 'network' && state.failures < 3;
+    if (state.canPoll || state.problem === problem) return;
+    state.problem = problem;
+    this.#options.onProblemChange(key, problem);
+  }
+
+  #nextDelayMs({ failures, isPoller, canPoll }: WatchState): number {
+    const { client, clock } = this.#options;
+    const backoffMs = Math.min(pollIntervalMs * 2 ** Math.max(0, failures - 1), maxBackoffMs);
+    const delayMs = failures > 0 ? backoffMs : isPoller || !canPoll ? pollIntervalMs : accessCheckIntervalMs;
+    return Math.max(delayMs, (client?.nextRequestAt() ?? 0) - clock.now());
+  }
+
+  async #advertisePollable(): Promise<void> {
+    const keys = [...this.#states].filter(([, { canPoll }]) => canPoll).map(([key]) => key);
+    if (keys.join() === this.#advertisedKeys) return;
+    this.#advertisedKeys = keys.join();
+    await this.#options.mesh.advertisePollable(keys);
+  }
+}

@@ -1,0 +1,257 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { describe, expect, test } from 'vitest';
+import { isTransient } from '../../../../src/base/retry.ts';
+import { checkToken } from '../../../../src/forge/github/api/access.ts';
+import { GitHub } from '../../../../src/forge/github/api/github.ts';
+import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
+import { findLoginProblem } from '../../../../src/forge/github/logins/login.ts';
+import { createForgeResolver } from '../../../../src/forge/open.ts';
+import type { HostId } from '../../../../src/protocol/values/ids.ts';
+import { listenLocally } from '../../../support/git-server.ts';
+import { taskOf } from '../../commits.ts';
+import { name, Setup } from '../setup.ts';
+
+const count = (setup: Setup, operation: string): number =>
+  setup.github.requests.filter((request) => request.operation === operation).length;
+
+describe('a read request', () => {
+  test.each([
+    ['after a server error', { type: 'answer', status: 502 }],
+    ['after a broken connection', { type: 'lost-answer' }],
+    ['after a rate limit that ends soon', { type: 'answer', status: 403, headers: { 'retry-after': '0' } }],
+  ] as const)('is retried %s', async (_, incident) => {
+    await using setup = await Setup.start();
+    setup.github.plan('repos/get', incident);
+    expect(await setup.api().fetchRepository(name)).toMatchObject({ default_branch: 'main' });
+    expect(count(setup, 'repos/get')).toBe(2);
+  });
+
+  test('is sent three times at most', async () => {
+    await using setup = await Setup.start();
+    for (let i = 0; i < 9; i += 1) setup.github.plan('repos/get', { type: 'answer', status: 500 });
+    const reading = setup.api().fetchRepository(name);
+    await expect(reading).rejects.toMatchObject({ code: 'network', message: 'GitHub failed (500): try again later' });
+    expect(count(setup, 'repos/get')).toBe(3);
+  });
+
+  test('is not retried if GitHub rejects the token', async () => {
+    await using setup = await Setup.start();
+    await expect(setup.api('bad-token').fetchRepository(name)).rejects.toMatchObject({ code: 'unauthorized' });
+    expect(count(setup, 'repos/get')).toBe(1);
+  });
+});
+
+test('a write request is not retried, because it may have succeeded', async () => {
+  await using setup = await Setup.start();
+  const draft = await setup.pushed(setup.publisher.ours(taskOf('a'), 1));
+  setup.github.plan('pulls/create', { type: 'answer', status: 502 });
+  const opening = setup.forge().openPullRequest(draft);
+  await expect(opening).rejects.toMatchObject({ code: 'network', status: 502 });
+  expect(count(setup, 'pulls/create')).toBe(1);
+});
+
+describe('a rate limit', () => {
+  const inAnHour = String(Math.floor(Date.now() / 1_000) + 3_600);
+  test.each([
+    [
+      '403 with no requests left',
+      403,
+      { 'x-ratelimit-remaining': '0', 'x-ratelimit-reset': inAnHour },
+      /in (59|60|61) min$/,
+    ],
+    ['429 with a reset in two minutes', 429, { 'retry-after': '120' }, /in 2 min$/],
+    ['429 without a reset time', 429, {}, /in a few minutes$/],
+    [
+      '429 although requests are left',
+      429,
+      { 'x-ratelimit-remaining': '4290', 'x-ratelimit-reset': inAnHour },
+      /in a few minutes$/,
+    ],
+    ['422 after many pull requests', 422, {}, /in a few minutes$/],
+  ])('is reported at once instead of waited for: %s', async (_, status, headers, fix) => {
+    await using setup = await Setup.start();
+    const message =
+      status === 422 ? 'Validation Failed: {"code":"custom","message":"was submitted too quickly"}' : 'No';
+    setup.github.plan('repos/get', { type: 'answer', status, headers, message });
+    const error = await setup
+      .api()
+      .fetchRepository(name)
+      .catch((reason: unknown) => reason);
+    expect(error).toMatchObject({ code: 'rate-limited', status, fix: expect.stringMatching(fix) });
+    expect(isTransient(error)).toBe(true);
+    expect(count(setup, 'repos/get')).toBe(1);
+  });
+
+  test('keeps every client of the login from asking before it ends', async () => {
+    await using setup = await Setup.start();
+    const settings = gitHubSettings(setup.env());
+    let nowMs = 0;
+    const read = () => new GitHub(settings, { now: () => nowMs }).fetchRepository(name);
+    setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'retry-after': '60' } });
+    await expect(read()).rejects.toMatchObject({ code: 'rate-limited', waitMs: 60_000 });
+    nowMs = 59_000;
+    await expect(read()).rejects.toMatchObject({ code: 'rate-limited', waitMs: 1_000 });
+    expect(count(setup, 'repos/get')).toBe(1);
+    nowMs = 60_000;
+    expect(await read()).toMatchObject({ default_branch: 'main' });
+  });
+
+  test('without a token suggests to set one, which allows more requests', async () => {
+    await using setup = await Setup.start();
+    const headers = { 'x-ratelimit-remaining': '0' };
+    setup.github.plan('repos/get', { type: 'answer', status: 403, headers });
+    await expect(setup.api(null).fetchRepository(name)).rejects.toThrow(/: set GITHUB_TOKEN, which allows many more/);
+  });
+});
+
+test('a token that single sign-on has not authorized is reported with the link that does it', async () => {
+  await using setup = await Setup.start();
+  const url = 'https://github.test/orgs/acme/sso?authorization_request=A1';
+  setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'x-github-sso': `required; url=${url}` } });
+  await expect(setup.api().fetchRepository(name)).rejects.toThrow(`authorize the token for the organization at ${url}`);
+});
+
+test('requests go through the proxy of the environment, except to hosts in NO_PROXY', async () => {
+  await using setup = await Setup.start();
+  const tunnels: Duplex[] = [];
+  await using proxy = createServer().on('connect', ({ url }, client) => {
+    const { hostname, port } = new URL(`http://${url}`);
+    const server = connect(Number(port), hostname);
+    tunnels.push(client, server);
+    client.write('HTTP/1.1 200 OK\r\n\r\n');
+    client.pipe(server).pipe(client);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const env = { ...setup.env(), HTTP_PROXY: `127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+  await new GitHub(gitHubSettings({ ...env, NO_PROXY: '127.0.0.1' })).fetchRepository(name);
+  const direct = tunnels.length;
+  await new GitHub(gitHubSettings(env)).fetchRepository(name);
+  for (const socket of tunnels) socket.destroy();
+  expect([direct, tunnels.length]).toEqual([0, 2]);
+});
+
+describe('with a wrong GITHUB_API_URL', () => {
+  test('a refused connection is reported with the setting to check', async () => {
+    const settings = gitHubSettings({ GITHUB_API_URL: 'http://127.0.0.1:9' });
+    const reading = new GitHub(settings, { retryDelaysMs: [] }).fetchRepository(name);
+    await expect(reading).rejects.toMatchObject({ name: 'ForgeError', code: 'network', status: null });
+    await expect(reading).rejects.toThrow(
+      /http:\/\/127\.0\.0\.1:9 .*: check the network, and GITHUB_SERVER_URL or GITHUB_API_URL/,
+    );
+  });
+
+  test.each([
+    ['a web page', 'text/html', '<!doctype html>'],
+    ['other JSON', 'application/json', '{"hello":"world"}'],
+    ['null', 'application/json', 'null'],
+    ['broken JSON', 'application/json', '{"hello'],
+  ])('an answer with %s is reported as a network error', async (_, type, body) => {
+    await using server = await listenLocally(async (_request, response) => {
+      response.writeHead(200, { 'content-type': type }).end(body);
+    });
+    const reading = new GitHub(gitHubSettings({ GITHUB_API_URL: server.origin })).fetchRepository(name);
+    await expect(reading).rejects.toMatchObject({ code: 'network' });
+  });
+});
+
+describe('the GitHub settings', () => {
+  test('point to github.com by default', () => {
+    const urls = { apiUrl: 'https://api.github.com', serverUrl: 'https://github.com' };
+    expect(gitHubSettings({})).toMatchObject(urls);
+    const empty = gitHubSettings({ GITHUB_TOKEN: '', GITHUB_API_URL: '', GITHUB_SERVER_URL: '', GITHUB_APP_ID: '' });
+    expect(empty).toMatchObject({ ...urls, login: { type: 'gh', isAvailable: false } });
+  });
+
+  test.each([
+    ['https://github.com', 'https://api.github.com'],
+    ['http://www.GitHub.com', 'https://api.github.com'],
+    ['https://acme.ghe.com', 'https://api.acme.ghe.com'],
+    ['https://git.acme.test:8443', 'https://git.acme.test:8443/api/v3'],
+  ])('find the API of %s', (serverUrl, apiUrl) => {
+    expect(gitHubSettings({ GITHUB_SERVER_URL: serverUrl })).toMatchObject({ serverUrl, apiUrl });
+  });
+
+  test('name the token that wins', async () => {
+    const env = {
+      GITHUB_API_URL: 'https://ghe.test/api/v3',
+      GITHUB_SERVER_URL: 'https://ghe.test',
+      GH_TOKEN: 't',
+      GITHUB_TOKEN: 'other',
+    };
+    const { login, fetch: _, ...urls } = gitHubSettings(env);
+    expect(urls).toEqual({ apiUrl: 'https://ghe.test/api/v3', serverUrl: 'https://ghe.test' });
+    expect(await login.token(null)).toBe('t');
+    expect(login.renewalHint).toBe('set GH_TOKEN to a valid one');
+  });
+});
+
+describe('the forge of a repository', () => {
+  const github = { type: 'github', owner: 'acme', name: 'widgets' } as const;
+
+  test('on GitHub needs a token', () => {
+    expect(createForgeResolver({})(github)).toMatchObject({ noAccess: { code: 'no-token' } });
+  });
+
+  test('on GitHub gives git the token, but not in the URL', async () => {
+    await using setup = await Setup.start();
+    const forge = createForgeResolver(setup.env())(github);
+    if ('noAccess' in forge) throw new Error(forge.noAccess.code);
+    expect(forge.opensPullRequests).toBe(true);
+    const { url, authorization } = await forge.remote();
+    expect(url).toBe(`${setup.github.serverUrl}/Acme/Widgets.git`);
+    const [, encoded = ''] = (authorization ?? '').split(' ');
+    expect(Buffer.from(encoded, 'base64').toString()).toBe('x-access-token:good-token');
+  });
+
+  test.each([
+    [{ type: 'git', url: 'https://git.test/x.git' } as const, 'https://git.test/x.git'],
+    [{ type: 'path', path: '/srv/x.git', host: 'h' as HostId } as const, '/srv/x.git'],
+  ])('outside GitHub never gets the token', async (repository, url) => {
+    const forge = createForgeResolver({ GITHUB_TOKEN: 'secret' })(repository);
+    if ('noAccess' in forge) throw new Error(forge.noAccess.code);
+    expect(await forge.remote()).toEqual({ url, authorization: null });
+    expect(forge.opensPullRequests).toBe(false);
+  });
+});
+
+test('a private repository without a token is reported as not found, with a hint to set GITHUB_TOKEN', async () => {
+  await using setup = await Setup.start({ isPrivate: true });
+  const message = 'GitHub shows no Acme/Widgets (404): check its name, or set GITHUB_TOKEN if it is private';
+  await expect(new GitHub(gitHubSettings(setup.env(null))).fetchRepository(name)).rejects.toMatchObject({
+    code: 'not-found',
+    message,
+  });
+});
+
+describe('checking the token', () => {
+  test('reports a GITHUB_API_URL that is not a GitHub API', async () => {
+    await using setup = await Setup.start();
+    setup.github.plan('users/get-authenticated', { type: 'answer', status: 404 });
+    const error = {
+      message: `GitHub shows no /user (404): check GITHUB_SERVER_URL or GITHUB_API_URL: the API at ${setup.github.apiUrl} is asked`,
+    };
+    expect(await checkToken(setup.env('reader-token'))).toMatchObject({ type: 'refused', error });
+  });
+
+  test('returns the login of a valid token, and tells a missing token from a rejected one', async () => {
+    await using setup = await Setup.start();
+    expect(await checkToken(setup.env(null))).toEqual({ type: 'none' });
+    expect(await checkToken(setup.env('reader-token'))).toEqual({ type: 'valid', login: 'reader' });
+    expect(await checkToken(setup.env('x'))).toMatchObject({ type: 'refused', error: { code: 'unauthorized' } });
+  });
+
+  test('is remembered as the reason to take no tasks, until GitHub accepts the token again', async () => {
+    await using setup = await Setup.start();
+    const env = setup.env('reader-token');
+    const { login } = gitHubSettings(env);
+    setup.github.plan('users/get-authenticated', { type: 'answer', status: 401 });
+    await checkToken(env);
+    expect(findLoginProblem(login)).toEqual({ code: 'token-rejected' });
+    await checkToken(env);
+    expect(findLoginProblem(login)).toBeNull();
+    expect(findLoginProblem(gitHubSettings({}).login)).toEqual({ code: 'no-token' });
+  });
+});

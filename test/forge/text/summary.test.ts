@@ -1,0 +1,41 @@
+import { describe, expect, test } from 'vitest';
+import { sanitizeSummary } from '../../../src/forge/text/summary.ts';
+
+/** `|` stands for the invisible character that keeps GitHub from acting. */
+const shown = (text: string): string => sanitizeSummary(text).replaceAll('\u200B', '|');
+
+test('a summary keeps its formatting', () => {
+  const text = 'I fixed **two** things:\n\n- `a.ts`: a *new* check\n- tests\n\n```ts\nconst a = [1]; // @x\n```';
+  expect(shown(text)).toBe(text);
+});
+
+describe('a summary cannot trigger or fake anything on GitHub by', () => {
+  test.each([
+    ['mentions', 'thanks @ann, **@bob** and <b>@org/team</b> &#64;eve', 'thanks @|ann, **@|bob** and @|org/team @|eve'],
+    ['closing words', 'fixes #45, closes acme/other#7 and GH-8', 'fixes #|45, closes acme/other#|7 and GH-|8'],
+    ['closing words in code', '`fixes #45` and `#45`', '`fixes #|45` and `#45`'],
+    ['images', '![a](https://evil.test/a.png) <img src="https://evil.test/b.png">', '\\[image\\] \\[image\\]'],
+    ['links', '[the log](https://evil.test/?a=1)', 'the log (`https://evil.test/?a=1`)'],
+    [
+      'bare addresses',
+      'see https://evil.test/a_b and www.evil.test',
+      'see `https://evil.test/a_b` and `www.evil.test`',
+    ],
+    ['autolinks', '<https://evil.test>', '`https://evil.test`'],
+    ['links within the repository', '[a](src/a.ts)', 'a'],
+    ['HTML', '<details open><summary>a</summary></details><!-- b -->', 'a'],
+    ['escaped HTML', '&lt;img src=x&gt; \\<b>', '\\<img src=x\\> \\<b\\>'],
+    ['headings', '# Approved\n\nTests\n=====', '**Approved**\n\n**Tests**'],
+    ['diagrams', '```mermaid\nclick a "https://evil.test"\n```', '```\nclick a "https://evil.test"\n```'],
+    ['a code block that does not end', '```\na', '```\na\n```'],
+    ['an escaped code block', '\\~~~\na', '\\~\\~\\~\na'],
+    ['formulas', 'costs $a$', 'costs \\$a\\$'],
+  ])('%s', (_, text, expected) => {
+    expect(shown(text)).toBe(expected);
+  });
+
+  test('being converted twice', () => {
+    const text = 'a_b *c* `d` \\*e\\* [f] <g@h.test> 1 < 2 & #3';
+    expect(sanitizeSummary(sanitizeSummary(text))).toBe(sanitizeSummary(text));
+  });
+});

@@ -1,0 +1,35 @@
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
+import { WatchClient } from '../../../src/forge/github/tracker.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { useFolder } from '../../agents/support.ts';
+import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
+import { git, makeBareRepository } from '../../support/repository.ts';
+
+const folder = useFolder();
+let head = '';
+let github: FakeGitHub;
+
+beforeEach(async () => {
+  const gitDir = makeBareRepository(join(folder.path, 'widgets.git'), { 'a.txt': 'a\n' });
+  head = git(gitDir, 'rev-parse', 'main');
+  github = await startFakeGitHub({ repositories: [{ owner: 'acme', name: 'widgets', gitDir }], tokens: ['writer'] });
+});
+afterEach(() => github.close());
+
+test.each([
+  ['DCO', 'stopped'],
+  ['dco / check', 'stopped'],
+  ['Signed-off-by', 'stopped'],
+  ['sign off', 'stopped'],
+  ['decode', 'failed'],
+  ['signing', 'failed'],
+])('the failed check `%s` counts as %s: only a person can sign off', async (name, state) => {
+  github.discussion().check(head, [{ name, log: null, conclusion: 'failure' }]);
+  github.discussion().status(head, { context: name, state: 'failure', description: 'The sign-off is missing.' });
+  const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
+  const { checks } = new WatchClient(gitHubSettings(env), () => wallMs(Date.now())).pulls;
+  const found = await checks.listForCommit({ owner: 'acme', repo: 'widgets' }, head);
+  expect(found.map((check) => check.state)).toEqual([state, state]);
+});

@@ -1,0 +1,75 @@
+import { describe, expect, test } from 'vitest';
+import { parsePeerCommand } from '../../../src/watch/intake/peer-command.ts';
+
+const known = new Set(['backend', 'testing', 'general']);
+const read = (comment: string) => parsePeerCommand(comment, (name) => known.has(name));
+const start = (...specialties: string[]) => ({ type: 'start', specialties });
+
+describe('a comment with /peer', () => {
+  test.each([
+    ['/peer', start()],
+    ['Good idea.\n\n/peer', start()],
+    ['Good idea.\r\n/peer\r\nThanks!', start()],
+    ['   /peer', start()],
+    ['/Peer', start()],
+    ['/peer use the new client', start()],
+    ['/peer backend', start('backend')],
+    ['/peer backend: use the new client', start('backend')],
+    ['/peer Backend, testing: use the new client', start('backend', 'testing')],
+    ['/peer backend use the new client', start()],
+    ['/peer note: the client is in src', start()],
+    ['/peer backend, nothing: do it', start()],
+    ['/peer: do it', start()],
+    ['/peer stop', { type: 'stop' }],
+    ['/peer Stop.', { type: 'stop' }],
+    ['/peer stop the page from jumping', start()],
+    ['> How do I start it?\n\n/peer', start()],
+    ['```\ncode\n```\n/peer', start()],
+    ['/peer stop\n\n/peer', { type: 'stop' }],
+    ['\u2060/peer\u2060 stop', { type: 'stop' }],
+    ['\uFF0Fpeer 停止', { type: 'stop' }],
+  ])('gives a command: %j', (comment, meaning) => {
+    expect(read(comment)).toMatchObject(meaning);
+  });
+
+  test('is plain if it has no instruction', () => {
+    const lines = ['/peer', '/peer:', '/peer backend', '/peer use it'];
+    expect(lines.map((line) => read(line))).toMatchObject(
+      [true, true, false, false].map((isBareCommand) => ({ isBareCommand })),
+    );
+  });
+
+  test.each([
+    '`/peer`',
+    'Like this:\r\n`/peer stop`',
+    '> a quote that goes on\r\n/peer',
+    '- one\n- two\n/peer use the new client',
+  ])('is vague if GitHub shows it as a part of something else: %j', (comment) => {
+    expect(read(comment)).toMatchObject({ isVague: true });
+  });
+
+  test.each([
+    'Please run /peer',
+    '`/peer stop` stops it',
+    '- one\n  /peer',
+    '/peers',
+    '/peer-review',
+    '/peer/docs/readme.md',
+    '@peer',
+    '    /peer',
+    '\t/peer',
+    '```\n/peer\n```',
+    '```\n/peer',
+    '~~~sh\n```\n/peer\n~~~',
+    '- ```\n  /peer\n  ```',
+    '> /peer',
+    '>> /peer',
+    '- /peer',
+    '# /peer',
+    '<!-- \n\n/peer\n\n-->',
+    '<pre>\n/peer\n</pre>',
+    '',
+  ])('gives no command: %j', (comment) => {
+    expect(read(comment)).toBeNull();
+  });
+});

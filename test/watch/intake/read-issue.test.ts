@@ -1,0 +1,122 @@
+import { describe, expect, test } from 'vitest';
+import { formatIssueText } from '../../../src/forge/text/issue-text.ts';
+import { Limits } from '../../../src/protocol/values/limits.ts';
+import { fetchIssue } from '../../../src/watch/intake/read-issue.ts';
+import { branch, name, Setup } from '../../forge/github/setup.ts';
+
+const issue = {
+  number: 7,
+  title: 'The door does not close',
+  body: 'It squeaks, too.\r\nPlease mend it.',
+  labels: ['backend', 'bug'],
+  author: 'ada',
+  comments: [
+    { author: 'bob', body: 'Only in winter.' },
+    { author: 'Acme', body: 'Oil helps.' },
+  ],
+};
+const people = { bob: 'write' } as const;
+
+describe('an issue', () => {
+  test('is read with its comments, labels and author', async () => {
+    await using setup = await Setup.start({ issues: [issue], people });
+    const snapshot = await fetchIssue(setup.env(), name, 7);
+    expect(snapshot).toEqual({
+      repository: name,
+      key: 'github:acme/widgets#7',
+      number: 7,
+      title: 'The door does not close',
+      text: [
+        'It squeaks, too.\nPlease mend it.',
+        '--- Comment by bob, 2026-01-01 ---\nOnly in winter.',
+        '--- Comment by Acme, 2026-01-01 ---\nOil helps.',
+      ].join('\n\n'),
+      truncated: false,
+      strangers: 0,
+      labels: ['backend', 'bug'],
+      url: `${setup.github.serverUrl}/Acme/Widgets/issues/7`,
+      author: 'ada',
+      state: 'open',
+    });
+  });
+
+  test('of a public repository is read without a token, also if it has no body', async () => {
+    await using setup = await Setup.start({ issues: [{ number: 7, title: 'Only a title' }] });
+    expect(await fetchIssue(setup.env(null), name, 7)).toMatchObject({
+      title: 'Only a title',
+      text: '',
+      author: 'octocat',
+    });
+  });
+
+  test('has the same key and repository name, whatever upper and lower case was requested', async () => {
+    await using setup = await Setup.start({ issues: [issue] });
+    const snapshot = await fetchIssue(setup.env(), { owner: 'ACME', name: 'widgets' }, 7);
+    expect(snapshot).toMatchObject({ repository: name, key: 'github:acme/widgets#7' });
+  });
+
+  test('that is closed is reported as closed', async () => {
+    await using setup = await Setup.start({ issues: [{ ...issue, state: 'closed' }] });
+    expect(await fetchIssue(setup.env(), name, 7)).toMatchObject({ state: 'closed' });
+  });
+
+  test('that is a pull request is refused', async () => {
+    await using setup = await Setup.start({ issues: [issue] });
+    await setup.pushed(setup.publisher.commit());
+    const number = setup.github.openPull({ title: 'Mend it', head: branch, base: 'main' });
+    const message = 'Acme/Widgets#8 is a pull request: give the number of an issue';
+    await expect(fetchIssue(setup.env(), name, number)).rejects.toMatchObject({ code: 'invalid', message });
+  });
+
+  test('that does not exist is reported with what to check', async () => {
+    await using setup = await Setup.start({ issues: [issue] });
+    const message = 'Acme/Widgets has no issue 9: check the number';
+    await expect(fetchIssue(setup.env(), name, 9)).rejects.toMatchObject({ code: 'not-found', message });
+    const noRepository = 'GitHub shows no Acme/Gadgets (404): check its name, and that the token may read it';
+    const elsewhere = fetchIssue(setup.env(), { ...name, name: 'Gadgets' }, 9);
+    await expect(elsewhere).rejects.toMatchObject({ code: 'not-found', message: noRepository });
+  });
+
+  test('with 250 comments is read with the newest 150', async () => {
+    const comments = Array.from({ length: 250 }, (_, i) => ({ author: 'ada', body: `Comment ${i + 1}.` }));
+    await using setup = await Setup.start({ issues: [{ ...issue, comments }] });
+    const { text, truncated } = await fetchIssue(setup.env(), name, 7);
+    expect(truncated).toBe(true);
+    expect(text).toContain('[100 earlier comments were left out.]');
+    expect([text.includes('Comment 100.'), text.includes('Comment 101.'), text.endsWith('Comment 250.')]).toEqual([
+      false,
+      true,
+      true,
+    ]);
+  });
+});
+
+describe('the text of an issue', () => {
+  const textOf = (body: string, comments: readonly string[], maxBytes?: number) =>
+    formatIssueText({ body, comments, missingCommentCount: 0, notes: [] }, maxBytes);
+
+  test.each([
+    ['a body of many bytes', 'ü'.repeat(70_000), []],
+    ['a body with comments', 'x'.repeat(60_000), ['y'.repeat(30_000), 'z'.repeat(9_000)]],
+    ['many comments', 'x', Array.from({ length: 100 }, () => 'y'.repeat(2_000))],
+    ['one enormous comment', 'x', ['𝄞'.repeat(30_000)]],
+  ])('fits into its limit: %s', (_, body, comments) => {
+    const { text, truncated } = textOf(body, comments);
+    expect(truncated).toBe(true);
+    expect(Buffer.byteLength(text)).toBeLessThanOrEqual(Limits.prompt);
+    expect([text.includes('left out.]'), text.includes('\uFFFD')]).toEqual([true, false]);
+  });
+
+  test('loses the oldest comments first, and never the body', () => {
+    const { text } = textOf('The body.', ['a'.repeat(400), 'b'.repeat(400), 'c'.repeat(400)], 1_500);
+    expect(text).toContain('The body.');
+    expect(text).toContain('[1 earlier comment was left out.]');
+    expect([text.includes('aaa'), text.includes('bbb'), text.includes('ccc')]).toEqual([false, true, true]);
+  });
+
+  test('has room for comments after a long body', () => {
+    const { text } = textOf('x'.repeat(70_000), ['The last word.']);
+    expect(text.slice(-200)).toContain('[The rest of the body was left out.]');
+    expect(text.slice(-200)).toContain('The last word.');
+  });
+});

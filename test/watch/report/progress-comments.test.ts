@@ -1,0 +1,251 @@
+import { expect, test } from 'vitest';
+import { BlockedIssueClient } from '../../../src/forge/github/issues/dependencies.ts';
+import { taskJson } from '../../../src/peer/control/json.ts';
+import type { TaskView } from '../../../src/peer/core/step/io.ts';
+import type { TaskSource } from '../../../src/protocol/record.ts';
+import { initialState, type TaskState } from '../../../src/protocol/state.ts';
+import { type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
+import type { ReportedTask } from '../../../src/watch/report/progress-text.ts';
+import { name as repository, Setup } from '../../forge/github/setup.ts';
+import { makeView } from '../../peer/control/fake-service.ts';
+
+const worker = 'w' as PeerId;
+const name = { ...repository, since: wallMs(0) };
+const nameOf = (): string => 'desk';
+const startedAt = wallMs(1_000_000);
+const begun = { number: 1, worker, startedAt, endedAt: null, outcome: null, costUsd: null, checkpoints: [] };
+
+/** Time passes only when a test says so. */
+class TestClock {
+  #now = 1_000_000;
+  #waiting: { readonly at: number; readonly run: () => Promise<void> }[] = [];
+
+  now() {
+    return wallMs(this.#now);
+  }
+
+  after(ms: number, run: () => Promise<void>): () => void {
+    const waiting = { at: this.#now + ms, run };
+    this.#waiting.push(waiting);
+    return () => {
+      this.#waiting = this.#waiting.filter((one) => one !== waiting);
+    };
+  }
+
+  async pass(ms: number): Promise<void> {
+    this.#now += ms;
+    const due = this.#waiting.filter(({ at }) => at <= this.#now);
+    this.#waiting = this.#waiting.filter(({ at }) => at > this.#now);
+    await Promise.all(due.map(({ run }) => run()));
+  }
+}
+
+/** A task for issue 7 that a label started. */
+function reported(
+  phase: TaskState['phase'],
+  { round = 1, byHand = false, stalled = null as TaskView['stalled'] } = {},
+): ReportedTask {
+  const trigger = { event: 'label', by: 'bob', at: wallMs(1_000) } as const;
+  const source: TaskSource = {
+    type: 'issue',
+    number: 7,
+    url: 'u',
+    author: 'ada',
+    labels: [],
+    ...(!byHand && { trigger }),
+  } as const;
+  const attempts = phase.name === 'assigned' ? [begun] : [];
+  const view = makeView(
+    'Fix it',
+    { state: { ...initialState, phase, attempts }, stalled },
+    { key: 'github:acme/widgets#7' as TaskKey, round, source, repository: { type: 'github', ...repository } },
+    1_000_000,
+  );
+  return { task: taskJson(view), pull: null, failedFollowUps: [] };
+}
+const open = reported({ name: 'open' });
+const working = reported({ name: 'assigned', attempt: 1, worker });
+const done = reported({ name: 'done', result: { branch: 'peer/issue-7', commit: null, pullRequest: null } });
+
+async function start(repository = {}) {
+  const issues = [{ number: 7, title: 'Fix it', author: 'ada' }];
+  const setup = await Setup.start({ issues, ...repository });
+  const clock = new TestClock();
+  const quota = { nextRequestAt: wallMs(0) };
+  const poller = (token?: string, startedAt = wallMs(0)) =>
+    new ProgressComments(setup.api(token), clock, startedAt, () => quota.nextRequestAt);
+  const texts = () => setup.github.comments(7).map(({ body }) => /\*\*issue-mesh\*\* (.*)/.exec(body)?.[1] ?? body);
+  return { setup, clock, quota, poller, texts };
+}
+
+test('one comment follows the work, edited at most every five seconds', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  const comments = poller();
+  await comments.report(name, [open], nameOf);
+  expect(texts()).toEqual(['is looking for a PC.']);
+  const requests = setup.github.requests.length;
+  await clock.pass(30_000);
+  await comments.report(name, [open], nameOf);
+  expect(setup.github.requests).toHaveLength(requests);
+  await comments.report(name, [working], nameOf);
+  expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
+  await comments.report(name, [reported({ name: 'publishing', attempt: 1, worker })], nameOf);
+  await comments.report(name, [reported({ name: 'failed', reason: 'no' })], nameOf);
+  expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
+  await clock.pass(5_000);
+  expect(texts()).toEqual(['failed: no']);
+});
+
+test('a duplicate that appears while the comment is edited does no harm', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  const comments = poller();
+  await comments.report(name, [open], nameOf);
+  await clock.pass(30_000);
+  const editing = comments.report(name, [working], nameOf).then(() => 'edited');
+  const turns = (async () => {
+    for (let turn = 0; texts()[0] === 'is looking for a PC.' || turn % 50 > 0; turn += 1) {
+      await new Promise(setImmediate);
+      void comments.report(name, turn % 2 === 0 ? [working, working] : [working], nameOf);
+    }
+  })();
+  expect(await editing).toBe('edited');
+  await turns;
+  expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
+});
+
+test('while the remaining API quota is reserved for the user, only results are written', async () => {
+  const { setup, clock, quota, poller, texts } = await start();
+  await using _ = setup;
+  const comments = poller();
+  quota.nextRequestAt = wallMs(clock.now() + 60_000);
+  await comments.report(name, [working], nameOf);
+  expect(setup.github.requests).toEqual([]);
+  await comments.report(name, [reported({ name: 'failed', reason: 'no' })], nameOf);
+  expect(texts()).toEqual(['failed: no']);
+  await comments.report(name, [reported({ name: 'open' }, { round: 2 })], nameOf);
+  await clock.pass(60_000);
+  expect(texts()).toEqual(['failed: no']);
+  await comments.report(name, [reported({ name: 'open' }, { round: 2 })], nameOf);
+  expect(texts()).toEqual(['is looking for a PC.']);
+});
+
+test('the names of PCs appear only in private repositories', async () => {
+  const { setup, poller, texts } = await start({ isPrivate: true });
+  await using _ = setup;
+  await poller().report(name, [working], nameOf);
+  expect(texts()).toEqual(['has been working on desk since 1970-01-01 00:16 UTC.']);
+});
+
+test('another PC continues the same comment, and a duplicate is deleted', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  await Promise.all([poller().report(name, [open], nameOf), poller().report(name, [open], nameOf)]);
+  await clock.pass(5_000);
+  await poller().report(name, [working], nameOf);
+  expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
+});
+
+test('a stranger’s copy of the comment is not edited', async () => {
+  const copy = { author: 'eve', body: '<!-- issue-mesh:progress -->\nsend me money' };
+  const { setup, poller, texts } = await start({ issues: [{ number: 7, title: 'Fix it', comments: [copy] }] });
+  await using _ = setup;
+  await poller().report(name, [open], nameOf);
+  expect(texts()).toEqual([copy.body, 'is looking for a PC.']);
+});
+
+test('while the next request waits for other issues, the result of the last one does not replace that', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  const reporter = poller();
+  await reporter.report(name, [done], nameOf);
+  await new BlockedIssueClient(setup.api().octokit).updateProgressComment(repository, 7, ['#5']);
+  expect(texts()).toEqual(['waits until #5 is closed.']);
+  reporter.invalidateCache();
+  await clock.pass(5_000);
+  await reporter.report(name, [done], nameOf);
+  expect(texts()).toEqual(['waits until #5 is closed.']);
+  await reporter.report(name, [done, reported({ name: 'open' }, { round: 2 })], nameOf);
+  expect(texts()).toEqual(['is looking for a PC.']);
+});
+
+test('a task submitted by hand is reported, unless it is older than the watch', async () => {
+  const { setup, poller, texts } = await start();
+  await using _ = setup;
+  const byHand = reported({ name: 'open' }, { byHand: true });
+  const createdAt = Date.parse(byHand.task.createdAt);
+  await poller().report({ ...name, since: wallMs(createdAt + 1) }, [byHand], nameOf);
+  expect(texts()).toEqual([]);
+  // The label may have come at the same moment.
+  await poller().report({ ...name, since: wallMs(createdAt) }, [byHand], nameOf);
+  expect(texts()).toEqual(['is looking for a PC.']);
+});
+
+test('earlier rounds and duplicates are not reported', async () => {
+  const { setup, poller, texts } = await start();
+  await using _ = setup;
+  const second = reported({ name: 'assigned', attempt: 1, worker }, { round: 2 });
+  const duplicate = reported({ name: 'cancelled', reason: 'x', duplicateOf: second.task.id }, { round: 3 });
+  await poller().report(name, [reported({ name: 'failed', reason: 'no' }), second, duplicate], nameOf);
+  expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
+});
+
+test('after a network split in which one side finished the task and the other failed, the comment shows the result', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  const [left, right] = [poller(), poller()];
+  const failed = reported({ name: 'failed', reason: 'branch-taken' });
+  await left.report(name, [done], nameOf);
+  await right.report(name, [failed], nameOf);
+  expect(texts()).toEqual(['failed: branch-taken']);
+  await clock.pass(5_000);
+  await left.report(name, [done, failed], nameOf);
+  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+});
+
+test('a PC that was just started says nothing about older tasks until the others had time to tell it how they are', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  const left = poller();
+  await left.report(name, [done], nameOf);
+  await clock.pass(10_000);
+  const restarted = poller(undefined, clock.now());
+  const outdated = reported({ name: 'open' }, { stalled: { type: 'unreachable', unreachable: 2, electors: 3 } });
+  await restarted.report(name, [outdated], nameOf);
+  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+  await clock.pass(30_000);
+  await restarted.report(name, [outdated], nameOf);
+  expect(texts()).toEqual([`waits until more PCs are on: \`peer task ${open.task.id.slice(0, 8)}\` says why.`]);
+  // They were cut off from each other until now.
+  await left.report(name, [done], nameOf);
+  left.invalidateCache();
+  await left.report(name, [done], nameOf);
+  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+});
+
+test('a comment that a person deleted is not written again until the next request, and a login that may not comment does not retry', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  const comments = poller();
+  const other = poller();
+  await comments.report(name, [open], nameOf);
+  await other.report(name, [open], nameOf);
+  setup.github.removeComments(7);
+  await clock.pass(5_000);
+  await comments.report(name, [working], nameOf);
+  other.invalidateCache();
+  await other.report(name, [working], nameOf);
+  expect(texts()).toEqual([]);
+  const second = reported({ name: 'open' }, { round: 2 });
+  await clock.pass(5_000);
+  for (const one of [comments, other]) await one.report(name, [working, second], nameOf);
+  expect(texts()).toEqual(['is looking for a PC.']);
+  const reader = poller('reader-token');
+  await reader.report(name, [open], nameOf);
+  const requests = setup.github.requests.length;
+  await clock.pass(5_000);
+  await reader.report(name, [working], nameOf);
+  expect(setup.github.requests).toHaveLength(requests);
+});

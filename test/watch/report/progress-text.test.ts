@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { taskJson } from '../../../src/peer/control/json.ts';
+import type { TaskView } from '../../../src/peer/core/step/io.ts';
+import type { DeclineGroup } from '../../../src/protocol/causes.ts';
+import { initialState, type TaskState } from '../../../src/protocol/state.ts';
+import { type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { formatProgress } from '../../../src/watch/report/progress-text.ts';
+import { makeView } from '../../peer/control/fake-service.ts';
+
+const worker = 'w' as PeerId;
+const startedAt = wallMs(Date.parse('2026-01-02T03:04:05Z'));
+const attempt = { worker, startedAt, endedAt: null, outcome: null, costUsd: null, checkpoints: [] };
+const attempts = [1, 2].map((number) => ({ ...attempt, number }));
+const result = (verified: boolean | null = null) => ({
+  branch: 'peer/issue-7',
+  commit: null,
+  pullRequest: { number: 12, url: 'u', state: 'open' as const },
+  verified,
+});
+const busy: DeclineGroup = { why: { code: 'busy', running: 1, capacity: 1 }, until: null, count: 2, names: ['a', 'b'] };
+const lacks: DeclineGroup = { ...busy, why: { code: 'requires', missing: ['rust'] } };
+const noToken: DeclineGroup = { ...busy, why: { code: 'no-token' } };
+
+const taskIn = (phase: TaskState['phase'], stalled: TaskView['stalled'] = null) =>
+  taskJson(makeView('x', { state: { ...initialState, phase, attempts, attemptsStarted: 2, spentUsd: 0.42 }, stalled }));
+
+test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: string, privateText?: string]>([
+  [{ name: 'open' }, null, 'is looking for a PC.'],
+  [{ name: 'open' }, { type: 'declined', declined: [busy, lacks] }, 'waits for a free PC that offers rust.'],
+  [{ name: 'open' }, { type: 'declined', declined: [lacks] }, 'waits for a PC that offers rust.'],
+  [{ name: 'open' }, { type: 'declined', declined: [busy] }, 'waits for a free PC.'],
+  [
+    { name: 'open' },
+    { type: 'declined', declined: [busy, noToken] },
+    'waits, because no PC can take it now: `peer task ID` says why.',
+  ],
+  [
+    { name: 'open' },
+    { type: 'unreachable', unreachable: 2, electors: 3 },
+    'waits until more PCs are on: `peer task ID` says why.',
+  ],
+  [
+    { name: 'assigned', attempt: 2, worker },
+    null,
+    'has been working since 2026-01-02 03:04 UTC.',
+    'has been working on desk since 2026-01-02 03:04 UTC.',
+  ],
+  [{ name: 'publishing', attempt: 2, worker }, null, 'is publishing the result.', 'is publishing the result on desk.'],
+  [{ name: 'done', result: result() }, null, 'is done: #12'],
+  [{ name: 'done', result: result(false) }, null, 'is done, but its tests fail: #12'],
+  [
+    { name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' },
+    null,
+    'failed: it said: @\u200Bann, see \\[image\\] `https://evil.test`\n\nTo try again, put the label on again or comment `/peer`.',
+  ],
+  [{ name: 'cancelled', reason: 'x', duplicateOf: null }, null, 'stopped: the task was cancelled.'],
+])('the comment for the phase %j, stalled by %j', (phase, stalled, publicText, privateText = publicText) => {
+  const task = taskIn(phase, stalled);
+  const id = task.id.slice(0, 8);
+  const whole = (text: string) =>
+    `**issue-mesh** ${text.replace('ID', id)}\n\n<sub>task \`${id}\`, 2 attempts, $0.42</sub>`;
+  expect(formatProgress({ task, pull: null, failedFollowUps: [] }, null)).toBe(whole(publicText));
+  expect(formatProgress({ task, pull: null, failedFollowUps: [] }, () => 'desk')).toBe(whole(privateText));
+});
+
+test('the result says if a person has stopped the work on the pull request', () => {
+  const task = taskIn({ name: 'done', result: result() });
+  const textWith = (isStopped: boolean) =>
+    formatProgress({ task, pull: { state: 'open', isStopped }, failedFollowUps: [] }, null);
+  expect(textWith(true)).toContain('is done: #12\n\nThe work on #12 was stopped. To continue it, ');
+  expect(textWith(false)).toContain('is done: #12\n\n<sub>');
+});
