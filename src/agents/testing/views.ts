@@ -1,6 +1,6 @@
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import { DiskSpaceMonitor } from '../../git/disk-space.ts';
-import type { Baseline, PristineClone } from '../../git/workspace/baseline.ts';
+import type { PristineClone, ViewTarget } from '../../git/workspace/baseline.ts';
 import type { WorkspaceContext } from '../../git/workspace/workspace-context.ts';
 import type { BasePolicy } from '../../git/workspace/workspaces.ts';
 import { Checkout, type CheckoutOptions, retryCold } from '../../project/checkout.ts';
@@ -54,7 +54,7 @@ export async function createBasePolicy(
 export function withCheckout<T>(
   context: ViewContext,
   withView: WorkspaceContext['withView'],
-  { folder, logPrefix, signal = context.signal, ...at }: Baseline & CheckoutPlace,
+  { folder, logPrefix, signal = context.signal, ...at }: ViewTarget & CheckoutPlace,
   action: (checkout: Checkout) => Promise<T>,
 ): Promise<T> {
   return retryCold((isCold) =>

@@ -58,7 +58,9 @@ const lastOperations = new Map<string, Promise<unknown>>();
 
 /** The folders that a view consists of. */
 const parts = ['clone', 'home'] as const;
-type ViewRecord = Readonly<Record<(typeof parts)[number], FolderRecord>>;
+type Part = (typeof parts)[number];
+/** `version` is that of the base which the view equalled. */
+type ViewRecord = Readonly<Record<Part, FolderRecord>> & { readonly version: string };
 
 /**
  * The files of one base, and its views:
@@ -146,7 +148,8 @@ export class BaseFolder {
       const home = await scanFolder(paths.home, previous?.home, isCache, walk);
       const clone = await scanFolder(paths.clone, previous?.clone, isShareable, walk);
       const hasClone = !hasLentCopy && bytesOf(home) + bytesOf(clone) <= maxBaseBytes;
-      const record = { home, clone: hasClone ? clone : { ...clone, ctimeMs: 0, files: [], folders: [] } };
+      const version = randomUUID();
+      const record = { version, home, clone: hasClone ? clone : { ...clone, ctimeMs: 0, files: [], folders: [] } };
       const bytes = bytesOf(record.home) + bytesOf(record.clone);
       // Old versions of packages accumulate. The next setup then starts with empty caches.
       if (bytes > maxBaseBytes) return this.#remove(this.#dir);
@@ -157,7 +160,7 @@ export class BaseFolder {
         await storeFolder({ view: paths[part], base: join(this.#dir, part) }, record[part], previous?.[part], walk);
       await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
       await this.#writeRecord(view, record);
-      const state: BaseState = { version: randomUUID(), fingerprint, commit, hasClone, savedFrom: view, bytes, setup };
+      const state: BaseState = { version, fingerprint, commit, hasClone, savedFrom: view, bytes, setup };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
     });
   }
@@ -194,14 +197,14 @@ export class BaseFolder {
     const viewDir = this.#viewDir(view);
     const tryRestore = async (isClean: boolean): Promise<boolean> => {
       const current = await this.#readRecord(view);
-      const wanted = state.savedFrom === view ? current : await this.#readRecord(state.savedFrom);
+      const wanted = current?.version === state.version ? current : await this.#readRecord(state.savedFrom);
       const hasCopy = await exists(join(viewDir, 'clone'));
       if (wanted === undefined || !(hasCopy || (await this.#hasRoomFor(state.bytes)))) return false;
       await mkdir(viewDir, { recursive: true, mode: 0o700 });
       const walk = new Walk(signal, isClean);
-      const restore = (part: keyof ViewRecord) =>
+      const restore = (part: Part) =>
         restoreFolder({ view: join(viewDir, part), base: join(this.#dir, part) }, wanted[part], current?.[part], walk);
-      const record = { clone: await restore('clone'), home: await restore('home') };
+      const record = { version: state.version, clone: await restore('clone'), home: await restore('home') };
       if (walk.hasCheckedFiles) await this.#writeRecord(view, record);
       this.#cleanViews.add(view);
       return true;

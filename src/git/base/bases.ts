@@ -51,15 +51,14 @@ export class Bases {
     this.#sandboxRemapsClones = sandboxRemapsClones;
   }
 
-  /** Returns the commit that the base was built from, or null if there is no base. */
-  async readCommit(key: BaseKey): Promise<CommitId | null> {
-    return (await this.#folderFor(key, 1).readState())?.commit ?? null;
+  /** Returns the commit that a view's base was built from, or null if it has no base. The default is the next lease's. */
+  async readCommit(key: BaseKey, view = this.#findFreeView(key)): Promise<CommitId | null> {
+    return (await this.#folderFor(key, view).readState())?.commit ?? null;
   }
 
   /** Leases the first view that is free. */
   lease(key: BaseKey): BaseLease {
-    let view = 1;
-    while (this.#folderFor(key, view).leasedViews.has(view)) view += 1;
+    const view = this.#findFreeView(key);
     const folder = this.#folderFor(key, view);
     folder.leasedViews.add(view);
     const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${this.#sandboxRemapsClones || root}`);
@@ -105,6 +104,12 @@ export class Bases {
   async close(): Promise<void> {
     this.#abortController.abort();
     await Promise.all([...this.#folders.values()].map((folder) => folder.settle()));
+  }
+
+  #findFreeView(key: BaseKey): number {
+    let view = 1;
+    while (this.#folderFor(key, view).leasedViews.has(view)) view += 1;
+    return view;
   }
 
   /** Installed and built files contain the clone's path. Unless all views have one path, each needs its own base. */

@@ -12,7 +12,7 @@ import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts'
 import { type ClonedSubmodules, cloneSubmodules } from '../commit/submodules.ts';
 import { attemptPaths, removeFolder } from '../folders.ts';
 import { type GitRemote, git } from '../git.ts';
-import { gitOutput, isAncestor } from '../git-queries.ts';
+import { fetchById, gitOutput, isAncestor } from '../git-queries.ts';
 import type { Mirrors } from '../mirror.ts';
 import type { BaseState, SaveRequest } from './base.ts';
 import type { BaseLease } from './bases.ts';
@@ -32,8 +32,10 @@ export interface ViewRequest {
   readonly identity: GitIdentity | null;
   /** The name of the clone's branch. */
   readonly branch: string;
-  /** A commit that the mirror has. */
+  /** A commit that the mirror or `source` has. */
   readonly commit: CommitId;
+  /** Set for a commit of the agent: the repository that has it, and the mirror's commit that it builds on. */
+  readonly source?: { readonly gitDir: string; readonly base: CommitId };
   readonly files: readonly GitFileEntry[];
   /** Work that goes on top of `commit`. `apply` may run git in the clone. */
   readonly work?: { readonly hasMerge: boolean; readonly apply: () => Promise<void> } | undefined;
@@ -60,7 +62,7 @@ export interface View {
  * keep their times. Falls back to a fresh clone if the base's files are in the way. The caller releases the submodules.
  */
 export async function openView(request: ViewRequest): Promise<View & { readonly submodules: ClonedSubmodules }> {
-  const { root, lease, trustedTip, mirrorDir, commit, work, signal } = request;
+  const { root, lease, trustedTip, mirrorDir, commit, source, work, signal } = request;
   const { clone } = attemptPaths(root);
   const options = { gitDir: mirrorDir, signal };
   const base = (await lease?.take(root, signal)) ?? null;
@@ -71,22 +73,24 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
     await cloneMirror(clone, mirrorDir, signal, request.identity);
   }
   const files = warm?.files ?? (await checkOut(request));
-  const isTrusted = work === undefined && trustedTip !== null && (await isAncestor(commit, trustedTip, options));
+  const isTrusted = !work && !source && trustedTip !== null && (await isAncestor(commit, trustedTip, options));
   const canSave = lease !== null && isTrusted && (base === null || (await isAncestor(base.commit, commit, options)));
   return {
     files,
     built: warm?.built ?? null,
     isTrusted,
     save: canSave ? (saveRequest) => lease.save(root, { ...saveRequest, commit }) : null,
-    submodules: await cloneSubmodules({ ...request, clone, gitDir: mirrorDir }),
+    // The agent's `.gitmodules` could name any repository that the peer's token can read.
+    submodules: await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit }),
   };
 }
 
 /** Returns the tracked files. */
 async function checkOut(request: ViewRequest, isWarm = false): Promise<readonly GitFileEntry[]> {
-  const { root, lease, branch, commit, files, work, remote, signal } = request;
+  const { root, lease, branch, commit, files, source, work, remote, signal } = request;
   const { clone, viewIndex } = attemptPaths(root);
   const options = cloneGitOptions(clone, signal);
+  if (source) await fetchById(source.gitDir, commit, options);
   await checkOutBranch(clone, branch, commit, remote, signal);
   await markUnmodified(clone, options, files);
   await writeDefaultExcludes(

@@ -1,17 +1,16 @@
-import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import { openView, type View, type ViewRequest } from '../base/view.ts';
-import { type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
+import { listTreeFiles } from '../commit/staging/index-files.ts';
 import { attemptPaths } from '../folders.ts';
 import { findMergeBase } from '../git-queries.ts';
 import type { Mirror } from '../mirror.ts';
 import type { StartPoint } from './start-point.ts';
 
 /** The commit before the agent's change. Its test results show which failures existed already. */
-export interface Baseline {
-  readonly commit: CommitId;
-  readonly files: readonly GitFileEntry[];
-}
+export type Baseline = Pick<ViewRequest, 'commit' | 'files'>;
+
+/** A commit that a view can be opened at. */
+export type ViewTarget = Pick<ViewRequest, 'commit' | 'files' | 'source'>;
 
 /**
  * Returns the commit at which the work left the branch that it aims at. Tests that a pull request or a person's commits

@@ -10,7 +10,7 @@ import type { ClonedSubmodules } from '../commit/submodules.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import type { GitRemote } from '../git.ts';
 import type { Mirror } from '../mirror.ts';
-import type { Baseline, PristineClone } from './baseline.ts';
+import type { PristineClone, ViewTarget } from './baseline.ts';
 import type { StartPoint } from './start-point.ts';
 
 /** The attempt that a workspace is for. */
@@ -62,9 +62,9 @@ export interface WorkspaceContext extends TitledAttempt {
   /** The clone, as the agent gets it. */
   readonly view: View;
   readonly lease: BaseLease | null;
-  /** Runs `action` in another view, at a commit that the mirror has. `isCold` leaves out what the base has built. */
+  /** Runs `action` in another view, at a commit. `isCold` leaves out what the base has built. */
   readonly withView: <T>(
-    at: Baseline & { readonly isCold: boolean; readonly signal: AbortSignal },
+    at: ViewTarget & { readonly isCold: boolean; readonly signal: AbortSignal },
     action: (clone: PristineClone) => Promise<T>,
   ) => Promise<T>;
   readonly mirror: Mirror;

@@ -19,6 +19,7 @@ import {
   type WorkSnapshot,
 } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
+import { listTreeFiles } from '../commit/staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
@@ -32,7 +33,7 @@ import {
 } from '../folders.ts';
 import { type Base, findForcePushedTip, type MirrorHandle, readDefaultBase } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
-import { type Baseline, findBaseline } from './baseline.ts';
+import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
 import { bundleWork } from './bundle-work.ts';
 import { createDisposableClone, type DisposableClone } from './disposable-clone.ts';
 import { createOutdatedHandoverError, hasMerge } from './start-point.ts';
@@ -385,6 +386,16 @@ export class Workspace {
   async getBaseline(signal: AbortSignal): Promise<Baseline> {
     this.#baseline ??= await findBaseline(this.#context, () => this.findTargetBranch(signal), signal);
     return this.#baseline;
+  }
+
+  /** Describes a commit in `publishDir` for `withView`. Its view never becomes the base. */
+  async toViewTarget(commit: CommitId, signal: AbortSignal): Promise<ViewTarget> {
+    const gitDir = this.publishDir;
+    return {
+      commit,
+      files: await listTreeFiles(commit, { gitDir, signal }),
+      source: { gitDir, base: this.base.commit },
+    };
   }
 
   /** Runs `action` with a disposable clone of the commit. Changes in that clone do not affect the work. */

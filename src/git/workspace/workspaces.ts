@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/record.ts';
-import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { type BaseKey, type BaseLease, Bases } from '../base/bases.ts';
 import { openView } from '../base/view.ts';
 import { type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
@@ -149,7 +149,13 @@ export class Workspaces {
       const tipFiles = await listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, signal });
       const trusted = await findTrustedBranch(mirror, tipFiles, request);
       const withView = this.#createWithView(mirror, trusted, request);
-      if (trusted !== null) await this.#advanceBase(mirror, trusted, withView, request);
+      // New work on the trusted branch saves its own view. Other work needs the base where it left that branch.
+      const { savedWork, retainedTaskId } = request;
+      if (trusted && (mirror.base.commit !== trusted.tip || savedWork !== null || retainedTaskId !== null)) {
+        const options = { gitDir: mirror.dir, signal };
+        const forkPoint = findMergeBase(savedWork?.base ?? mirror.base.commit, trusted.tip, options).catch(() => null);
+        await this.#advanceBase(await forkPoint, trusted, withView, request);
+      }
       lease = trusted && this.bases.lease(trusted);
       root = await this.#createRoot(`${shortTaskId(task.id)}-${attempt}`, lease);
       const workspace = await this.#populate(root, mirror, request, { tipFiles, trusted, lease, withView });
@@ -189,16 +195,20 @@ export class Workspaces {
   #createWithView(
     mirror: Mirror,
     trusted: BaseKey | null,
-    { task, remote, identity }: OpenWorkspaceRequest,
+    request: OpenWorkspaceRequest,
   ): WorkspaceContext['withView'] {
+    const { task, remote, identity } = request;
     const repositoryName = cloneFolderName(task.body.repository);
     const source = { mirrorDir: mirror.dir, mirrors: this.#mirrors, remote, identity, repositoryName };
-    return async (at, action) => {
+    const withView: WorkspaceContext['withView'] = async (at, action) => {
+      // Where each view has a base of its own, a view that only checks the agent's commits would never get one.
+      if (trusted && at.source && !this.#sandboxRemapsClones)
+        await this.#advanceBase(await this.bases.readCommit(trusted, 1), trusted, withView, request);
       const lease = trusted && this.bases.lease(trusted);
       try {
         const root = await this.#createRoot(`base-${randomUUID()}`, lease);
-        const request = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null };
-        return await withPristineClone(request, action).finally(async () => {
+        const viewRequest = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null };
+        return await withPristineClone(viewRequest, action).finally(async () => {
           await lease?.giveBack(root);
           await (lease === null ? tryRemoveFolder(root) : this.#trash(root));
           await removeVisibleFolderIfEmpty(dirname(root));
@@ -207,23 +217,20 @@ export class Workspaces {
         lease?.release();
       }
     };
+    return withView;
   }
 
-  /**
-   * Builds the base up to the commit at which earlier work or another branch left the trusted branch. Such an attempt
-   * cannot save its own view. New work on the trusted branch can, and needs no separate step.
-   */
+  /** Builds the base of the next view up to a commit of the trusted branch, unless it has that commit. */
   async #advanceBase(
-    { dir: gitDir, base }: Mirror,
+    commit: CommitId | null,
     trusted: BaseKey,
     withView: WorkspaceContext['withView'],
-    { basePolicy, savedWork, retainedTaskId, signal }: OpenWorkspaceRequest,
+    { basePolicy, signal }: OpenWorkspaceRequest,
   ): Promise<void> {
-    if (!basePolicy?.build || (base.commit === trusted.tip && savedWork === null && retainedTaskId === null)) return;
-    const options = { gitDir, signal };
-    const commit = await findMergeBase(savedWork?.base ?? base.commit, trusted.tip, options).catch(() => null);
+    if (!basePolicy?.build || commit === null) return;
+    const options = { gitDir: trusted.mirrorDir, signal };
     const builtCommit = await this.bases.readCommit(trusted);
-    if (commit === null || (builtCommit && (await isAncestor(commit, builtCommit, options).catch(() => false)))) return;
+    if (builtCommit && (await isAncestor(commit, builtCommit, options).catch(() => false))) return;
     await basePolicy.build(withView, { commit, files: await listTreeFiles(commit, options) });
   }
 
