@@ -1,8 +1,8 @@
 import { messageOf } from '../base/exit.ts';
 import { oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
+import { ForgeError, type ForgeErrorCode } from '../forge/errors.ts';
 import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
-import { ForgeError, type ForgeErrorCode } from '../forge/github/api/errors.ts';
 import { WorkspaceError } from '../git/errors.ts';
 import { GitError, type GitErrorCode } from '../git/git.ts';
 import type { AgentReport } from '../protocol/agent.ts';

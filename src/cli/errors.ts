@@ -5,7 +5,7 @@ import { CliError, type ExitCode, ExitCodes, messageOf } from '../base/exit.ts';
 import { unwrapSuppressedError } from '../base/files/dispose-stack.ts';
 import { clip } from '../base/lines.ts';
 import { TextError } from '../base/user-input/text-file.ts';
-import { ForgeError } from '../forge/github/api/errors.ts';
+import { ForgeError } from '../forge/errors.ts';
 import type { GitError } from '../git/git.ts';
 import { ControlError, type ControlErrorCode } from '../peer/control/errors.ts';
 import { HomeError } from '../peer/home/errors.ts';

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { Environment } from '../base/process-context.ts';
-import type { ForgeResolver } from './code-host.ts';
-import { GitForge } from './git/code-host.ts';
+import type { ForgeResolver } from './forge.ts';
+import { GitForge } from './git/git-forge.ts';
 import { GitHub } from './github/api/github.ts';
 import { gitHubSettings } from './github/api/settings.ts';
 import { GitHubForge } from './github/code-host.ts';

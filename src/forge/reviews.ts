@@ -1,20 +1,48 @@
 import type { Fork } from '../protocol/record.ts';
 import type { CommitId, WallMs } from '../protocol/values/ids.ts';
-import type { RepositoryName } from './github/api/github.ts';
 
-/** A merge requirement that only a user can satisfy. */
-export interface MergeBlocker {
-  /** What the merge waits for, such as `license/cla` or `a review by @acme/web`. */
-  readonly waitsFor: string;
-  /** The comment to post on the pull request. Null if GitHub already notifies the users. */
-  readonly commentText: string | null;
+export interface Pull {
+  readonly number: number;
+  /** Without a prefix that only marks a draft. */
+  readonly title: string;
+  readonly body: string;
+  readonly url: string;
+  readonly author: string;
+  readonly state: 'open' | 'closed' | 'merged';
+  readonly openedAt: WallMs;
+  readonly endedAt: WallMs | null;
+  readonly mergedBy: string | null;
+  /** The name of the head branch, in whichever repository it is. */
+  readonly branch: string;
+  readonly head: CommitId;
+  readonly base: string;
+  /** Null if the branch is in the repository itself. `pushedAt` is never before the last push to the branch. */
+  readonly fork: (Fork & { readonly pushedAt: WallMs; readonly isWritable: boolean }) | 'deleted' | null;
+  readonly isDraft: boolean;
+  readonly isAutoMergeEnabled: boolean;
+  /** False only for a conflict. Null while the forge is computing it: the poller then asks again at every poll. */
+  readonly isMergeable: boolean | null;
+  /** Whether the branch is behind a base that requires up-to-date branches. */
+  readonly isBehind: boolean;
+  readonly isEmpty: boolean;
+  readonly pendingReviewerCount: number;
+}
+
+export type NewPull = Pick<Pull, 'branch' | 'base' | 'title' | 'body' | 'isDraft'>;
+
+export interface Review {
+  readonly id: number;
+  readonly by: string;
+  /** Without its line comments. */
+  readonly body: string;
+  readonly at: WallMs;
+  readonly verdict: 'approved' | 'changes-requested' | 'commented' | 'dismissed';
 }
 
 export interface LineComment {
   readonly id: number;
   /** The id of the thread's first comment, which may be this comment. */
   readonly thread: number;
-  /** The author's login. */
   readonly by: string;
   readonly body: string;
   readonly at: WallMs;
@@ -26,81 +54,110 @@ export interface LineComment {
   readonly hunk: string;
 }
 
-/** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
-export interface PullFeedback {
-  /** Set for a conversation comment. */
-  readonly isComment?: true;
-  /**
-   * The issue's number, if the comment was posted on the issue before the pull request was opened. Absent if the
-   * comment is on the pull request.
-   */
-  readonly issue?: number;
-  readonly id: number;
-  /** The author's login. */
-  readonly by: string;
-  readonly body: string;
-  readonly at: WallMs;
+export interface ThreadStatus {
+  readonly resolvedThreadIds: ReadonlySet<number>;
+  readonly openCount: number;
+  /** Whether an open thread blocks the merge, by a rule that `MergeRules` cannot show. */
+  readonly isResolutionRequired: boolean;
 }
 
-/** The overall review decision. Null if there is none yet. */
-export type ReviewDecision = 'approved' | 'changes-requested' | null;
-
-/** A check on the head commit, from GitHub Actions or an external service. */
 export interface PullCheck {
   readonly name: string;
-  /**
-   * `waiting`: the check needs a user's action to continue. `stopped`: the check ended without a result, because it was
-   * cancelled or needs approval.
-   */
+  /** `waiting`: it needs a user's action to continue. `stopped`: it ended without a result, for example cancelled. */
   readonly state: 'running' | 'waiting' | 'passed' | 'failed' | 'stopped';
   readonly url: string | null;
-  /** The GitHub Actions job id. Null for an external check. */
+  /** The id of the job in the forge's own CI. Null for another service. */
   readonly jobId: number | null;
-  /** The check run id. Null if the check has no annotations. */
+  /** The id under which the forge has annotations for the check. Null if there are none. */
   readonly annotatedRunId: number | null;
-  /** The check's output text or status description. */
   readonly outputText: string;
+  /** Set if nobody can tell `running` from `waiting`, as for a commit status. The time of its last update. */
+  readonly pendingSince?: WallMs;
 }
 
-export interface FailedCheck extends PullCheck {
-  /** The name of the step that failed. Null if unknown. */
+export interface FailureDetails {
+  /** The name of the step that failed. */
   readonly step: string | null;
-  /** The tail of the failed step's log. Null if the log is unavailable. */
+  /** The end of that step's log: see `text/step-log.ts`. */
   readonly log: string | null;
-  /** Annotations, such as `a.ts:3: unused variable`. */
+  /** Such as `a.ts:3: unused variable`. */
   readonly annotations: readonly string[];
-  /** True for a GitHub Actions job in which no step ran. */
+  /** True for a job in which no step ran. */
   readonly hasNoSteps?: boolean;
 }
 
-export const repoParamsOf = ({ repository: { owner, name } }: Pick<OpenPull, 'repository'>) => ({ owner, repo: name });
+export interface MergeRules {
+  /** The names of the checks that must pass. */
+  readonly requiredChecks: ReadonlySet<string>;
+  readonly requiresResolvedThreads: boolean;
+}
 
-export interface OpenPull {
-  readonly repository: RepositoryName;
-  readonly number: number;
-  readonly title: string;
-  readonly url: string;
-  readonly author: string;
-  readonly nodeId: string;
-  readonly isDraft: boolean;
-  readonly isAutoMergeEnabled: boolean;
-  /** The head branch, or `pull/12/head` for a fork. */
-  readonly branch: string;
-  /** The fork that holds the head branch. Null if the branch is in the repository itself. */
-  readonly fork: (Fork & { readonly pushedAt: WallMs }) | null;
-  /** Why the mesh cannot push to the branch. Absent or null if it can. */
-  readonly pushObstacle?: string | null;
+/** Shows cheaply whether a pull request has changed. The poller does not read an idle one while `value` is the same. */
+export interface PullFingerprint {
+  readonly state: Pull['state'];
   readonly head: CommitId;
-  readonly base: string;
-  /** Null while GitHub is still computing mergeability. */
-  readonly isMergeable: boolean | null;
-  /** Whether the branch is behind a base that requires up-to-date branches. */
-  readonly isBehind: boolean;
-  readonly comments: readonly LineComment[];
-  readonly reviews: readonly PullFeedback[];
-  readonly checks: readonly PullCheck[];
-  readonly reviewDecision: ReviewDecision;
-  readonly pendingReviewerCount: number;
-  readonly pendingTeams?: readonly string[];
-  readonly isEmpty?: boolean;
+  /** JSON that is the same on every PC. It changes with the head, a comment, a review or a conflict. */
+  readonly value: unknown;
+  /** Whether `value` also changes with the checks, if only minutes later. If not, only passed checks let it be idle. */
+  readonly coversChecks: boolean;
+}
+
+/** `removed`: the queue itself has removed the pull request, in the event with this id. */
+export type QueueState = { readonly type: 'none' | 'queued' } | { readonly type: 'removed'; readonly eventId: number };
+
+export interface QueueRemoval {
+  /** The forge's code, such as `failed_checks` or `merge_conflict`. */
+  readonly reason: string;
+  /** The pull request merged with its base and with the entries ahead of it. */
+  readonly testedCommit: CommitId | null;
+}
+
+/** A repository's pull requests. See `server.ts` for the rules of all methods. */
+export interface Reviews {
+  /** Throws `not-found` if the number is not that of a pull request. */
+  fetchPull(number: number): Promise<Pull>;
+  /** Lists the pull requests from this branch of the repository itself, in any state and to any base, newest first. */
+  listPullsFrom(branch: string): Promise<readonly Pull[]>;
+  /** Counts the merged ones among the last few closed pull requests into this branch. */
+  countMergesInto(branch: string): Promise<number>;
+  listCommitMessages(pull: number): Promise<readonly string[]>;
+  /** Lists submitted reviews, oldest first. A pending review and its line comments are never listed. */
+  listReviews(pull: number): Promise<readonly Review[]>;
+  /** Oldest first. */
+  listLineComments(pull: number): Promise<readonly LineComment[]>;
+  fetchThreadStatus(pull: number): Promise<ThreadStatus>;
+  /** Lists the latest run of each check. `isComplete` is false if this login may not read some kinds of checks. */
+  listChecks(commit: CommitId): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }>;
+  fetchFailureDetails(check: PullCheck): Promise<FailureDetails>;
+  fetchMergeRules(base: string): Promise<MergeRules>;
+  /**
+   * Called at every poll. The poller reads each pull request that is missing from the result, with about eight
+   * requests. If `isMerging`, the fingerprints also cover `isBehind`.
+   */
+  fetchFingerprints(pulls: readonly number[], isMerging: boolean): Promise<ReadonlyMap<number, PullFingerprint>>;
+  /** Throws `invalid` if the same branches have an open pull request. `git/refusal.ts` classifies other refusals. */
+  createPull(pull: NewPull): Promise<Pull>;
+  /** Ends a draft, unless a user has made it one. */
+  markReady(pull: number): Promise<void>;
+  /** A draft stays a draft. */
+  retitle(pull: number, title: string): Promise<void>;
+  /** Throws `not-found` if the thread is gone. */
+  replyInThread(pull: number, thread: number, body: string): Promise<void>;
+  /** Merges the base into the branch, whose tip is `head`. */
+  updateBranch(pull: number, head: CommitId): Promise<void>;
+  /**
+   * Lets the forge merge `head` once the base's rules are met. Throws `forbidden`, and merges nothing, unless a rule
+   * demands a review or checks. Does nothing if a user has turned it off. Returns true if it has merged at once.
+   * `hasFixedChecks` says that the mesh has pushed a fix, which allows a second try in a merge queue.
+   */
+  enableAutoMerge(pull: number, head: CommitId, hasFixedChecks: boolean): Promise<boolean>;
+  /** Runs failed jobs again, unless they have run twice. Returns whether it started any. */
+  rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;
+  /** Returns the code owners whose required review is missing, such as `@acme/web`. */
+  listMissingCodeOwners?(pull: number): Promise<readonly string[]>;
+  readonly mergeQueue?: {
+    fetchState(pull: number): Promise<QueueState>;
+    /** Returns null if the pull request was merged, or if someone has pushed since. */
+    findRemoval(pull: number): Promise<QueueRemoval | null>;
+  };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { errorToAttemptResult } from '../../src/agents/attempt-result.ts';
-import { ForgeError, type ForgeErrorCode } from '../../src/forge/github/api/errors.ts';
+import { ForgeError, type ForgeErrorCode } from '../../src/forge/errors.ts';
 import { WorkspaceError, type WorkspaceErrorCode } from '../../src/git/errors.ts';
 import { GitError, type GitErrorCode } from '../../src/git/git.ts';
 import { HostFaultError } from '../../src/sandbox/host-fault-error.ts';

@@ -1,4 +1,4 @@
-import type { Forge, NewPullRequest } from '../../src/forge/code-host.ts';
+import type { Forge, NewPullRequest } from '../../src/forge/forge.ts';
 import { readLocalTip } from '../../src/forge/git/branches.ts';
 import type { ReviewReply } from '../../src/forge/text/replies.ts';
 import { GitError, git } from '../../src/git/git.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { ChosenAgent, ChosenAgents } from '../../src/agents/executors/choose.ts';
 import { overviewText, readyText, type StartupOverview } from '../../src/daemon/startup/ready.ts';
-import { ForgeError } from '../../src/forge/github/api/errors.ts';
+import { ForgeError } from '../../src/forge/errors.ts';
 
 const about = 'Claude Code 2.1.356, with ANTHROPIC_API_KEY';
 const claude = {

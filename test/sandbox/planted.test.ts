@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { GitForge } from '../../src/forge/git/code-host.ts';
+import { GitForge } from '../../src/forge/git/git-forge.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { makeRepository, person, useFolder } from '../agents/support.ts';
 import { agent as agentIn, committed, requestFor, workspacesIn } from '../git/support.ts';

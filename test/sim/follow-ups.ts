@@ -1,8 +1,8 @@
-import type { OpenPull } from '../../src/forge/reviews.ts';
 import { draftOf, type Task } from '../../src/protocol/record.ts';
 import { isTerminal } from '../../src/protocol/state.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
+import type { OpenPull } from '../../src/watch/follow-up/open-pull.ts';
 import { findNeed, toPullSource } from '../../src/watch/follow-up/pull-to-task.ts';
 import type { Comment, Pull, VirtualForge } from './forge/forge.ts';
 import type { Observation, ObservationOf, Observer } from './observation.ts';

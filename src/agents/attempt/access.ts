@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isFolder } from '../../base/files/inspect.ts';
 import { oneLine } from '../../base/lines.ts';
-import type { ForgeResolver } from '../../forge/code-host.ts';
+import type { ForgeResolver } from '../../forge/forge.ts';
 import { folderId } from '../../git/folder-id.ts';
 import type { Mirrors } from '../../git/mirror.ts';
 import type { RepositoryFitness } from '../../protocol/agent.ts';

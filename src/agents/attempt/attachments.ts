@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clip } from '../../base/lines.ts';
-import type { Forge } from '../../forge/code-host.ts';
+import type { Forge } from '../../forge/forge.ts';
 import { findFileUrls, replaceFileUrls } from '../../forge/text/attached-files.ts';
 import { findImageIds, replaceImagePlaceholders } from '../../forge/text/images.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';

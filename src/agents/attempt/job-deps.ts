@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { defaultBackoffMs } from '../../base/retry.ts';
-import type { Forge } from '../../forge/code-host.ts';
+import type { Forge } from '../../forge/forge.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
 import { Mirrors } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
-import type { Forge } from '../../forge/code-host.ts';
+import type { Forge } from '../../forge/forge.ts';
 import { toAgentMessageOrThrow } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';

@@ -1,4 +1,4 @@
-import type { ForgeResolver } from '../../forge/code-host.ts';
+import type { ForgeResolver } from '../../forge/forge.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';

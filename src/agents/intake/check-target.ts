@@ -1,6 +1,6 @@
 import type { Environment } from '../../base/process-context.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import { readBranchCommit } from '../../forge/git/branches.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
 import type { GitHubRepositoryInfo } from '../../forge/github/api/github.ts';
 import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { WorkspaceError } from '../../git/errors.ts';

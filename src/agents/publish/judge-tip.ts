@@ -1,4 +1,4 @@
-import type { BranchTip } from '../../forge/code-host.ts';
+import type { BranchTip } from '../../forge/forge.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 
 /** An attempt and the commit that it wants to publish. `commit` is null if the agent has not run yet. */

@@ -1,5 +1,5 @@
 import { waitBeforeRetry, withRetries } from '../../base/retry.ts';
-import type { BranchTip } from '../../forge/code-host.ts';
+import type { BranchTip } from '../../forge/forge.ts';
 import { readLocalTip } from '../../forge/git/branches.ts';
 import { buildReplies, type ChangeSummary, splitReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';

@@ -1,5 +1,5 @@
 import { awaitAll } from '../../base/await-all.ts';
-import type { Forge } from '../../forge/code-host.ts';
+import type { Forge } from '../../forge/forge.ts';
 import { emailFix, RefusalError, signingFix } from '../../forge/git/refusal.ts';
 import { describePattern, noCommitRules, satisfiesPattern } from '../../forge/patterns.ts';
 import { toConventionalTitle } from '../../forge/text/conventional-commits.ts';

@@ -1,5 +1,5 @@
 import { withRetries } from '../../base/retry.ts';
-import type { BranchTip, Forge } from '../../forge/code-host.ts';
+import type { BranchTip, Forge } from '../../forge/forge.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';

@@ -2,7 +2,7 @@ import { RepositoryError } from '../../agents/intake/errors.ts';
 import { readOriginRepository } from '../../agents/intake/repository.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { MissingPermission, PermissionReport } from '../../forge/github/api/permissions.ts';
 import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';

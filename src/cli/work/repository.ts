@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { parseRepository } from '../../agents/intake/repository.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { GitError, type GitRemote, redactUrlCredentials } from '../../git/git.ts';
 import { findLocalClone, type LocalClone, listRemotes } from '../../git/local/clone.ts';

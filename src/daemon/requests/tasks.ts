@@ -5,7 +5,7 @@ import { CliError } from '../../base/exit.ts';
 import { invalidFolderMessage, parseSubfolder } from '../../base/files/subfolder.ts';
 import { asField } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { findTask } from '../../peer/control/lookup.ts';

@@ -1,8 +1,8 @@
 import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import { checkToken } from '../../forge/github/api/access.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
 import { createOctokit } from '../../forge/github/api/github-http.ts';
 import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { BlockedIssueClient, formatBlockers } from '../../forge/github/issues/dependencies.ts';

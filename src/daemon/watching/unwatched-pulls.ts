@@ -1,4 +1,4 @@
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/github/api/github.ts';
 import { pullDigestOf } from '../../forge/github/pulls/overview.ts';
 import { type PullClient, toPullStatus } from '../../forge/github/reviews.ts';

@@ -2,7 +2,7 @@ import { formatOriginalTask } from '../../agents/attempt/prompt.ts';
 import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/github/api/github.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';

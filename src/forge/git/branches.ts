@@ -5,7 +5,7 @@ import { parseReviewTrailer, parseVerifyTrailer } from '../../git/commit/commit.
 import { GitError, type GitErrorCode, type GitRemote, git } from '../../git/git.ts';
 import { initBare } from '../../git/mirror.ts';
 import { type CommitId, commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
-import type { BranchTip, PushRequest, PushResult } from '../code-host.ts';
+import type { BranchTip, PushRequest, PushResult } from '../forge.ts';
 import { parsePushRejection, remedyFor } from './refusal.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import type { Fetch } from './api/proxy.ts';
+import type { Fetch } from '../http.ts';
 import type { GitHubSettings } from './api/settings.ts';
 import type { RepositoryName } from './logins/login.ts';
 

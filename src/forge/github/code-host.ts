@@ -3,12 +3,12 @@ import { isCommitMessageOfTask } from '../../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../../git/git.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
-import type { BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from '../code-host.ts';
+import { ForgeError } from '../errors.ts';
+import type { BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from '../forge.ts';
 import { pushBranch, readTip, removeBranch } from '../git/branches.ts';
 import { RefusalError, workaroundFor } from '../git/refusal.ts';
 import { type CommitRules, noCommitRules } from '../patterns.ts';
 import { type ReviewReply, toConversationReply } from '../text/replies.ts';
-import { ForgeError } from './api/errors.ts';
 import {
   type GitHub,
   type GitHubRepositoryInfo,

@@ -4,8 +4,15 @@ import { clip } from '../../base/lines.ts';
 import { commitIdSchema, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import type {
+  LineComment,
+  MergeBlocker,
+  OpenPull,
+  PullCheck,
+  PullFeedback,
+  ReviewDecision,
+} from '../../watch/follow-up/open-pull.ts';
 import type { PullAction, PullQuery, PullQueryResults } from '../../watch/follow-up/plan/state.ts';
-import type { LineComment, MergeBlocker, OpenPull, PullCheck, PullFeedback, ReviewDecision } from '../reviews.ts';
 import { parseAnsweredThread } from '../text/replies.ts';
 import type { MergeRules } from './api/branch-rules.ts';
 import { pullStateOf, type RepositoryName } from './api/github.ts';

@@ -1,8 +1,8 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
+import { ForgeError } from '../errors.ts';
 import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } from '../patterns.ts';
 import { type BranchRule, fetchBranchRules, parseRuleParameters } from './api/branch-rules.ts';
-import { ForgeError } from './api/errors.ts';
 import { nullIfInaccessible, parseResponse } from './api/responses.ts';
 import type { RepositoryName } from './logins/login.ts';
 

@@ -59,7 +59,7 @@ export async function fetchIssueWithBlockers(
   const [{ createOctokit }, { gitHubSettings }, { ForgeError }, { fetchClosingPulls }] = await Promise.all([
     import('../../forge/github/api/github-http.ts'),
     import('../../forge/github/api/settings.ts'),
-    import('../../forge/github/api/errors.ts'),
+    import('../../forge/errors.ts'),
     import('../../forge/github/issues/closing-pulls.ts'),
   ]);
   const settings = gitHubSettings(env);

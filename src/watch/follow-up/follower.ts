@@ -1,13 +1,13 @@
 import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/github/api/github.ts';
 import { type PullFingerprint, pullDigestOf } from '../../forge/github/pulls/overview.ts';
 import { isEndedPull, type PullClient, toPullStatus } from '../../forge/github/reviews.ts';
-import { type LineComment, type OpenPull, repoParamsOf } from '../../forge/reviews.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
+import { type LineComment, type OpenPull, repoParamsOf } from './open-pull.ts';
 import { runPlan } from './plan/loop.ts';
 import { findMergeBlockers } from './plan/merge-blockers.ts';
 import { isNextInLineToMerge } from './plan/plan.ts';

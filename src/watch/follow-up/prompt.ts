@@ -1,9 +1,9 @@
 import { oneLine } from '../../base/lines.ts';
-import type { FailedCheck, OpenPull } from '../../forge/reviews.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import type { FailedCheck, OpenPull } from './open-pull.ts';
 import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
 
 const maxHunkLines = 12;

@@ -1,9 +1,9 @@
-import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../forge/reviews.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { TaskSource } from '../../protocol/record.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
+import type { LineComment, OpenPull, PullCheck, PullFeedback } from './open-pull.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 

@@ -1,5 +1,5 @@
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { Permission } from '../../forge/github/api/writers.ts';
 import type { IssueEvent } from '../../forge/github/issues/events.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';

@@ -1,6 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/github/api/github.ts';
 import { nullIfNotFound, parseResponse } from '../../forge/github/api/responses.ts';
 import { requireWriteAccess } from '../../forge/github/api/writers.ts';

@@ -2,7 +2,7 @@ import type { Octokit } from '@octokit/rest';
 import { pluralize } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import type { Environment } from '../../base/process-context.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { GitHub } from '../../forge/github/api/github.ts';
 import type { Comment, Issue } from '../../forge/github/api/issue-client.ts';
 import { gitHubSettings } from '../../forge/github/api/settings.ts';

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/exit.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { RateLimit } from '../../forge/github/api/quota.ts';
 import type { WebhookDelivery } from '../../forge/github/issues/events.ts';
 import type { WatchClient } from '../../forge/github/tracker.ts';

@@ -1,5 +1,5 @@
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/github/api/errors.ts';
+import { ForgeError } from '../../forge/errors.ts';
 import type { GitHub, RepositoryName } from '../../forge/github/api/github.ts';
 import { type Comment, IssueClient } from '../../forge/github/api/issue-client.ts';
 import { nullIfNotFound } from '../../forge/github/api/responses.ts';

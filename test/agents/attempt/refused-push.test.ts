@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import { GitForge } from '../../../src/forge/git/code-host.ts';
+import { GitForge } from '../../../src/forge/git/git-forge.ts';
 import { GitError } from '../../../src/git/git.ts';
 import { type Attempt, usePc, validMs, writes } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';

@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
-import { GitForge } from '../../../src/forge/git/code-host.ts';
+import { GitForge } from '../../../src/forge/git/git-forge.ts';
 import { claudeIdentity } from '../../../src/git/commit/commit.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { answerGit, gitRequestOf } from '../../support/git-server.ts';

@@ -6,7 +6,7 @@ import { commitIdSchema } from '../../../src/protocol/values/ids.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
 import { branchesOf, git } from '../../support/repository.ts';
 import { taskOf } from '../commits.ts';
-import { forgeContract } from '../contract/code-host.ts';
+import { forgeContract } from '../contract/branches.ts';
 import { branch, event, name, Setup } from './setup.ts';
 
 const task = taskOf('a');

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Environment } from '../../../src/base/process-context.ts';
-import type { NewPullRequest } from '../../../src/forge/code-host.ts';
+import type { NewPullRequest } from '../../../src/forge/forge.ts';
 import { GitHub } from '../../../src/forge/github/api/github.ts';
 import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
 import { GitHubForge } from '../../../src/forge/github/code-host.ts';

@@ -1,4 +1,4 @@
-import type { BranchTip } from '../../../src/forge/code-host.ts';
+import type { BranchTip } from '../../../src/forge/forge.ts';
 import { type CommitId, type RunId, type TaskId, taskOfRun } from '../../../src/protocol/values/ids.ts';
 import { attemptOfRun, type ObservationOf, type Observer } from '../observation.ts';
 

@@ -1,6 +1,6 @@
 import { Octokit } from '@octokit/rest';
 import { expect, test } from 'vitest';
-import { ForgeError } from '../../../src/forge/github/api/errors.ts';
+import { ForgeError } from '../../../src/forge/errors.ts';
 import { CheckClient } from '../../../src/forge/github/pulls/checks.ts';
 
 test.each([

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../src/forge/reviews.ts';
 import { extractStepLog } from '../../../src/forge/text/step-log.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../src/watch/follow-up/open-pull.ts';
 import { buildFollowUpPrompt } from '../../../src/watch/follow-up/prompt.ts';
 import {
   type FollowUpContext,

@@ -1,5 +1,5 @@
 import type { Environment } from '../../../base/process-context.ts';
-import { ForgeError } from './errors.ts';
+import { ForgeError } from '../../errors.ts';
 import { GitHub } from './github.ts';
 import { gitHubSettings } from './settings.ts';
 

@@ -1,6 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
-import { ForgeError } from './errors.ts';
+import { ForgeError } from '../../errors.ts';
 
 type OctokitResponse = Awaited<ReturnType<Octokit['request']>>;
 

@@ -3,10 +3,10 @@ import { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { clip, oneLine } from '../../../base/lines.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
+import { ForgeError } from '../../errors.ts';
 import { type GitHubLogin, type RepositoryName, recordAuthResult } from '../logins/login.ts';
-import { ForgeError, urlVariableNames } from './errors.ts';
 import { quotasOf } from './quota.ts';
-import { invalidResponseError } from './responses.ts';
+import { invalidResponseError, urlVariableNames } from './responses.ts';
 import type { GitHubSettings } from './settings.ts';
 
 const requestTimeoutMs = 15_000;

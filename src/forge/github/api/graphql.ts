@@ -1,8 +1,8 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { oneLine } from '../../../base/lines.ts';
+import { ForgeError } from '../../errors.ts';
 import type { RepositoryName } from '../logins/login.ts';
-import { ForgeError } from './errors.ts';
 import { parseResponse } from './responses.ts';
 
 interface GraphqlQuery<T> {

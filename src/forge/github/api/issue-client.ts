@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
+import { ForgeError } from '../../errors.ts';
 import type { RepositoryName } from '../logins/login.ts';
-import { ForgeError } from './errors.ts';
 import { parseResponse } from './responses.ts';
 
 const userSchema = z.object({ login: z.string() }).nullable();

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { ForgeError, type ForgeErrorCode, urlVariableNames } from './errors.ts';
+import { ForgeError } from '../../errors.ts';
 
 /**
  * Validates a response body.
@@ -18,17 +18,7 @@ export function invalidResponseError(cause?: unknown): ForgeError {
   return new ForgeError('network', 'something else answers in place of GitHub', fix, null, { cause });
 }
 
-export const nullIfNotFound = <T>(request: Promise<T>): Promise<T | null> => nullOnErrorCodes(['not-found'], request);
+/** Error messages name these variables without their values, because a user may have put a secret there by mistake. */
+export const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
 
-/** Resolves to null if the resource does not exist or the token may not see it. */
-export const nullIfInaccessible = <T>(request: Promise<T>): Promise<T | null> =>
-  nullOnErrorCodes(['not-found', 'forbidden'], request);
-
-async function nullOnErrorCodes<T>(codes: readonly ForgeErrorCode[], request: Promise<T>): Promise<T | null> {
-  try {
-    return await request;
-  } catch (error) {
-    if (error instanceof ForgeError && codes.includes(error.code)) return null;
-    throw error;
-  }
-}
+export { nullIfInaccessible, nullIfNotFound } from '../../errors.ts';

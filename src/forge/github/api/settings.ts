@@ -1,8 +1,8 @@
 import type { Environment } from '../../../base/process-context.ts';
+import { createProxyAwareFetch, type Fetch } from '../../http.ts';
 import { AppLogin } from '../logins/app-login.ts';
 import { GhLogin } from '../logins/gh-login.ts';
 import { type GitHubLogin, TokenLogin } from '../logins/login.ts';
-import { createProxyAwareFetch, type Fetch } from './proxy.ts';
 
 /** The GitHub server and the credentials to use. */
 export interface GitHubSettings {

@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
+import { ForgeError } from '../../errors.ts';
 import type { RepositoryName } from '../logins/login.ts';
-import { ForgeError } from './errors.ts';
 import { nullIfNotFound, parseResponse } from './responses.ts';
 
 /**

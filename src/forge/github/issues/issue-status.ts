@@ -2,7 +2,7 @@ import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { isTransient } from '../../../base/retry.ts';
 import { isBranchForIssue } from '../../../protocol/record.ts';
-import { ForgeError } from '../api/errors.ts';
+import { ForgeError } from '../../errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
 import { IssueClient } from '../api/issue-client.ts';

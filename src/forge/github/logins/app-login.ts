@@ -4,8 +4,8 @@ import type { createAppAuth } from '@octokit/auth-app';
 import type { Octokit } from '@octokit/rest';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { readText } from '../../../base/user-input/text-file.ts';
-import { ForgeError } from '../api/errors.ts';
-import type { Fetch } from '../api/proxy.ts';
+import { ForgeError } from '../../errors.ts';
+import type { Fetch } from '../../http.ts';
 import type { GitHubLogin, RepositoryName } from './login.ts';
 
 export interface AppSettings {

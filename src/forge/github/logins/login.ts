@@ -1,5 +1,5 @@
 import type { AccessCause } from '../../../protocol/causes.ts';
-import { ForgeError } from '../api/errors.ts';
+import { ForgeError } from '../../errors.ts';
 
 export interface RepositoryName {
   readonly owner: string;

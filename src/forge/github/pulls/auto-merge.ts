@@ -1,8 +1,8 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import type { OpenPull } from '../../reviews.ts';
+import type { OpenPull } from '../../../watch/follow-up/open-pull.ts';
+import { ForgeError } from '../../errors.ts';
 import { fetchBranchRules, parseRuleParameters } from '../api/branch-rules.ts';
-import { ForgeError } from '../api/errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
 import { IssueClient } from '../api/issue-client.ts';

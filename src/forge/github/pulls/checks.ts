@@ -1,11 +1,11 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { stripControlCharacters } from '../../../base/lines.ts';
-import type { FailedCheck, PullCheck } from '../../reviews.ts';
+import type { FailedCheck, PullCheck } from '../../../watch/follow-up/open-pull.ts';
+import { ForgeError } from '../../errors.ts';
 import { visibleText } from '../../text/issue-text.ts';
 import { extractStepLog, stepSchema } from '../../text/step-log.ts';
 import { fetchMergeRules, type MergeRules } from '../api/branch-rules.ts';
-import { ForgeError } from '../api/errors.ts';
 import { nullIfInaccessible, parseResponse } from '../api/responses.ts';
 
 const pageSize = 100;

@@ -1,6 +1,6 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import type { OpenPull } from '../../reviews.ts';
+import type { OpenPull } from '../../../watch/follow-up/open-pull.ts';
 import { runGraphql } from '../api/graphql.ts';
 import { nullIfInaccessible } from '../api/responses.ts';
 

@@ -1,7 +1,7 @@
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { type CommitId, commitIdSchema } from '../../../protocol/values/ids.ts';
-import type { OpenPull } from '../../reviews.ts';
+import type { OpenPull } from '../../../watch/follow-up/open-pull.ts';
 import { runGraphql } from '../api/graphql.ts';
 import type { ApiIssueEvent } from '../api/issue-client.ts';
 import { nullIfInaccessible } from '../api/responses.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { ForgeError } from '../api/errors.ts';
+import { ForgeError } from '../../errors.ts';
 import type { RepositoryName } from '../api/github.ts';
 import { runGraphql } from '../api/graphql.ts';
 

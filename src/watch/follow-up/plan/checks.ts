@@ -1,5 +1,5 @@
-import type { FailedCheck, PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
+import type { FailedCheck, PullCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findQueueChecksNeed } from '../pull-to-task.ts';
 import { findMissingChecks } from './merge-blockers.ts';
 import {

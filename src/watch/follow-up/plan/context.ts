@@ -1,7 +1,7 @@
-import type { LineComment, OpenPull } from '../../../forge/reviews.ts';
 import { isMeshPullComment } from '../../../forge/text/replies.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
 import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
+import type { LineComment, OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { FollowUpContext } from '../pull-to-task.ts';
 import type { PlanInput } from './state.ts';

@@ -1,6 +1,6 @@
 import { clip } from '../../../base/lines.ts';
-import type { MergeBlocker, PullCheck } from '../../../forge/reviews.ts';
 import { sanitizeSummary } from '../../../forge/text/summary.ts';
+import type { MergeBlocker, PullCheck } from '../open-pull.ts';
 import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 
 /** A required check that has not reported within this time is assumed never to report. */

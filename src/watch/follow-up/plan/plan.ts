@@ -1,6 +1,6 @@
-import type { FailedCheck, OpenPull } from '../../../forge/reviews.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
+import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import { buildFollowUpPrompt, followUpTitle } from '../prompt.ts';
 import { stopResumeIssueOf } from '../pull-mesh.ts';
 import {

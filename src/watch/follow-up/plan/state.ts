@@ -1,8 +1,8 @@
 import type { MergeRules } from '../../../forge/github/api/branch-rules.ts';
 import type { MergeQueueRemoval, QueueState } from '../../../forge/github/pulls/merge-queue.ts';
 import type { ReviewThreadStatus } from '../../../forge/github/pulls/resolved-threads.ts';
-import type { FailedCheck, OpenPull, PullCheck } from '../../../forge/reviews.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { FailedCheck, OpenPull, PullCheck } from '../open-pull.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
 
 /** The state of an open pull request on GitHub and in the mesh, at one poll. */

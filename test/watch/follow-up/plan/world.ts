@@ -1,5 +1,5 @@
-import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../../src/forge/reviews.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
+import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
 import { runPlan } from '../../../../src/watch/follow-up/plan/loop.ts';
 import {
   type ActionResult,

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Forge } from '../../../src/forge/code-host.ts';
+import type { Forge } from '../../../src/forge/forge.ts';
 import { git as runGit } from '../../../src/git/git.ts';
 import { branchesOf, git, makeBareRepository } from '../../support/repository.ts';
 import { Publisher, taskOf } from '../commits.ts';

@@ -1,4 +1,4 @@
-import type { Environment } from '../../../base/process-context.ts';
+import type { Environment } from '../base/process-context.ts';
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
@@ -26,3 +26,30 @@ export function createProxyAwareFetch(env: Environment): Fetch {
 
 /** Adds a default scheme, so that `proxy:3128` works as it does in curl. */
 const withScheme = (proxy: string): string => (proxy === '' || proxy.includes('://') ? proxy : `http://${proxy}`);
+
+const downloadTimeoutMs = 60_000;
+const maxDownloadBytes = 25 * 1024 ** 2;
+
+/**
+ * Downloads a file. Returns null if the file is missing or too large. A redirect cannot leak the token to another
+ * origin, because `fetch` drops it.
+ */
+export async function download(fetch: Fetch, url: string, token: string | null = null): Promise<Uint8Array | null> {
+  try {
+    const headers = token === null ? {} : { authorization: `Bearer ${token}` };
+    const response = await fetch(url, { headers, signal: AbortSignal.timeout(downloadTimeoutMs) });
+    // Without access to a file, a forge redirects to its login page.
+    if (!response.ok || response.body === null || /^(?:.*\/user)?\/login$/.test(new URL(response.url).pathname))
+      return null;
+    const chunks: Uint8Array[] = [];
+    let length = 0;
+    for await (const chunk of response.body) {
+      length += chunk.length;
+      if (length > maxDownloadBytes) return null;
+      chunks.push(chunk);
+    }
+    return Buffer.concat(chunks);
+  } catch {
+    return null;
+  }
+}

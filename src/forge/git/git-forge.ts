@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { GitRemote } from '../../git/git.ts';
 import type { TaskResult } from '../../protocol/state.ts';
-import type { BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from '../code-host.ts';
+import type { BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from '../forge.ts';
 import { pushBranch, readTip } from './branches.ts';
 
 /**

@@ -2,11 +2,11 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GitForge } from '../../../src/forge/git/code-host.ts';
+import { GitForge } from '../../../src/forge/git/git-forge.ts';
 import { startGitServer } from '../../support/git-server.ts';
 import { makeBareRepository } from '../../support/repository.ts';
 import { taskOf } from '../commits.ts';
-import { forgeContract } from '../contract/code-host.ts';
+import { forgeContract } from '../contract/branches.ts';
 
 forgeContract('a repository on this PC', async (bare) => ({ forge: new GitForge(bare), close: async () => {} }));
 

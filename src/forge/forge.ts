@@ -1,0 +1,107 @@
+import type { CommitChecks } from '../git/commit/commit.ts';
+import type { GitRemote } from '../git/git.ts';
+import type { Cause } from '../protocol/causes.ts';
+import type { Fork, Repository } from '../protocol/record.ts';
+import type { TaskResult } from '../protocol/state.ts';
+import type { CommitId, TaskId } from '../protocol/values/ids.ts';
+import type { AttachedImage } from './github/attachments.ts';
+import type { CommitRules } from './patterns.ts';
+import type { ReviewReply } from './text/replies.ts';
+
+/** The last commit of a branch. `task` and `attempt` are null if the mesh did not make the commit. */
+export interface BranchTip extends CommitChecks {
+  readonly commit: CommitId;
+  readonly task: TaskId | null;
+  readonly attempt: number | null;
+  /**
+   * Identifies the event that the commit responds to, from its `Mesh-Event` trailer. Null if the commit has no such
+   * trailer.
+   */
+  readonly event: string | null;
+  /** The nearest ancestor commit that the mesh made. Set only if the mesh did not make the tip itself. */
+  readonly meshAncestor?: Pick<BranchTip, 'task' | 'event'>;
+}
+
+export interface PushRequest {
+  /** A bare repository that contains the commit. */
+  readonly gitDir: string;
+  readonly commit: CommitId;
+  readonly branch: string;
+  /** The commit that the remote branch must point to for the push to succeed. Null if the branch must not exist yet. */
+  readonly expectedTip: CommitId | null;
+}
+
+/** `moved`: nothing was pushed, because the remote branch is not at the expected commit. */
+export type PushResult = { readonly type: 'pushed' } | { readonly type: 'moved' };
+
+/** The input for opening a pull request. */
+export interface NewPullRequest {
+  /** The branch that was pushed. */
+  readonly branch: string;
+  /** The branches to search for an existing pull request of this task or of a duplicate task. */
+  readonly candidateBranches: readonly string[];
+  readonly task: TaskId;
+  /** Identifies the event that the task responds to, as in the `Mesh-Event` commit trailer. */
+  readonly event: string;
+  /** The branch to merge into. Null means the repository's default branch. */
+  readonly base: string | null;
+  readonly title: string;
+  readonly body: string;
+  /** Whether to open the pull request as a draft, because the work is not ready to be merged. */
+  readonly isDraft: boolean;
+  readonly labels: readonly string[];
+  /** The commit that was pushed. */
+  readonly commit: CommitId;
+}
+
+/** The git host that receives a task's result. Every method can throw ForgeError or GitError. */
+export interface Forge {
+  /** The URL to clone from and push to. */
+  readonly url: string;
+  /**
+   * Returns the URL and the HTTP Authorization header for git. The header may expire, so call this before each use.
+   * Never put the header on a command line or into a file.
+   */
+  remote(): Promise<GitRemote>;
+  /**
+   * Checks the permissions before an agent starts.
+   * @throws ForgeError if this PC's login is known to lack the permission to publish.
+   */
+  assertCanPublish(): Promise<void>;
+  /**
+   * Returns the forge's rules for commits. A null `base` means the default branch. A forge that does not expose its
+   * rules omits this method.
+   */
+  fetchCommitRules?(branch: string, base: string | null): Promise<CommitRules>;
+  /** Downloads an image from the text of an issue or pull request. Returns null if that fails. */
+  fetchImage(issue: number, id: string): Promise<AttachedImage | null>;
+  /** Downloads a file attached to an issue or pull request. Returns null if that fails. */
+  fetchAttachment(url: string): Promise<Uint8Array | null>;
+  /** Returns the pull request template that applies to the repository, or null if there is none. */
+  fetchPullTemplate(): Promise<string | null>;
+  /** Returns the title and body of a pull request. */
+  fetchPullDescription?(pull: number): Promise<string>;
+  isPullOpen?(pull: number): Promise<boolean>;
+  /** Returns the branch's last commit, or null if the branch does not exist. */
+  fetchTip(branch: string): Promise<BranchTip | null>;
+  /**
+   * Pushes with compare-and-swap. Returns `moved` if the remote branch points to neither `expectedTip` nor `commit`.
+   */
+  push(request: PushRequest): Promise<PushResult>;
+  readonly opensPullRequests: boolean;
+  /**
+   * Opens a pull request. If this task or a duplicate task already has a pull request, even a closed one, returns that
+   * instead.
+   */
+  openPullRequest(draft: NewPullRequest): Promise<TaskResult>;
+  /** Replies to the reviewers of a pull request. Skips replies that were already posted. */
+  postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void>;
+  /** Turns a draft into a normal pull request. Call it when the tests pass. */
+  markReady(pull: number): Promise<void>;
+}
+
+/**
+ * Returns the forge of a repository, or the reason why this PC has no access. `fork` names the repository that holds
+ * the branch of a third-party pull request.
+ */
+export type ForgeResolver = (repository: Repository, fork?: Fork) => Forge | { readonly noAccess: Cause };

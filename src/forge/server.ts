@@ -1,0 +1,79 @@
+/**
+ * The seam between the mesh and a kind of forge. A folder such as `github/` implements `ForgeServer`, and with it
+ * `CodeHost`, `Tracker` and `Reviews`. It translates requests and answers, and decides nothing.
+ *
+ * These rules hold for every method of the four interfaces:
+ * - A failed request throws ForgeError. Null means "there is none", never "the request failed".
+ * - Times are by the server's clock. The login of a bot ends in `[bot]`, and no person's login does.
+ * - Requests go only to this server, and the text of a write passes `secrets.redactDeep`.
+ * - An optional member is a capability that not every forge has.
+ */
+import type { AccessCause } from '../protocol/causes.ts';
+import type { WallMs } from '../protocol/values/ids.ts';
+import type { CodeHost } from './code-host.ts';
+import type { RepositoryName } from './names.ts';
+import type { Reviews } from './reviews.ts';
+import type { IssueEvent, Tracker } from './tracker.ts';
+
+/** What is known about the forge without loading its client. */
+export interface ForgeAddress {
+  /** For texts that people read, such as `GitHub`. */
+  readonly name: string;
+  /** The base URL of the website and of git remotes, without a trailing slash. */
+  readonly url: string;
+  /** Tells a user how to give this PC a login. */
+  readonly loginAdvice: string;
+}
+
+export interface ForgeOptions {
+  /** The delay before each retry of a failed read. An empty list disables retries. */
+  readonly retryDelaysMs?: readonly number[] | undefined;
+  /** Aborts every request. */
+  readonly signal?: AbortSignal | undefined;
+  readonly now?: () => number;
+  /** Set for a client that lives long and repeats its reads. It may cache, and must leave some quota to the user. */
+  readonly isPolling?: boolean;
+}
+
+export interface ForgeServer extends ForgeAddress {
+  /** Whether this PC has credentials, valid or not. Sends no request to the forge. */
+  hasLogin(): Promise<boolean>;
+  /** The last known reason why this PC cannot use the forge. All clients of one environment share this knowledge. */
+  loginProblem(): AccessCause | null;
+  /** Returns the login under which this PC comments. */
+  fetchLoginName(): Promise<string>;
+  /** Sends no request. The poller keeps the result, so it may remember what it has read. */
+  repository(name: RepositoryName): ForgeRepository;
+  /** Parses the payload of a webhook with a valid signature. Returns null if it is irrelevant to the mesh. */
+  parseWebhook(payload: unknown): WebhookDelivery | null;
+  readonly quota?: Quota;
+}
+
+export interface ForgeRepository {
+  readonly server: ForgeServer;
+  readonly name: RepositoryName;
+  readonly host: CodeHost;
+  readonly tracker: Tracker;
+  readonly reviews: Reviews;
+}
+
+export interface WebhookDelivery extends RepositoryName {
+  /** The repository's id. */
+  readonly id: number;
+  /** Null if the payload alone does not say what happened. The watcher then polls at once. */
+  readonly event: IssueEvent | null;
+}
+
+export interface RateLimit {
+  readonly limit: number;
+  readonly remaining: number;
+  readonly resetAt: WallMs;
+}
+
+export interface Quota {
+  readonly latestRateLimit: RateLimit | null;
+  /** Returns the earliest time at which polling is allowed. */
+  nextPollAt(now: number): WallMs;
+  /** @throws ForgeError `rate-limited` if polling is not allowed now. */
+  require(now: number): void;
+}
