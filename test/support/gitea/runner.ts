@@ -36,7 +36,11 @@ export class FakeRunner {
   }
 
   /** Ends a job with one step, which has printed these lines. */
-  async end({ id }: Job, outcome: 'SUCCESS' | 'FAILURE' | 'CANCELLED', lines: readonly string[] = ['ok']): Promise<void> {
+  async end(
+    { id }: Job,
+    outcome: 'SUCCESS' | 'FAILURE' | 'CANCELLED',
+    lines: readonly string[] = ['ok'],
+  ): Promise<void> {
     const time = new Date().toISOString();
     const rows = lines.map((content) => ({ time, content }));
     await this.#call('UpdateLog', { taskId: id, index: 0, rows, noMore: true });

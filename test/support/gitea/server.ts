@@ -100,7 +100,12 @@ export class Gitea implements AsyncDisposable {
         this.#log += text;
       });
     livenessChecks.add(this.#death);
-    await waitFor('Gitea to answer', () => fetch(`${this.url}/api/healthz`).then(({ ok }) => ok, () => false));
+    await waitFor('Gitea to answer', () =>
+      fetch(`${this.url}/api/healthz`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    );
     this.ann = await this.logIn('ann', ['all']);
     await this.ann.post('/orgs', { username: 'acme' });
     this.bob = await this.addUser('bob');
