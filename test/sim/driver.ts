@@ -89,7 +89,8 @@ export class Driver {
     node.program = node.spec.program ?? today;
     const core = new node.program.Core(configOf(node, this.#parts), stored, records.map(opened), this.now(node));
     node.boot(core);
-    this.changed(node, 'started', leases);
+    const storedEnds = stored.knowledge.flatMap(({ task, knowledge }) => (isTerminal(knowledge.state) ? task : []));
+    this.changed(node, 'started', leases, storedEnds);
     const removed = node.checkpoints.sweep((task) => core.view(this.now(node)).needsCheckpoints(task));
     for (const task of removed) this.#noteRemoved(node, task);
     this.#perform(node, core.start(this.now(node)));
@@ -144,8 +145,16 @@ export class Driver {
     this.input(node, { type: 'replicated', run, blob, holders, isLast });
   }
 
-  changed({ name, spec: { openTasks } }: Node, change: PeerChange, leases = 0): void {
-    this.observe({ at: this.nowMs, peer: name, type: 'peer', change, leases, ...(openTasks && { openTasks }) });
+  changed({ name, spec: { openTasks } }: Node, change: PeerChange, leases = 0, storedEnds?: readonly TaskId[]): void {
+    this.observe({
+      at: this.nowMs,
+      peer: name,
+      type: 'peer',
+      change,
+      leases,
+      storedEnds,
+      ...(openTasks && { openTasks }),
+    });
   }
 
   observe(observation: Observation): void {

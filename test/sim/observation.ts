@@ -31,6 +31,8 @@ type PeerObservation =
       readonly change: PeerChange;
       readonly leases: number;
       readonly openTasks?: number | undefined;
+      /** At a start: the tasks whose end is on its disk. An end is written lazily, so a crash can lose it. */
+      readonly storedEnds?: readonly TaskId[] | undefined;
     }
   /** The peer has lost its disk and never comes back. `by` is its replacement. */
   | { readonly type: 'replaced'; readonly by: string }

@@ -83,6 +83,12 @@ describe('I13 (the work of a failed task is kept for a retry)', () => {
     expect(found(...failed, ...retried(retry(), 'beta'))).toEqual([]);
   });
 
+  it('allows a retry on a peer that has lost the news of the failure in a crash, and on no other that has restarted', () => {
+    const started = { at: 15, peer: 'alpha', type: 'peer', change: 'started', leases: 0 } as const;
+    expect(found(...failed, { ...started, storedEnds: [] }, ...retried(retry()))).toEqual([]);
+    expect(found(...failed, { ...started, storedEnds: [task.id] }, ...retried(retry()))).toEqual(['I13']);
+  });
+
   it('is violated by a retry that starts from scratch, unless somebody had asked for that', () => {
     const again = { type: 'submit', draft: draftOf(task), again: true } as const;
     const asked: Observation = { at: 20, peer: 'alpha', type: 'asked', id: '0', command: again };

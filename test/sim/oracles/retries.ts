@@ -9,7 +9,7 @@ import type { Electorates, IdOf, Report } from './oracle.ts';
 
 /**
  * I13: the electors keep the saved work of a failed task until a later round of its key is done or cancelled, or until
- * it is 14 days old. A retry continues from it, if its peer has heard of the failure. They keep the session of
+ * it is 14 days old. A retry continues from it, if its peer knows of the failure. They keep the session of
  * published work as long, unless another task has published one on the same branch.
  */
 export class KeptForRetries implements Observer {
@@ -24,7 +24,7 @@ export class KeptForRetries implements Observer {
   readonly #settled = new Map<string, number>();
   /** Keys that somebody has submitted again to start from scratch. A retry at the same moment gets that round. */
   readonly #afresh = new Set<string>();
-  /** By peer: the tasks that it has shown as ended. */
+  /** By peer: the tasks that it shows as ended. */
   readonly #shown = new Map<string, Set<TaskId>>();
   /** By command: what its peer had shown by then. */
   readonly #retries = new Map<string, ReadonlySet<TaskId>>();
@@ -39,6 +39,11 @@ export class KeptForRetries implements Observer {
     switch (observation.type) {
       case 'record':
         return void this.#tasks.set(observation.task.id, observation.task);
+      case 'peer': {
+        const { peer, storedEnds } = observation;
+        if (storedEnds !== undefined) this.#shown.set(peer, new Set(storedEnds));
+        return;
+      }
       case 'told-end':
         return this.#onEnd(observation);
       case 'asked': {
