@@ -29,6 +29,7 @@ type Env = Context['env'];
 const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
+const unusedSandboxWarning = 'the running peer has none, but it would work here: restart it with `--sandbox auto`';
 
 /**
  * Runs all checks of `peer doctor`, including the startup checks of `peer start` with the given flags. Never throws,
@@ -66,7 +67,9 @@ export async function runDoctorChecks(
     ),
     runCheck('peer', () => checkPeer(client)),
   ]);
-  return checks.flat();
+  // Without a sandbox, agents see the whole home, as the line on the sandbox says.
+  const hasSandbox = checks.flat().some(({ name, state }) => name === 'sandbox' && state === 'good');
+  return checks.flat().filter(({ name }) => hasSandbox || name !== 'your home');
 }
 
 /**
@@ -88,12 +91,7 @@ async function runStartupChecks(
     const { name, state, detail } = check;
     if (name === 'mesh') return [{ name, ...goodFinding(sanitizeName(mesh)) }];
     if (name === 'sandbox' && state === 'good' && localPeer?.sandbox === null)
-      return [
-        {
-          name,
-          ...warningFinding('the running peer has none, but it would work here: restart it with `--sandbox auto`'),
-        },
-      ];
+      return [{ name, ...warningFinding(unusedSandboxWarning) }];
     if (name !== 'executor' || runningAgentsText === null) return [check];
     if (state === 'bad') return [{ name, ...warningFinding(`${detail}; ${runningAgentsText}`) }];
     return check === firstExecutorCheck ? [{ name, ...goodFinding(runningAgentsText) }] : [];

@@ -7,6 +7,7 @@ import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
 import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
+import { whyNoSandbox } from '../sandbox/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../support/repository.ts';
 import { World } from './world.ts';
@@ -29,7 +30,8 @@ describe('peer doctor', () => {
     expect(states['kept work']).toBe('good');
   });
 
-  it('lists what a sandbox shows of the home', async () => {
+  it('lists what a sandbox shows of the home', async ({ skip }) => {
+    skip((await whyNoSandbox()) !== null, 'no sandbox works here');
     using world = new World();
     for (const path of ['.nvm/versions', '.nvm/alias', '.ssh', 'home'])
       mkdirSync(join(world.folder, path), { recursive: true });
@@ -38,6 +40,20 @@ describe('peer doctor', () => {
     expect(world.stdout.join('\n')).toMatch(
       /^ok +your home +a sandbox shows the paths in --command and personal MCP servers, and ~\/\.nvm\/\{alias,versions\} ~\/my-agent$/m,
     );
+  });
+
+  it('does not list a part of the home if agents see all of it', async () => {
+    await using world = new World();
+    mkdirSync(world.home);
+    writeFileSync(join(world.home, 'config.json'), '{"sandbox":"off"}');
+    await world.run(['doctor']);
+    // This peer runs without a sandbox, whatever the settings say now.
+    writeFileSync(join(world.home, 'config.json'), '{}');
+    await world.serve(new FakeService());
+    await world.run(['doctor']);
+    const lines = world.stdout.join('\n');
+    expect(lines).toMatch(/^! +sandbox +agents can read what you can: switched off/m);
+    expect(lines).not.toContain('your home');
   });
 
   it('changes nothing, and does not even create the state folder', async () => {
