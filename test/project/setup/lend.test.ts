@@ -46,9 +46,9 @@ describe('a file that a person lends', () => {
   });
 
   test.each([
-    ['the file', 'git add --force .env', 'a file that was lent to it in `.env`'],
-    ['a copy of it', 'cp .env b.txt', 'a file that was lent to it in `b.txt`'],
-    ['a longer copy', '{ cat .env; echo more; } > b.txt', 'a file that was lent to it in `b.txt`'],
+    ['the file', 'git add --force .env', 'most or all of the lent `.env` in `.env`'],
+    ['a copy of it', 'cp .env b.txt', 'most or all of the lent `.env` in `b.txt`'],
+    ['a longer copy', '{ cat .env; echo more; } > b.txt', 'most or all of the lent `.env` in `b.txt`'],
     ['a value', 'grep DB_PASS .env > b.txt', 'DB_PASSWORD in `b.txt`'],
   ])('goes back to the agent if its work contains %s', async (_, leak, where) => {
     const fix = 'git rm --quiet --cached .env; rm -f b.txt; echo "in production" > c.txt';
@@ -115,6 +115,31 @@ test('a lent file blocks nothing that the repository contains too', async () => 
   const { job, published } = start({ ...lends(), executor: 'cp .env.example b.txt; echo MORE=1 >> b.txt' });
   await published();
   expect(pc.filesOf(job.task)).toContain('b.txt');
+});
+
+describe('a file with the ordinary lines of a lent .env', () => {
+  const ordinary = '# Where the app listens\nNODE_ENV=development\nBASE_URL=http://localhost:3000\n';
+  const blanked = (path: string): string => `sed 's/PASSWORD=.*/PASSWORD=/' .env > ${path}`;
+  const noFixes = { verify: { commands: {}, maxFixes: 0 } };
+  // The peer does not recognize so short a password.
+  beforeEach(() => writeFileSync(from(), `${ordinary}DB_PASSWORD=hunter2\n`));
+
+  test('is published if it is an example', async () => {
+    const { job, published } = start({ ...lends(), executor: blanked('.env.example'), options: noFixes });
+    await published();
+    expect(pc.fileOf(job.task, '.env.example')).toBe(`${ordinary}DB_PASSWORD=`);
+  });
+
+  test.each([
+    ['is no example', '.env', blanked('b.txt'), 'b.txt'],
+    ['has the other lines too', '.env', '{ cat .env; echo more; } > .env.example', '.env.example'],
+    ['comes from another kind of file', 'customers', 'head -3 customers > sample', 'sample'],
+  ])('is refused if it %s, and the reason names both files', async (_, lent, executor, path) => {
+    const { reports } = start({ ...lends(lent), executor, options: noFixes });
+    expect(await reports.wait('failed')).toMatchObject({
+      reason: `the agent left secrets in its work: most or all of the lent \`${lent}\` in \`${path}\``,
+    });
+  });
 });
 
 const tokens = fc.sample(madeUpToken, Object.keys(syntaxes).length);

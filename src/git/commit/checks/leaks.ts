@@ -80,21 +80,25 @@ export async function findLeaks({
   const candidates = [...matches.values(), ...(lentLinesById.size === 0 ? [] : lentLines.flat())];
   const publicText = await grepCommits(remoteCommits, [...new Set(candidates.map(({ text }) => text))], options);
   const isNew = (text: string): boolean => !publicText.includes(text);
-  const privateLines = lentLines.map((lines) => lines.map(({ text }) => text).filter(isNew));
-  const isLentFile = ([id, path]: readonly [string, string]): boolean =>
-    lentFiles.some((file) => file.blobId === id || file.path === path) ||
-    (lentLinesById.has(id) && privateLines.some((lines) => hasMostOf(lines, lentLinesById.get(id))));
-  const leaks = [
-    ...[...pathByObjectId].filter(isLentFile).map(([, path]) => ({
-      secretName: 'a file that was lent to it',
+  const copies = lentFiles.flatMap((file, index) => {
+    const lines = (lentLines[index] ?? []).map(({ text }) => text);
+    const privateLines = lines.filter(isNew);
+    const isCopy = ([id, path]: readonly [string, string]): boolean => {
+      const found = lentLinesById.get(id);
+      if (file.blobId === id || file.path === path) return true;
+      if (found === undefined || !hasMostOf(privateLines, found)) return false;
+      // A `.env.example` is meant to repeat all but the private lines of a `.env`.
+      return !(/\.env\b/.test(file.path) && isExampleFile(path)) || lines.every((line) => found.has(line));
+    };
+    return [...pathByObjectId].filter(isCopy).map(([, path]) => ({
+      secretName: `most or all of the lent \`${file.path}\``,
       location: describeLocation(path === '' ? 'commit' : 'blob', path),
-    })),
-    ...[...matches.values()].filter(({ text }) => isNew(text) && !placeholders.has(text)),
-  ];
-  return [...new Map(leaks.map((leak) => [describeLeak(leak), leak])).values()].map(({ secretName, location }) => ({
-    secretName,
-    location,
-  }));
+    }));
+  });
+  const copiedSecrets = [...matches.values()]
+    .filter(({ text }) => isNew(text) && !placeholders.has(text))
+    .map(({ secretName, location }) => ({ secretName, location }));
+  return [...new Map([...copies, ...copiedSecrets].map((leak) => [describeLeak(leak), leak])).values()];
 }
 
 export const isExampleFile = (path: string): boolean => /(?:example|sample|template)[^/]*$/.test(path);
@@ -117,8 +121,8 @@ function splitLines({ readContent }: LentFile) {
 /** Less text than this, such as `NODE_ENV=development`, is also written without having been copied. */
 const minCopiedLength = 24;
 
-function hasMostOf(lines: readonly string[], foundLines: ReadonlySet<string> | undefined): boolean {
-  const copiedLength = lines.filter((line) => foundLines?.has(line)).join('').length;
+function hasMostOf(lines: readonly string[], foundLines: ReadonlySet<string>): boolean {
+  const copiedLength = lines.filter((line) => foundLines.has(line)).join('').length;
   return copiedLength >= minCopiedLength && copiedLength > lines.join('').length / 2;
 }
 
