@@ -4,9 +4,10 @@ import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../base/await-all.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import { type GitFileEntry, listIndexFiles, listTreeFiles, removeFromIndex } from './commit/staging/index-files.ts';
 import { WorkspaceError } from './errors.ts';
 import { GitError, type GitOptions, git } from './git.ts';
-import { joinNul, splitNul } from './git-queries.ts';
+import { gitOutput } from './git-queries.ts';
 import { initBare } from './mirror.ts';
 
 /**
@@ -136,26 +137,24 @@ export async function commitSession(request: SessionRequest): Promise<CommitId |
   return withoutContentConversion(request.gitDir, () => commitFiles(request));
 }
 
-async function commitFiles({ gitDir, sessionDir, scratch, signal }: SessionRequest): Promise<CommitId | null> {
-  const options: GitOptions = {
-    gitDir,
-    cwd: sessionDir,
-    signal,
-    env: { GIT_WORK_TREE: sessionDir, GIT_INDEX_FILE: join(scratch, 'session-index'), ...sessionAuthor },
-  };
-  await rm(join(scratch, 'session-index'), { force: true });
+async function commitFiles(request: SessionRequest): Promise<CommitId | null> {
+  const options = sessionGitOptions(request);
+  await rm(join(request.scratch, 'session-index'), { force: true });
   await git(['add', '--all', '--force', '--', '.'], options);
-  const { stdout } = await git(['ls-files', '--stage', '-z'], options);
-  const entries = splitNul(stdout);
-  const nonRegularEntries = entries.filter((entry) => !regularFileModePattern.test(entry));
-  if (nonRegularEntries.length === entries.length) return null;
-  const input = joinNul(nonRegularEntries.map((entry) => entry.slice(entry.indexOf('\t') + 1)));
-  if (input !== '') await git(['update-index', '--force-remove', '-z', '--stdin'], { ...options, input });
-  const tree = (await git(['write-tree'], options)).stdout;
-  return commitIdSchema.parse((await git(['commit-tree', tree], { ...options, input: 'session\n' })).stdout);
+  const entries = await listIndexFiles(options);
+  const otherPaths = entries.filter((entry) => !isRegularFile(entry)).map(({ path }) => path);
+  if (otherPaths.length === entries.length) return null;
+  await removeFromIndex(otherPaths, options);
+  const tree = await gitOutput(['write-tree'], options);
+  return commitIdSchema.parse(await gitOutput(['commit-tree', tree], { ...options, input: 'session\n' }));
 }
 
-const regularFileModePattern = /^100(644|755) /;
+const sessionGitOptions = ({ gitDir, sessionDir, scratch, signal }: SessionRequest): GitOptions => {
+  const env = { GIT_WORK_TREE: sessionDir, GIT_INDEX_FILE: join(scratch, 'session-index'), ...sessionAuthor };
+  return { gitDir, cwd: sessionDir, signal, env };
+};
+
+const isRegularFile = ({ modeAndId }: GitFileEntry): boolean => /^100(644|755) /.test(modeAndId);
 
 /**
  * Runs `action` with git's content conversion disabled, so files are stored and checked out byte for byte regardless of
@@ -208,7 +207,7 @@ export async function unpackCheckpoint(request: UnpackRequest): Promise<Pick<Pac
   if (workCommit !== commit)
     throw new WorkspaceError('bad-checkpoint', 'the checkpoint does not contain the commit that it names');
   const session = sessionDir === null ? null : await resolveRef(gitDir, sessionRef);
-  if (session !== null && sessionDir !== null) await restoreSession(request, sessionDir);
+  if (session !== null && sessionDir !== null) await restoreSession({ ...request, sessionDir });
   return readFingerprints(request, session);
 }
 
@@ -228,17 +227,11 @@ async function fetchBundle({ file, gitDir, mirrorDir, base, signal }: UnpackRequ
   }
 }
 
-async function restoreSession({ gitDir, scratch, signal }: UnpackRequest, sessionDir: string): Promise<void> {
-  const options: GitOptions = {
-    gitDir,
-    cwd: sessionDir,
-    signal,
-    env: { GIT_WORK_TREE: sessionDir, GIT_INDEX_FILE: join(scratch, 'session-index') },
-  };
+async function restoreSession(request: SessionRequest): Promise<void> {
+  const { gitDir, sessionDir } = request;
+  const options = sessionGitOptions(request);
   await mkdir(sessionDir, { recursive: true });
-  const { stdout } = await git(['ls-tree', '-r', '-z', sessionRef], options);
-  const hasOnlyRegularFiles = splitNul(stdout).every((entry) => regularFileModePattern.test(entry));
-  if (!hasOnlyRegularFiles)
+  if (!(await listTreeFiles(sessionRef, options)).every(isRegularFile))
     throw new WorkspaceError('bad-checkpoint', 'the checkpoint’s session contains something other than plain files');
   await git(['read-tree', sessionRef], options);
   await withoutContentConversion(gitDir, () => git(['checkout-index', '--all', '--force'], options));

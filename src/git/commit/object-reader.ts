@@ -46,7 +46,8 @@ export class ObjectReader {
 
   #readChunk(bytes: Buffer, offset: number): number {
     const length = Math.min(this.#remainingBytes, bytes.length - offset);
-    const text = this.#previousTail + bytes.toString('latin1', offset, offset + length);
+    const contentLength = Math.min(this.#remainingBytes - 1, length);
+    const text = this.#previousTail + bytes.toString('latin1', offset, offset + contentLength);
     this.#onChunk(this.#currentObject, text);
     this.#remainingBytes -= length;
     this.#previousTail = text.slice(-overlapChars);

@@ -1,11 +1,11 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { type GitOptions, git } from '../git.ts';
-import { gitSucceeds, splitNul } from '../git-queries.ts';
+import { isAncestor } from '../git-queries.ts';
 import { readAddedWords } from './checks/unpublished.ts';
 import { isPristineClone, readWorktrees, type Worktree } from './clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
-import { changedPaths } from './staging/index-files.ts';
+import { changedPaths, listModifiedFiles, listNewFiles, refreshIndex } from './staging/index-files.ts';
 import type { Work } from './work.ts';
 
 /** Nested repositories and extra worktrees that hold changes which the clone's working tree lacks. */
@@ -56,17 +56,12 @@ async function hasUnmergedWork({ folder, commit }: Worktree, clone: string, requ
   const indexOptions: GitOptions = { ...publishGitOptions(request), cwd: folder, env };
   try {
     await git(['read-tree', '--reset', commit], indexOptions);
-    // Ignore the exit code, which is 1 if a file has changed.
-    await git(['update-index', '-q', '--ignore-submodules', '--refresh'], indexOptions).catch(() => {});
-    const modified = await git(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], indexOptions);
-    const added = await git(['ls-files', '--others', '--exclude-standard', '-z'], indexOptions);
+    await refreshIndex(indexOptions);
+    const uncommittedPaths = [...(await listModifiedFiles(indexOptions)), ...(await listNewFiles(indexOptions))];
     const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
-    const isInHistory = await gitSucceeds(
-      ['merge-base', '--is-ancestor', commit, head.commit ?? request.base],
-      options,
-    );
+    const isInHistory = await isAncestor(commit, head.commit ?? request.base, options);
     const committedPaths = isInHistory ? [] : await changedPaths(baseTree, commit, options);
-    const changedInWorktree = [...splitNul(modified.stdout), ...splitNul(added.stdout), ...committedPaths];
+    const changedInWorktree = [...uncommittedPaths, ...committedPaths];
     const changedInClone = new Set(await changedPaths(baseTree, tree, options));
     return changedInWorktree.length > 0 && !changedInWorktree.some((path) => changedInClone.has(path));
   } catch {

@@ -5,9 +5,9 @@ import { WorkspaceError } from '../errors.ts';
 import { git } from '../git.ts';
 import { gitOutput, joinNul } from '../git-queries.ts';
 import { findContentProblem } from './checks/content.ts';
-import { mayHaveCrOrConflicts } from './checks/line-precheck.ts';
+import { readTextChanges } from './checks/text-changes.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
-import { commitTree, readCommitMessage, stripMeshTrailers, trailersOf } from './commit.ts';
+import { commitTree, stripMeshTrailers, trailersOf } from './commit.ts';
 import { emptyHistory, readHistory } from './history.ts';
 import {
   importObjects,
@@ -19,7 +19,7 @@ import {
 import { excludeLeftovers } from './leftovers.ts';
 import { borrowObjects, mergeObjectEnvs } from './objects.ts';
 import { type Artifacts, findArtifacts, revertArtifacts } from './staging/artifacts.ts';
-import { pathsChangedFromAllParents, removeFromIndex } from './staging/index-files.ts';
+import { diffFromAllParents, removeFromIndex } from './staging/index-files.ts';
 import { restoreLineEndings } from './staging/line-endings.ts';
 import { stageClone } from './staging/stage.ts';
 import type { CommittedWork, SnapshotRequest, Work } from './work.ts';
@@ -80,14 +80,14 @@ export type WorkSnapshot =
  */
 export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: boolean): Promise<WorkSnapshot> {
   const rawWork = await readWork(request);
-  const agentPaths =
-    rawWork.tree === rawWork.baseTree
-      ? []
-      : await pathsChangedFromAllParents(rawWork.history.parents, rawWork.tree, publishGitOptions(request));
-  const needsCrAndConflictChecks = await mayHaveCrOrConflicts(agentPaths, rawWork, publishGitOptions(request));
+  const diff = async ({ tree, baseTree, history }: Work) =>
+    tree === baseTree ? [] : diffFromAllParents(history.parents, tree, publishGitOptions(request));
+  const changes = await diff(rawWork);
+  const agentPaths = changes.map(({ path }) => path);
   const { work: cleanedWork, excludedPaths } = await excludeLeftovers(request, rawWork, agentPaths);
-  const work = needsCrAndConflictChecks ? await restoreLineEndings(request, cleanedWork) : cleanedWork;
-  const workProblem = await findWorkProblem(request, work, needsCrAndConflictChecks);
+  const textChanges = await readTextChanges(request, cleanedWork === rawWork ? changes : await diff(cleanedWork));
+  const work = await restoreLineEndings(request, cleanedWork, textChanges);
+  const workProblem = await findWorkProblem(request, work, textChanges);
   if (workProblem !== null) return { type: 'complaint', complaint: workProblem };
   if (isUnchanged(request, work)) return { type: 'unchanged' };
   const { indexOptions, divergentPaths } = work.staged;
@@ -173,9 +173,11 @@ export async function recreateCommit(
   const excludedRevisions = previous.parents.map((parent) => `^${parent}`);
   await importObjects(request, [commit, ...excludedRevisions], await borrowObjects(sourceGitDir, request.scratch));
   const options = publishGitOptions(request);
-  const message = stripMeshTrailers(await readCommitMessage(commit, options));
-  const parents = (await gitOutput(['log', '-1', '--format=%P', commit], options)).split(' ');
-  const newCommit = { message, trailers: trailersOf(request), tree: `${commit}^{tree}`, parents };
+  const [ids = '', message = ''] = (await gitOutput(['log', '-1', '--format=%T %P%x00%B', commit], options)).split(
+    '\0',
+  );
+  const [tree = '', ...parents] = ids.split(' ');
+  const newCommit = { message: stripMeshTrailers(message), trailers: trailersOf(request), tree, parents };
   return (await commitTree(request.identity, newCommit, options)) as SnapshotCommit;
 }
 

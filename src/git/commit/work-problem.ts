@@ -2,9 +2,9 @@ import { limitList } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { GitError, git } from '../git.ts';
-import { gitOutput, gitSucceeds, hasCommit } from '../git-queries.ts';
-import { findConflicts } from './checks/conflicts.ts';
+import { gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { describeLeak, type Leak } from './checks/leaks.ts';
+import { findConflicts, type TextChange } from './checks/text-changes.ts';
 import { type CommitTip, type GitOperation, type Head, readTips, readUnfinishedOperation } from './clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import { findUnmergedRepositories } from './repositories.ts';
@@ -29,21 +29,18 @@ export type WorkProblem =
   /** The work contains secret values. */
   | { readonly code: 'secrets'; readonly leaks: readonly Leak[] };
 
-/**
- * Returns the first problem that blocks publishing, or null. Searches the files for conflict markers only if
- * `mayHaveConflicts` is true.
- */
+/** Returns the first problem that blocks publishing, or null. */
 export async function findWorkProblem(
   request: SnapshotRequest,
   work: Work,
-  mayHaveConflicts: boolean,
+  textChanges: readonly TextChange[],
 ): Promise<WorkProblem | null> {
   const { clone, branch } = request;
   const operation = await readUnfinishedOperation(clone);
   if (operation !== null) return { code: 'unfinished-operation', operation };
   const { nested, externalWorktrees } = await findUnmergedRepositories(request, work);
   if (nested.length > 0) return { code: 'nested-repositories', folders: nested };
-  const files = [...work.staged.unresolvedPaths, ...(mayHaveConflicts ? await findConflicts(request, work) : [])];
+  const files = [...work.staged.unresolvedPaths, ...(await findConflicts(request, work, textChanges))];
   if (files.length > 0) return { code: 'conflicts', files: [...new Set(files)] };
   const { head, tree, baseTree } = work;
   const locations = await findMissingWork(request, work, externalWorktrees);
@@ -116,7 +113,7 @@ export async function findUnmergedTips(
           : null;
       if (untrackedFilesCommit === null && (await gitOutput(['rev-parse', `${commit}^{tree}`], options)) === tree)
         continue;
-      if (await gitSucceeds(['merge-base', '--is-ancestor', commit, head.commit ?? request.base], options)) continue;
+      if (await isAncestor(commit, head.commit ?? request.base, options)) continue;
       unmergedTips.push({ ...tip, untrackedFilesCommit });
     } catch (error) {
       // Skip an unreadable commit: the agent could not restore it either.

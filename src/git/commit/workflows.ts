@@ -92,8 +92,8 @@ export async function excludeWorkflowChanges(
 }
 
 /** Returns the changed workflow files. Ignores changes from a merged branch, which were reviewed there. */
-export const listChangedWorkflows = (parents: readonly CommitId[], commit: CommitId, options: GitOptions) =>
-  pathsChangedFromAllParents(parents, commit, options, workflowPaths);
+export const listChangedWorkflows = async (parents: readonly CommitId[], commit: CommitId, options: GitOptions) =>
+  (await pathsChangedFromAllParents(parents, commit, options)).filter(isWorkflow);
 
 async function readPatch(from: string, to: string, options: GitOptions): Promise<string> {
   const diffFlags = ['--binary', '--no-renames', '--no-color', '--no-ext-diff', '--no-textconv'];

@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { git } from '../../git.ts';
 import { gitSucceeds } from '../../git-queries.ts';
-import { diffTrees, listTreeFiles, readAttribute } from '../staging/index-files.ts';
+import { blobIdOf, diffTrees, listTreeFiles, readAttribute } from '../staging/index-files.ts';
 
 /**
  * An agent's clone holds only pointers to Git LFS files, because the peer does not fetch LFS content. A changed LFS
@@ -48,8 +48,6 @@ export async function findLfsChanges(scanOptions: CommitScanOptions): Promise<re
   const parentBlobs = new Set(parentFiles.map(({ modeAndId }) => blobIdOf(modeAndId)));
   return changedLfsFiles.filter(({ after }) => !parentBlobs.has(blobIdOf(after ?? ''))).map(({ path }) => path);
 }
-
-const blobIdOf = (modeAndId: string): string => modeAndId.split(' ')[1] ?? '';
 
 /** GitHub's size limit for a file outside Git LFS. GitHub rejects a push that exceeds it. */
 const maxFileBytes = 100 * 1024 ** 2;

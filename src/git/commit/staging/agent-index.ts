@@ -2,9 +2,9 @@ import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
-import { joinNul, splitNul } from '../../git-queries.ts';
+import { joinNul } from '../../git-queries.ts';
 import type { ReadWorkRequest } from '../import.ts';
-import { addToIndex, type GitFileEntry, listIndexFiles, type StagedFile } from './index-files.ts';
+import { addToIndex, type GitFileEntry, listIndexFiles, listModifiedFiles, type StagedFile } from './index-files.ts';
 import { untouchedMtime } from './unmodified.ts';
 
 /** Describes the clone's HEAD, which the agent's index is based on. */
@@ -106,27 +106,16 @@ export async function clearSkipFlags(
  * index.
  */
 export async function findStagedModeChanges(
-  indexEntries: readonly StagedFile[],
-  baseFiles: readonly GitFileEntry[],
+  stagedFiles: readonly StagedFile[],
+  baseVersions: ReadonlyMap<string, string>,
   indexOptions: GitOptions,
 ) {
-  const baseModes = new Map(baseFiles.map(({ path, modeAndId }) => [path, modeOf(modeAndId)]));
-  const entriesWithNewMode = indexEntries.filter(
-    ({ path, modeAndId, stage }) =>
-      stage === 0 && modeOf(modeAndId).startsWith('100') && modeOf(modeAndId) !== (baseModes.get(path) ?? '100644'),
+  const entriesWithNewMode = stagedFiles.filter(
+    ({ path, modeAndId }) => modeOf(modeAndId) !== modeOf(baseVersions.get(path) ?? '100644'),
   );
   if (entriesWithNewMode.length === 0) return [];
-  const listModified = async (comparesFileMode: boolean): Promise<ReadonlySet<string>> => {
-    const args = [
-      '-c',
-      `core.fileMode=${comparesFileMode}`,
-      'diff-files',
-      '--name-only',
-      '--ignore-submodules=all',
-      '-z',
-    ];
-    return new Set(splitNul((await git(args, indexOptions)).stdout));
-  };
+  const listModified = async (comparesFileMode: boolean) =>
+    new Set(await listModifiedFiles({ ...indexOptions, settings: [['core.fileMode', `${comparesFileMode}`]] }));
   const modifiedWithMode = await listModified(true);
   const modifiedIgnoringMode = await listModified(false);
   return entriesWithNewMode.filter(({ path }) => modifiedWithMode.has(path) && !modifiedIgnoringMode.has(path));

@@ -1,5 +1,5 @@
 import { type GitOptions, git } from '../../git.ts';
-import { addToIndex, diffTrees, type GitFileEntry, isGitlink, removeFromIndex } from './index-files.ts';
+import { addToIndex, blobIdOf, diffTrees, type GitFileEntry, isGitlink, removeFromIndex } from './index-files.ts';
 
 /**
  * A file that was created, changed or removed by tests or tools, not by the agent: `__pycache__`, a log, a snapshot.
@@ -35,9 +35,7 @@ export async function findArtifacts(
     // Skip paths that are not valid UTF-8: they cannot be written back to the index.
     .filter(({ path }) => !path.includes('\uFFFD'))
     .map(({ path, before, after: left }) => ({ path, left, before }));
-  const ids = files.flatMap(({ before }) =>
-    before === null || isGitlink(before) ? [] : [`${before.split(' ')[1]}\n`],
-  );
+  const ids = files.flatMap(({ before }) => (before === null || isGitlink(before) ? [] : [`${blobIdOf(before)}\n`]));
   if (ids.length === 0) return { files, pack: null };
   const packed = await git(['pack-objects', '--quiet', '--end-of-options', packPathPrefix], {
     ...options,
@@ -55,6 +53,7 @@ export async function revertArtifacts(
   files: readonly GitFileEntry[],
   indexOptions: GitOptions,
 ) {
+  if (artifacts.length === 0) return files;
   const modeAndIdByPath = new Map(files.map(({ path, modeAndId }) => [path, modeAndId]));
   const originalByPath = new Map(
     artifacts.flatMap((artifact) =>

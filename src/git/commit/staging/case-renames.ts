@@ -3,6 +3,7 @@ import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { GitOptions } from '../../git.ts';
 import type { ReadWorkRequest } from '../import.ts';
+import { parentFoldersOf } from './artifacts.ts';
 import { addToIndex, removeFromIndex, type StagedFile } from './index-files.ts';
 
 /**
@@ -31,7 +32,7 @@ export async function stageCaseRenames(
 
 /** Finds the paths that are spelled with different letter case on disk. Maps each one to its spelling on disk. */
 export async function findCaseRenames(clone: string, paths: readonly string[]): Promise<ReadonlyMap<string, string>> {
-  const tracked = new Set(paths.flatMap(pathAndAncestors));
+  const tracked = new Set([...paths, ...paths.flatMap(parentFoldersOf)]);
   const renames = new Map<string, string>();
   const visit = async (folder: string, folderOnDisk: string, descendants: readonly string[]): Promise<void> => {
     const entries = await readdir(join(clone, folderOnDisk), { withFileTypes: true }).catch((): Dirent[] => []);
@@ -53,6 +54,3 @@ export async function findCaseRenames(clone: string, paths: readonly string[]): 
   await visit('', '', paths);
   return renames;
 }
-
-const pathAndAncestors = (path: string): readonly string[] =>
-  path.split('/').map((_, index, parts) => parts.slice(0, index + 1).join('/'));

@@ -14,10 +14,8 @@ const maxGitignoreBytes = 1024 ** 2;
  * The function recreates each symlink as a folder in a temporary tree, copies the `.gitignore` files there, and runs
  * `git check-ignore`.
  */
-export async function findIgnoredSymlinks(
-  request: ReadWorkRequest,
-  symlinks: readonly string[],
-): Promise<readonly string[]> {
+export async function findIgnoredSymlinks(request: ReadWorkRequest, entries: readonly { readonly path: string }[]) {
+  const symlinks = entries.map(({ path }) => path);
   if (symlinks.length === 0) return [];
   const { clone, scratch } = request;
   const root = join(scratch, 'links');

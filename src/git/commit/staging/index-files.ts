@@ -9,6 +9,8 @@ export interface GitFileEntry {
   readonly modeAndId: string;
 }
 
+export const blobIdOf = (modeAndId: string): string => modeAndId.split(' ')[1] ?? '';
+
 /** Whether the entry is a commit of another repository, such as a submodule. */
 export const isGitlink = (modeAndId: string): boolean => modeAndId.startsWith('160000 ');
 
@@ -41,6 +43,18 @@ export async function listTreeFiles(tree: string, options: GitOptions): Promise<
     return mode === undefined || path === undefined ? [] : [{ path, modeAndId: `${mode} ${id}` }];
   });
 }
+
+/** Lists the files that differ from the index. Never runs git in a submodule, whose config an agent may have written. */
+export const listModifiedFiles = async (indexOptions: GitOptions): Promise<readonly string[]> =>
+  splitNul((await git(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], indexOptions)).stdout);
+
+/** Lists the files that are neither in the index nor ignored. A nested repository appears as `folder/`. */
+export const listNewFiles = async (indexOptions: GitOptions): Promise<readonly string[]> =>
+  splitNul((await git(['ls-files', '--others', '--exclude-standard', '-z'], indexOptions)).stdout);
+
+/** Updates the index's record of unchanged files. Ignores the exit code, which is 1 if a file has changed. */
+export const refreshIndex = (indexOptions: GitOptions): Promise<unknown> =>
+  git(['update-index', '-q', '--ignore-submodules', '--refresh', '--force-write-index'], indexOptions).catch(() => {});
 
 export async function addToIndex(files: readonly GitFileEntry[], indexOptions: GitOptions): Promise<void> {
   if (files.length === 0) return;
@@ -97,27 +111,18 @@ export async function readAttribute(
 }
 
 /** Returns the paths that differ between two commits or trees. */
-export const changedPaths = async (
-  from: string,
-  to: string,
-  options: GitOptions,
-  pathspecs: readonly string[] = [],
-): Promise<readonly string[]> =>
-  splitNul(
-    (await git(['diff-tree', '-r', '--name-only', '--no-renames', '-z', from, to, '--', ...pathspecs], options)).stdout,
-  );
+export const changedPaths = async (from: string, to: string, options: GitOptions): Promise<readonly string[]> =>
+  (await diffTrees(from, to, options)).map(({ path }) => path);
 
-/**
- * Returns the paths at which `commit` differs from every parent. Changes that only come from a merged branch are
- * therefore excluded.
- */
-export async function pathsChangedFromAllParents(
-  parents: readonly string[],
+/** Returns how `commit` differs from its first parent, without the changes that only come from a merged branch. */
+export async function diffFromAllParents(
+  [first = '', ...merged]: readonly string[],
   commit: string,
   options: GitOptions,
-  pathspecs: readonly string[] = [],
-): Promise<readonly string[]> {
-  const changes = await Promise.all(parents.map((parent) => changedPaths(parent, commit, options, pathspecs)));
-  const [firstParentChanges = [], ...otherParentChanges] = changes;
-  return firstParentChanges.filter((path) => otherParentChanges.every((paths) => paths.includes(path)));
+): Promise<readonly TreeDiffEntry[]> {
+  const others = await Promise.all(merged.map(async (parent) => new Set(await changedPaths(parent, commit, options))));
+  return (await diffTrees(first, commit, options)).filter(({ path }) => others.every((paths) => paths.has(path)));
 }
+
+export const pathsChangedFromAllParents = async (parents: readonly string[], commit: string, options: GitOptions) =>
+  (await diffFromAllParents(parents, commit, options)).map(({ path }) => path);

@@ -1,15 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type GitOptions, git } from '../../git.ts';
-import { gitOutput, splitNul } from '../../git-queries.ts';
+import { git } from '../../git.ts';
+import { gitOutput } from '../../git-queries.ts';
+import type { TextChange } from '../checks/text-changes.ts';
 import { importObjects, publishGitOptions } from '../import.ts';
 import type { SnapshotRequest, Work } from '../work.ts';
-import { addToIndex, listTreeFiles, pathsChangedFromAllParents } from './index-files.ts';
+import { addToIndex } from './index-files.ts';
 
-/**
- * Maximum number of changed files for which line endings are restored. A larger change is rarely handwritten, and all
- * paths must fit on one command line.
- */
+/** Maximum number of files whose line endings are restored. A larger change is rarely handwritten. */
 const maxChangedFiles = 500;
 
 /** Matches the text of a task that may be about line endings. For such a task, the agent's line endings are kept. */
@@ -19,30 +17,23 @@ const lineEndingTaskPattern = /\bline[ -]?(?:end|break|feed)|\bcrlf\b|\beol\b|\^
  * Restores the base commit's line endings in changed files. Agents often rewrite a file with their platform's line
  * endings, which would mark every line as changed.
  */
-export async function restoreLineEndings(request: SnapshotRequest, work: Work): Promise<Work> {
-  const { baseTree, tree, history, staged } = work;
-  if (tree === baseTree || lineEndingTaskPattern.test(request.taskText)) return work;
-  const options = publishGitOptions(request);
-  const basePaths = new Set(staged.baseFiles.map(({ path }) => path));
-  const modifiedPaths = (await pathsChangedFromAllParents(history.parents, tree, options)).filter((path) =>
-    basePaths.has(path),
+export async function restoreLineEndings(request: SnapshotRequest, work: Work, changes: readonly TextChange[]) {
+  const { baseTree, history, staged } = work;
+  const converted = changes.filter(
+    ({ before, after }) =>
+      (before?.lineEndings === 'lf' || before?.lineEndings === 'crlf') &&
+      ![before.lineEndings, 'none'].includes(after.lineEndings),
   );
-  if (modifiedPaths.length === 0 || modifiedPaths.length > maxChangedFiles) return work;
-  const endingsBefore = await readLineEndings(baseTree, modifiedPaths, request);
-  const endingsAfter = await readLineEndings(tree, modifiedPaths, request);
-  const hasChangedEndings = (path: string): boolean =>
-    ['lf', 'crlf'].includes(endingsBefore.get(path) ?? '') &&
-    ['lf', 'crlf', 'mixed'].includes(endingsAfter.get(path) ?? '') &&
-    endingsBefore.get(path) !== endingsAfter.get(path);
-  const filesWithChangedEndings = (await listTreeFiles(tree, options)).filter(({ path }) => hasChangedEndings(path));
-  if (filesWithChangedEndings.length === 0) return work;
+  if (converted.length === 0 || converted.length > maxChangedFiles || lineEndingTaskPattern.test(request.taskText))
+    return work;
+  const filesWithChangedEndings = converted.map(({ path, mode, after }) => ({
+    path,
+    modeAndId: `${mode} ${after.id}`,
+  }));
   const restoredFiles = [];
-  for (const { path, modeAndId } of filesWithChangedEndings) {
-    const [mode, id = ''] = modeAndId.split(' ');
-    restoredFiles.push({
-      path,
-      modeAndId: `${mode} ${await convertLineEndings(id, endingsBefore.get(path) === 'crlf', request)}`,
-    });
+  for (const { path, mode, before, after } of converted) {
+    const id = await convertLineEndings(after.id, before?.lineEndings === 'crlf', request);
+    restoredFiles.push({ path, modeAndId: `${mode} ${id}` });
   }
   await addToIndex(restoredFiles, staged.indexOptions);
   const restoredTree = await gitOutput(['write-tree'], staged.indexOptions);
@@ -55,16 +46,6 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work): 
   await importObjects(request, [restoredTree, ...excludedTrees], work.cloneObjectsEnv);
   const pathsDifferingOnDisk = [...staged.divergentPaths, ...filesWithChangedEndings.map(({ path }) => path)];
   return { ...work, tree: restoredTree, staged: { ...staged, divergentPaths: pathsDifferingOnDisk } };
-}
-
-/** Maps each path to its line ending style: `lf`, `crlf`, `mixed`, `none`, or `-text` for a binary file. */
-async function readLineEndings(tree: string, paths: readonly string[], request: SnapshotRequest) {
-  const env = { GIT_INDEX_FILE: join(request.scratch, 'line-ends-index') };
-  const indexOptions: GitOptions = { ...publishGitOptions(request), env };
-  await git(['read-tree', tree], indexOptions);
-  const args = ['ls-files', '--eol', '-z', '--', ...paths.map((path) => `:(top,literal)${path}`)];
-  const entries = splitNul((await git(args, indexOptions)).stdout);
-  return new Map(entries.map((entry) => [entry.slice(entry.indexOf('\t') + 1), /^i\/(\S*)/.exec(entry)?.[1] ?? '']));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutput, gitSucceeds, splitNul } from '../../git-queries.ts';
+import { gitOutput, gitSucceeds } from '../../git-queries.ts';
 import { readHead } from '../clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import type { BranchHistory, StagedWork } from '../work.ts';
@@ -16,11 +16,11 @@ import {
   type GitFileEntry,
   isGitlink,
   listIndexFiles,
+  listNewFiles,
   listTreeFiles,
   removeFromIndex,
   type StagedFile,
 } from './index-files.ts';
-import { advanceIndexMtime, resolveRacyEntries } from './racy-index.ts';
 
 /** Maximum size of the clone's `.git/info/exclude`. */
 const maxExcludeBytes = 1024 ** 2;
@@ -50,21 +50,28 @@ export async function stageClone(
     indexOptions,
   );
   const sparsePaths = await clearSkipFlags(clone, initialEntries, indexOptions);
-  const modeChanges = await findStagedModeChanges(initialEntries, baseFiles, indexOptions);
+  const baseVersions = toModeAndIdMap(baseFiles);
+  const stagedByAgent = initialEntries.filter(
+    ({ path, modeAndId, stage }) => stage === 0 && modeAndId.startsWith('100') && modeAndId !== baseVersions.get(path),
+  );
+  const modeChanges = await findStagedModeChanges(stagedByAgent, baseVersions, indexOptions);
+  // git compares times in whole seconds, and misses a second `cp -p` of the same size. A new entry has no times.
+  await addToIndex(
+    stagedByAgent.filter(({ path }) => !sparsePaths.includes(path)),
+    indexOptions,
+  );
   const submodules = await resolveSubmoduleCommits(baseFiles, indexBase.history, publishGitOptions(request));
   await applyCheckedOutCommits(submodules, baseFiles, request);
   const utf8Files = await storeUtf8Files(request, baseFiles, indexOptions);
   const utf8Paths = utf8Files.map(({ path }) => path);
-  const indexFile = join(scratch, 'index');
-  await resolveRacyEntries(indexFile, clone, base.length / 2);
   const nestedRepos = await addAll(initialEntries, submodules, trackedPaths, utf8Paths, indexOptions);
-  await advanceIndexMtime(indexFile);
   await addToIndex([...modeChanges, ...utf8Files], indexOptions);
   const stagedEntries = await listIndexFiles(indexOptions);
   const { files, nested } = await setGitlinks(stagedEntries, submodules, nestedRepos, request, indexOptions);
+  const newSymlinks = files.filter(({ path, modeAndId }) => modeAndId.startsWith('120000 ') && !baseVersions.has(path));
   const droppedPaths = new Set([
-    ...findRemovedFromIndex(initialEntries, files, baseFiles),
-    ...(await findIgnoredSymlinks(request, findNewSymlinks(files, baseFiles))),
+    ...findRemovedFromIndex(initialEntries, files, baseVersions),
+    ...(await findIgnoredSymlinks(request, newSymlinks)),
   ]);
   await removeFromIndex([...droppedPaths], indexOptions);
   return {
@@ -98,7 +105,7 @@ async function addAll(
     gitlinks.filter((path) => !submodules.has(path)),
     indexOptions,
   );
-  const untracked = splitNul((await git(['ls-files', '--others', '--exclude-standard', '-z'], indexOptions)).stdout);
+  const untracked = await listNewFiles(indexOptions);
   const stagedPaths = initialEntries.map(({ path }) => path);
   const generatedFolders = findGeneratedFolders([...untracked, ...stagedPaths], trackedPaths);
   await removeFromIndex(
@@ -195,19 +202,11 @@ async function setGitlinks(
 function findRemovedFromIndex(
   initialEntries: readonly GitFileEntry[],
   files: readonly GitFileEntry[],
-  baseFiles: readonly GitFileEntry[],
+  baseVersions: ReadonlyMap<string, string>,
 ): readonly string[] {
   const indexedPaths = new Set(initialEntries.map(({ path }) => path));
-  const modeAndIdByPath = toModeAndIdMap(files);
-  return baseFiles.flatMap(({ path, modeAndId }) =>
-    !indexedPaths.has(path) && !isGitlink(modeAndId) && modeAndIdByPath.get(path) === modeAndId ? [path] : [],
-  );
-}
-
-function findNewSymlinks(files: readonly GitFileEntry[], baseFiles: readonly GitFileEntry[]): readonly string[] {
-  const basePaths = new Set(baseFiles.map(({ path }) => path));
   return files.flatMap(({ path, modeAndId }) =>
-    modeAndId.startsWith('120000 ') && !basePaths.has(path) ? [path] : [],
+    !indexedPaths.has(path) && !isGitlink(modeAndId) && baseVersions.get(path) === modeAndId ? [path] : [],
   );
 }
 
@@ -216,11 +215,9 @@ function findUnresolvedConflicts(
   initialEntries: readonly StagedFile[],
   files: readonly GitFileEntry[],
 ): readonly string[] {
-  const modeAndIdByPath = toModeAndIdMap(files);
-  const sidesMatchingWorkTree = initialEntries.filter(
-    ({ stage: conflictStage, path, modeAndId }) => conflictStage > 1 && modeAndIdByPath.get(path) === modeAndId,
-  );
-  return [...new Set(sidesMatchingWorkTree.map(({ path }) => path))];
+  const sides = initialEntries.filter(({ stage }) => stage > 1);
+  const modeAndIdByPath = toModeAndIdMap(sides.length === 0 ? [] : files);
+  return sides.flatMap(({ path, modeAndId }) => (modeAndIdByPath.get(path) === modeAndId ? [path] : []));
 }
 
 const toModeAndIdMap = (files: readonly GitFileEntry[]): ReadonlyMap<string, string> =>

@@ -2,9 +2,9 @@ import { lutimes, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { withoutContentConversion } from '../../bundle.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutputOrNull, joinNul, splitNul } from '../../git-queries.ts';
+import { gitOutputOrNull, joinNul } from '../../git-queries.ts';
 import { isAttributesFile } from '../checks/lfs.ts';
-import type { GitFileEntry } from './index-files.ts';
+import { type GitFileEntry, listModifiedFiles, refreshIndex } from './index-files.ts';
 
 /** A sentinel mtime for untouched files that git wrongly reports as modified. No agent would set this date. */
 export const untouchedMtime = new Date('2001-01-01T00:00:00Z');
@@ -69,11 +69,3 @@ async function clearFalseModifications(
   const input = joinNul(await listModifiedFiles(options));
   if (input !== '') await git(['update-index', '--assume-unchanged', '-z', '--stdin'], { ...options, input });
 }
-
-const listModifiedFiles = async (options: GitOptions): Promise<readonly string[]> =>
-  splitNul((await git(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], options)).stdout);
-
-/** Refreshes the index. Ignores the exit code, which is 1 if a file looks modified. */
-const refreshIndex = async (options: GitOptions): Promise<void> => {
-  await git(['update-index', '-q', '--refresh'], options).catch(() => {});
-};
