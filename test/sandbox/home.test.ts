@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { delimiter, dirname, join } from 'node:path';
+import { userInfo } from 'node:os';
+import { delimiter, dirname, join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
@@ -11,7 +12,13 @@ import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
 
 const reason = await whyNoSandbox();
 const marker = 'MADE-UP-SECRET';
-const searchPath = `${process.env.PATH}${delimiter}${process.env.TOOLCHAINS ?? ''}`.split(delimiter);
+const ownHome = userInfo().homedir;
+const searchPath = [
+  ...`${process.env.PATH}${delimiter}${process.env.TOOLCHAINS ?? ''}`.split(delimiter),
+  // Debian has neither rustup nor pyenv. Their installers put them here.
+  ...['.cargo/bin', '.pyenv/bin'].map((folder) => join(ownHome, folder)),
+];
+type Skip = (why: string) => never;
 
 /** A program, the files that it reads, and the private files near it. All are relative to the first column. */
 const layouts: readonly (readonly [root: string, program: string, needed: string, secret: string])[] = [
@@ -168,17 +175,33 @@ describe.skipIf(reason !== null)('a home full of tools', () => {
   });
 
   it("shows the downloads of tools and the person's git name", async () => {
-    writeFileSync(place('.cache/ms-playwright/chromium-1/a'), 'browser\n');
+    const tools = ['node/corepack/v1/pnpm', 'node-gyp', 'ms-playwright', 'puppeteer/chrome', 'Cypress'];
+    for (const tool of tools) writeFileSync(place(`.cache/${tool}/1/a`), `${tool}\n`);
     writeFileSync(place('.gitconfig'), `[user]\nname = Ann\n[github]\ntoken = ${marker}\n`);
     secret('.cache/other/a');
-    expect(await run([], ['cat ~/.cache/ms-playwright/*/a; git config user.name'])).toEqual(['browser', 'Ann']);
+    const script = `cd ~/.cache; for tool in ${tools.join(' ')}; do cat $tool/1/a; done; git config user.name`;
+    expect(await run([], [script])).toEqual([...tools, 'Ann']);
   });
 
-  /** Copies a real program, which is one file, to ~/.local/bin as its installer does. */
-  async function install(name: string, skip: (why: string) => never) {
-    copyFileSync((await findExecutable(searchPath, name)) ?? skip(`${name} is missing`), place(`.local/bin/${name}`));
+  const find = async (name: string, skip: Skip, folders = searchPath): Promise<string> =>
+    realpathSync((await findExecutable(folders, name)) ?? skip(`${name} is missing`));
+
+  /** Runs a program as the person does, outside of the sandbox. */
+  function call(file: string, ...args: readonly string[]): string {
     const env = { HOME: home, PATH: '/usr/bin:/bin', MISE_OFFLINE: '1', UV_OFFLINE: '1' };
-    return (...args: string[]) => execFileSync(join(home, '.local/bin', name), args, { cwd: home, env, stdio: 'pipe' });
+    return execFileSync(file, args, { cwd: home, env, stdio: 'pipe', encoding: 'utf8' }).trim();
+  }
+
+  /** Copies a real program, which is one file, to where its installer puts it. */
+  async function install(name: string, skip: Skip, folder = '.local/bin') {
+    copyFileSync(await find(name, skip), place(`${folder}/${name}`));
+    return (...args: readonly string[]) => call(join(home, folder, name), ...args);
+  }
+
+  /** Copies these entries of a real installation. Debian's have links to other folders, which `-L` follows. */
+  function unpack(source: string, target: string, entries: readonly string[], links: '-L' | '-P' = '-P'): void {
+    mkdirSync(join(home, target), { recursive: true });
+    call('cp', '-R', links, ...entries.map((entry) => `${source}/${entry}`), target);
   }
 
   it('runs a shim of the real mise', async ({ skip }) => {
@@ -200,9 +223,77 @@ describe.skipIf(reason !== null)('a home full of tools', () => {
 
   it("runs Python in a project's environment that the real uv has made", async ({ skip }) => {
     const uv = await install('uv', skip);
-    uv('venv', '--python', (await findExecutable(['/usr/bin'], 'python3')) ?? skip('no Python'), 'app/.venv');
+    uv('venv', '--python', await find('python3', skip, ['/usr/bin']), 'app/.venv');
     for (const path of ['app/.env', 'app/.git/config', 'app/.venv/pip.conf']) secret(path);
     const script = 'python -c "import sys; print(sys.prefix)"';
     expect(await run(['app/.venv/bin'], [script])).toEqual([join(home, 'app/.venv')]);
+  });
+
+  it('builds a crate through the real rustup', async ({ skip }) => {
+    const rustup = await install('rustup', skip, '.cargo/bin');
+    const rustc = call('env', `HOME=${ownHome}`, await find('rustup', skip), 'which', 'rustc');
+    unpack(dirname(dirname(rustc)), '.rustup/toolchains/own', ['bin', 'lib']);
+    for (const proxy of ['cargo', 'rustc']) symlinkSync('rustup', place(`.cargo/bin/${proxy}`));
+    rustup('default', 'own');
+    for (const path of ['.cargo/credentials.toml', '.cargo/git/db/private/a.rs']) secret(path);
+    const script = 'cargo init -q --vcs none --name app && cargo run -q --offline; rustc --print sysroot';
+    expect(await run(['.cargo/bin'], [script])).toEqual(['Hello, world!', join(home, '.rustup/toolchains/own')]);
+  });
+
+  it('builds a package with a real Go in the home', async ({ skip }) => {
+    unpack(dirname(dirname(await find('go', skip))), 'sdk/go', ['bin', 'pkg', 'src', 'VERSION'], '-L');
+    program('go/bin/gopls', 'true');
+    for (const path of ['go/src/app/.env', 'go/pkg/mod/firm.test/private/a.go', 'sdk/notes']) secret(path);
+    const script = `echo 'module app' > go.mod; printf 'package app\\nimport _ "unicode/utf8"' > a.go; go build && go env GOROOT`;
+    expect(await run(['sdk/go/bin', 'go/bin'], [script])).toEqual([join(home, 'sdk/go')]);
+  });
+
+  it('runs a shim of the real pyenv', async ({ skip }) => {
+    unpack(dirname(dirname(await find('pyenv', skip))), '.pyenv', ['bin', 'libexec', 'pyenv.d']);
+    call(await find('python3', skip, ['/usr/bin']), '-m', 'venv', '--without-pip', '.pyenv/versions/3');
+    for (const args of [['global', '3'], ['rehash']]) call(join(home, '.pyenv/bin/pyenv'), ...args);
+    for (const path of ['.pyenv/.git/config', '.pyenv/versions/3/pip.conf']) secret(path);
+    const script = 'python -c "import sys; print(sys.prefix)"';
+    expect(await run(['.pyenv/shims', '.pyenv/bin'], [script])).toEqual([join(home, '.pyenv/versions/3')]);
+  });
+
+  it('runs a shim of the real rbenv', async ({ skip }) => {
+    const rbenv = await find('rbenv', skip);
+    copyFileSync(await find('ruby', skip, ['/usr/bin']), place('.rbenv/versions/3/bin/ruby'));
+    for (const args of [['global', '3'], ['rehash']]) call(rbenv, ...args);
+    for (const path of ['.rbenv/vars', '.rbenv/versions/3/etc/gemrc']) secret(path);
+    expect(await run(['.rbenv/shims'], [`ruby -e 'puts ENV["RBENV_VERSION"]'`])).toEqual(['3']);
+  });
+
+  it('runs a gem that the real RubyGems has installed for the person', async ({ skip }) => {
+    const gem = await find('gem', skip, ['/usr/bin']);
+    writeFileSync(place('lib/hello.rb'), 'puts "hello"');
+    writeFileSync(place('exe/hello'), 'require "hello"');
+    const spec = `s.summary = 'x'; s.author = 'x'; s.files = ['lib/hello.rb']; s.bindir = 'exe'; s.executable = 'hello'`;
+    writeFileSync(place('hello.gemspec'), `Gem::Specification.new('hello', '1') { |s| ${spec} }`);
+    call(gem, 'build', 'hello.gemspec');
+    call(gem, 'install', '--local', '--user-install', '--no-document', 'hello-1.gem');
+    const gems = relative(home, call('ruby', '-e', 'puts Gem.user_dir'));
+    for (const path of ['.gem/credentials', '.local/share/gem/credentials', '.bundle/config']) secret(path);
+    expect(await run([`${gems}/bin`], ['hello'])).toEqual(['hello']);
+  });
+
+  it('runs Python and its native libraries in a real conda environment', async ({ skip }) => {
+    const source = process.env.CONDA_PYTHON_ENV ?? '';
+    skip(!existsSync(source), 'CONDA_PYTHON_ENV names no conda environment');
+    unpack(source, 'micromamba/envs/app', ['.']);
+    for (const path of ['.condarc', 'conda-meta/state', 'etc/conda/activate.d/a.sh', '../../pkgs/urls.txt'])
+      secret(`micromamba/envs/app/${path}`);
+    const script = 'python -c "import sqlite3, ssl, sys; print(sys.prefix)"';
+    expect(await run(['micromamba/envs/app/bin'], [script])).toEqual([join(home, 'micromamba/envs/app')]);
+  });
+
+  it("runs a real Maven in SDKMAN's folder", async ({ skip }) => {
+    const maven = '.sdkman/candidates/maven';
+    unpack(dirname(dirname(await find('mvn', skip))), `${maven}/3`, ['bin', 'boot', 'conf', 'lib'], '-L');
+    symlinkSync('3', place(`${maven}/current`));
+    for (const path of [`${maven}/3/conf/settings.xml`, '.sdkman/etc/config']) secret(path);
+    const script = 'mvn --batch-mode --version 2>&1 | grep "Maven home"';
+    expect(await run([`${maven}/current/bin`], [script])).toEqual([`Maven home: ${join(home, maven, '3')}`]);
   });
 });
