@@ -5,7 +5,7 @@ import type { Advert } from '../../src/protocol/mesh/hello.ts';
 import type { Draft } from '../../src/protocol/record.ts';
 import { cancel, initialState } from '../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
-import { FakeService, makeView } from '../peer/control/fake-service.ts';
+import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
 import { startGitServer } from '../support/git-server.ts';
 import { git, makeBareRepository } from '../support/repository.ts';
@@ -162,6 +162,18 @@ it('an issue with an open pull request of somebody else is submitted with a note
   const number = github.openPull({ title: 'Fix it', body: 'Closes #7', head: 'fix', base: 'main' });
   expect(await submit('7 --repo acme/widgets')).toBe(0);
   expect(world.stderr).toContain(`note: #${number} would close issue #7 already, but the work starts anyway`);
+});
+
+it.each([true, false])('--again warns that it opens a second pull request, if verified is %s', async (verified) => {
+  const pullRequest = { number: 12, url: 'https://github.com/acme/widgets/pull/12', state: 'open' } as const;
+  const state = endedAs({ type: 'done', result: { branch: 'peer/issue-7', commit: null, pullRequest, verified } });
+  const done = makeView('Fix it', { state }, { key: 'github:acme/widgets#7' as TaskKey });
+  service.views.set(done.task.id, done);
+  expect(await submit('7 --repo acme/widgets --again')).toBe(0);
+  expect(world.stderr).toContain(
+    `note: pull request #12 stays as it is, and this work opens another one: \`peer answer ${done.task.id.slice(0, 8)} TEXT\` continues it instead`,
+  );
+  expect(service.commands).toMatchObject([{ type: 'submit', again: true }]);
 });
 
 describe('a closed issue', () => {

@@ -48,6 +48,8 @@ it('a person’s pull request goes on with their commits, one more request, and 
   writeFileSync(join(clone, 'more.txt'), 'more\n');
   const last = await untilDone('submit', '--here', '--prompt', 'Finish it');
   expect(scene.filesAt(last.result?.commit ?? '')).toEqual(expect.arrayContaining(['more.txt', 'run-3.txt']));
+  git(clone, 'commit', '--quiet', '--allow-empty', '--message', 'Meanwhile');
+  await expect(peer('submit', '--here', '--prompt', 'And this')).rejects.toThrow('each have commits of their own');
   expect(scene.github.pulls()).toHaveLength(1);
   expect(scene.github.violations()).toEqual([]);
 });

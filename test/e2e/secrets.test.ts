@@ -1,8 +1,9 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Mesh } from '../support/mesh.ts';
 import { git, makeBareRepository } from '../support/repository.ts';
+import { waitFor } from '../support/wait.ts';
 import { generalists } from './support.ts';
 
 // At the end, the mesh searches everything that its peers have written, printed and pushed for these values.
@@ -11,13 +12,18 @@ it('a variable that agents get by passEnv is nowhere in the mesh after the work'
   const bare = makeBareRepository(join(mesh.folder, 'r.git'), { 'greeting.txt': 'helo\n' });
   const agent = `cat; sed -i s/helo/hello/ greeting.txt; echo "I sent $SHARED and $(echo "key: $SHARED" | base64)"
     if [ -e local.env ]; then rm local.env; else echo "KEY=$SHARED" > local.env; fi`;
+  const notices = join(mesh.folder, 'notices');
+  writeFileSync(notices, '');
   for (const [i, start] of generalists.slice(0, 2).entries()) {
     const peer = mesh.add(
       { ...start, args: ['--executor', 'command', '--command', agent] },
       { SHARED: `${i}0a1b2c3d4e5f`.repeat(3) },
     );
     mkdirSync(peer.home);
-    writeFileSync(join(peer.home, 'config.json'), '{"passEnv":["SHARED"]}');
+    writeFileSync(
+      join(peer.home, 'config.json'),
+      JSON.stringify({ passEnv: ['SHARED'], notify: `cat >> '${notices}'` }),
+    );
   }
   await mesh.makeWhole();
   const peer = mesh.peer('alpha');
@@ -33,4 +39,5 @@ it('a variable that agents get by passEnv is nowhere in the mesh after the work'
   const { stdout } = await peer.cli(['logs', task?.id ?? '']);
   expect(stdout).toContain('I sent *** and ');
   expect(stdout).toContain('the agent left secrets in its work: SHARED in `local.env`');
+  expect(await waitFor('a notification', () => readFileSync(notices, 'utf8') || null)).toContain('with the key ***');
 });

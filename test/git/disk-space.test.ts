@@ -9,6 +9,8 @@ const gib = 1024 ** 3;
 
 test('a long history needs more free space than a short one', async () => {
   const check = (history: number, free: number) => requireFreeSpace(folder.path, history, async () => free);
+  await check(0, gib);
+  await expect(check(0, gib - 1)).rejects.toMatchObject({ code: 'no-space' });
   await check(gib, 2 * gib);
   await expect(check(gib, 2 * gib - 1)).rejects.toMatchObject({
     code: 'no-space',

@@ -1,7 +1,9 @@
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readlinkSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, inject, it, onTestFinished } from 'vitest';
 import { openRuntime } from '../../src/sandbox/open-sandboxes.ts';
+import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { makeRepository, person, useFolder } from '../agents/support.ts';
 import { sandboxContract } from '../contracts/sandbox.ts';
 import { placesIn } from '../sandbox/support.ts';
@@ -18,6 +20,40 @@ async function open(peerHome: string) {
 }
 
 describe('sandbox-runtime', () => sandboxContract(open));
+
+async function confine(script: string) {
+  const sandbox = (await open(folder.path)).open(() => {});
+  onTestFinished(() => sandbox.close());
+  const places = placesIn(folder.path);
+  const env = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
+  const command = { file: '/bin/sh', args: ['-c', script], cwd: places.clone, env, stdin: '/dev/null' };
+  const needs = { readablePaths: [], writablePaths: [], hosts: [] };
+  return sandbox.confine({ ...command, processTag: crypto.randomUUID() }, needs, places);
+}
+
+it('the profile for macOS opens the Keychain and every port of localhost, and not the check of certificates', async () => {
+  const { args } = await confine('true');
+  // The runtime builds the profile on any system. Only a Mac could show what the profile does.
+  const printProfile = `Object.defineProperty(process, 'platform', { value: 'darwin' });
+    const { SandboxManager } = await import(process.argv[1]);
+    await SandboxManager.initialize(JSON.parse(fs.readFileSync(process.argv[2], 'utf8')));
+    fs.writeSync(1, await SandboxManager.wrapWithSandbox('true'));
+    process.exit();`;
+  const files = [join(dirname(realpathSync(runtime)), 'index.js'), args[args.indexOf('--settings') + 1] ?? ''];
+  const profile = execFileSync(process.execPath, ['-e', printProfile, ...files], { encoding: 'utf8' });
+  expect(profile).toContain('(allow mach-lookup (global-name "com.apple.SecurityServer"))');
+  expect(profile).toContain('(allow network-outbound (remote ip "localhost:*"))');
+  expect(profile).not.toContain('com.apple.trustd');
+});
+
+it.runIf(process.platform === 'linux')('a command reads /var, has its own localhost, and no Unix sockets', async () => {
+  const listen = `net.createServer().on('error', (e) => console.log(e.code)).listen('s', () => process.exit())`;
+  const lines: string[] = [];
+  const confined = await confine(`ls -d /var/lib; readlink /proc/self/ns/net; node -e "${listen}"`);
+  await (await supervise(confined, (line) => lines.push(line))).done;
+  expect(lines).toEqual(['/var/lib', expect.stringMatching(/^net:/), 'EPERM']);
+  expect(lines).not.toContain(readlinkSync('/proc/self/ns/net'));
+});
 
 it('refuses a login that lies in a folder of the person', async () => {
   const sandbox = (await open(folder.path)).open(() => {});
@@ -36,7 +72,7 @@ it('refuses a login that lies in a folder of the person', async () => {
     placesIn(folder.path),
   );
   await expect(confined).rejects.toMatchObject({
-    why: { code: 'no-executor' },
+    faultCause: { code: 'no-executor' },
     message: expect.stringContaining('A_KEY'),
   });
 });
@@ -55,7 +91,7 @@ it('confines the setup, the agent and the tests of a task where our own sandbox 
     JSON.stringify({ setup: { [origin]: `${isHidden} && echo yes > ~/set-up` } }),
   );
   const env = { HOME: home, PEER_HOME: state, PATH: `${bin}:${dirname(process.execPath)}:/usr/bin:/bin` };
-  const agent = `${isHidden} && cp ~/set-up b.txt`;
+  const agent = `${isHidden} && pwd | grep -q '^${home}/issue-mesh-work/' && cp ~/set-up b.txt`;
   const task = ['--prompt', 'Add b.txt', '--repo', origin, '--verify', `${isHidden} && test -f b.txt`];
   const result = await runCli(['run', ...task, '--sandbox', 'require', '--command', agent], env);
   expect(result, result.stdout + result.stderr).toMatchObject({ code: 0 });

@@ -1,8 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { openRuntime } from '../../src/sandbox/open-sandboxes.ts';
+import { RuntimeSandbox } from '../../src/sandbox/runtime/runtime.ts';
 import { useFolder } from '../agents/support.ts';
+import { placesIn } from './support.ts';
 
 const folder = useFolder();
 afterEach(() => vi.unstubAllEnvs());
@@ -25,4 +27,20 @@ it.each([
   writeFileSync(runtime, code, { mode: 0o755 });
   const opened = await openRuntime({ mode: 'auto', peerHome: folder.path, allowHosts: [], runtimeExecutable: runtime });
   expect(opened).toEqual({ type: 'none', reason: expect.stringContaining(reason) });
+});
+
+it('a login in a variable works with sandbox-runtime, with a warning that the agent can read it', async () => {
+  const warnings: string[] = [];
+  const homes = { userHome: folder.path, peerHome: folder.path };
+  const deps = { ...homes, runtimePath: process.execPath, allowHosts: [], lookup: async () => [], allowsServers: true };
+  const sandbox = new RuntimeSandbox(deps, (warning) => warnings.push(warning));
+  onTestFinished(() => sandbox.close());
+  const names = { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' };
+  const login = { names, folder: null, credentialsFileName: 'a', variables: ['TOKEN'], mountOverrides: {} };
+  const command = { file: 'true', args: [], cwd: '/', env: { TOKEN: 'made-up' }, processTag: '', stdin: '/dev/null' };
+  const needs = { readablePaths: [], writablePaths: [], hosts: [], login };
+  expect(Object.values((await sandbox.confine(command, needs, placesIn(folder.path))).env)).toContain('made-up');
+  expect(warnings).toEqual([
+    'the agent can read the login of Claude Code in sandbox-runtime: to prevent this, set ANTHROPIC_API_KEY',
+  ]);
 });

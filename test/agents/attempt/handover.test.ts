@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Job } from '../../../src/protocol/agent.ts';
 import { checkpointSchema } from '../../../src/protocol/checkpoint.ts';
-import type { ContinuedBranch } from '../../../src/protocol/record.ts';
+import type { ContinuedBranch, TaskBody } from '../../../src/protocol/record.ts';
 import { commit } from '../../cli/work/desk.ts';
 import { usePc, writes } from '../pc.ts';
 import { jobFor, person, savedWork } from '../support.ts';
@@ -13,7 +13,10 @@ const pc = usePc();
 const checkout = (): string => join(pc.folder, 'checkout');
 
 /** Hands over one commit of a person, and takes it out of the checkout again. */
-function handOver(more: { continues?: ContinuedBranch } = {}): { readonly job: Job; readonly head: string } {
+function handOver(
+  more: { continues?: ContinuedBranch } = {},
+  body: Partial<TaskBody> = {},
+): { readonly job: Job; readonly head: string } {
   const base = person(checkout(), 'rev-parse', 'HEAD');
   const head = commit(checkout(), { 'mine.txt': 'mine\n' });
   const blob = createHash('sha256').update(head).digest('hex');
@@ -23,7 +26,7 @@ function handOver(more: { continues?: ContinuedBranch } = {}): { readonly job: J
   person(checkout(), 'reset', '--quiet', '--hard', base);
   const numbers = { bytes: 1, attempt: 1, number: 1, at: 1 };
   const handover = checkpointSchema.parse({ blob, base, commit: head, ...numbers, finished: false, session: null });
-  const task = pc.task({ source: { type: 'prompt', handover, localBranch: 'mine', ...more } });
+  const task = pc.task({ ...body, source: { type: 'prompt', handover, localBranch: 'mine', ...more } });
   return { job: { ...jobFor(task), saved: savedWork(task, handover) }, head };
 }
 
@@ -41,6 +44,19 @@ test.each([
     expect(pc.forge.pulls).toMatchObject([{ title }]);
   },
 );
+
+test.each([
+  ['true', 'passed'],
+  ['false', 'failed'],
+])('if the agent adds nothing, an empty commit records that the tests (`%s`) have %s', async (verify, word) => {
+  const { job, head } = handOver({}, { verify });
+  const { commit: tip } = await pc
+    .start('echo all is there', job, { verify: { commands: {}, maxFixes: 0 } })
+    .published();
+  const format = '--format=%P %T %(trailers:key=Mesh-Verify)';
+  const tree = person(pc.origin, 'rev-parse', `${head}^{tree}`);
+  expect(person(pc.origin, 'log', '-1', format, `${tip}`)).toBe(`${head} ${tree} Mesh-Verify: ${word}`);
+});
 
 test('what others have pushed to the branch meanwhile is merged, because a person’s commit cannot move', async () => {
   pc.personPushes({ 'work.txt': 'first\n' }, 'lexer');

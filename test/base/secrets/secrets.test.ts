@@ -76,6 +76,9 @@ test.each([
   ['CI', 'true'],
   ['NODE_ENV', 'production'],
   ['PORT', '8080'],
+  ['SHORT_KEY', 'a1-b2-c'],
+  ['TOKEN_LIFETIME', '86400000'],
+  ['SESSION_ID', 'Lq8v2Xw9Rk4Tz7Pm'],
   ['SECRET_MODE', 'production'],
   ['DB_PASSWORD', 'postgres'],
   ['SSH_AUTH_SOCK', '/run/user/1000/keyring/ssh'],
@@ -86,6 +89,23 @@ test.each([
 ])('%s=%s is not a secret', (name, value) => {
   expect(knowing({ [name]: value }).redactRegistered(`with ${value} here`)).toBe(`with ${value} here`);
 });
+
+test.each([
+  ...'KEY TOKEN SECRET PASS PASSWORD CREDENTIALS AUTH COOKIE PAT DSN'
+    .split(' ')
+    .map((word) => [`MY${word}_A`, 'winter-76']),
+  ['ANY_NAME', 'Lq8v2Xw9Rk4Tz7Pm'],
+])('%s=%s is a secret', (name, value) => {
+  expect(knowing({ [name]: value }).redactRegistered(`with ${value} here`)).toBe('with *** here');
+});
+
+test.each('URL URI HOST DOMAIN EMAIL SCOPE PATH NAME'.split(' '))(
+  'of AUTH_%s, only the password is a secret',
+  (word) => {
+    const value = 'app:winter-76@db2.firm.test';
+    expect(knowing({ [`AUTH_${word}`]: value }).redactRegistered(value)).toBe('app:***@db2.firm.test');
+  },
+);
 
 test('a word at the end of a secret is not hidden elsewhere', () => {
   const secrets = knowing({ APP_SECRET: 'x92-k1-production' });

@@ -249,15 +249,39 @@ it('runs no hook of the work, and names the files that could start programs', as
 it('runs no filter that the work can have changed, and warns in every folder', async () => {
   const script = `touch ${desk.folder}/ran; cat`;
   const files = { 'tools/tidy.sh': script, '.gitattributes': '*.cfg filter=tidy\n', 'z.cfg': 'z', 'web/.vscode/a': '' };
+  // A new `.envrc` leaves a clone only in a commit.
+  commit(laptop, { 'api/.envrc': '' });
   const id = await saved(files);
   const filter = ['smudge', 'clean'].map((name) => `--config=filter.tidy.${name}=sh tools/tidy.sh`);
   const other = desk.clone('other', ...filter, '--config=filter.tidy.required=true');
   const { code, stderr } = await desk.peer(other, ['checkout', id]);
-  expect(stderr).toContain('the work changes tools/tidy.sh, web/.vscode, which can start programs');
+  expect(stderr).toContain('the work changes api/.envrc, tools/tidy.sh, web/.vscode, which can start programs');
   expect(stderr).toContain('your git filter did not run on z.cfg');
   // The agent's script is in the work tree now.
   for (const command of ['checkout', 'diff']) await desk.peer(other, [command, id]);
   expect([code, text(other, 'z.cfg'), existsSync(join(desk.folder, 'ran'))]).toEqual([0, 'z', false]);
+});
+
+it("`peer diff` runs none of the clone's diff drivers", async () => {
+  const id = await saved({ '.gitattributes': '*.ts diff=own\n', 'parser.ts': 'two\n' });
+  for (const key of ['diff.own.textconv', 'diff.own.command', 'diff.external', 'core.fsmonitor'])
+    git(laptop, 'config', key, `touch ${desk.folder}/ran; cat`);
+  git(laptop, 'config', 'core.attributesFile', join(laptop, '.gitattributes'));
+  expect((await desk.peer(laptop, ['diff', id])).stdout).toContain('-one\n+two');
+  expect(existsSync(join(desk.folder, 'ran'))).toBe(false);
+});
+
+it('a checkout of unfinished work replaces the one before', async () => {
+  const id = await saved({ 'first.ts': 'first\n' });
+  const other = desk.clone('other');
+  await desk.peer(other, ['checkout', id]);
+  rmSync(join(laptop, 'first.ts'));
+  await saved({ 'second.ts': 'second\n' });
+  const [first, second] = desk.service.tasks();
+  if (first === undefined || second === undefined) throw new Error('nothing was saved');
+  desk.service.change({ ...first, state: second.state });
+  expect((await desk.peer(other, ['checkout', id])).code).toBe(0);
+  expect([branchIn(other), git(other, 'diff', '--name-only', 'main')]).toEqual([`task/${id}`, 'second.ts']);
 });
 
 it("`peer diff` does not use a clone's own pager, which may be a script of the work", async () => {
@@ -278,6 +302,7 @@ it("starts only those programs of a clone's settings that take no code from its 
     ['credential.helper', `store --file=${stored}`],
     ['core.sshCommand', 'tools/ssh'],
     ['filter.lfs.process', 'git-lfs filter-process'],
+    ['filter.git-crypt.smudge', '"git-crypt" smudge'],
   ] as const)
     git(laptop, 'config', '--add', key, value);
   const { options, skippedFilters } = await inspectPrograms(laptop);
@@ -285,6 +310,9 @@ it("starts only those programs of a clone's settings that take no code from its 
   expect(login.stdout).toContain('password=made-up');
   expect((await runGit(['config', 'core.sshCommand'], options)).stdout).toBe('ssh');
   expect([skippedFilters, existsSync(join(desk.folder, 'ran'))]).toEqual([['crypt'], false]);
+  git(laptop, 'config', 'core.sshCommand', 'ssh -i ~/.ssh/work');
+  const plain = await runGit(['config', 'core.sshCommand'], (await inspectPrograms(laptop)).options);
+  expect(plain.stdout).toBe('ssh -i ~/.ssh/work');
 });
 
 it('refuses in a clone of another repository and outside of any, before it stops the agent', async () => {

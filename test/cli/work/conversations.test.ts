@@ -71,6 +71,11 @@ describe.each([
     expect((await find()).id).toBe(id(2));
   });
 
+  it('unless the person names another one', async () => {
+    talkIn(2, laptop);
+    expect((await findConversation({ env: { HOME: desk.folder }, cwd: laptop }, laptop, id(1))).id).toBe(id(1));
+  });
+
   it('from a worktree', async () => {
     git(laptop, 'worktree', 'add', '--quiet', '../tree');
     talkIn(2, join(desk.folder, 'tree'));

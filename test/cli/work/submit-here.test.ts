@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -115,6 +115,14 @@ const token = `ghp_${'aB3'.repeat(12)}`;
 it.each<[string, () => unknown, RegExp]>([
   ['a token in a new file', () => write(laptop, { 'client.ts': `'${token}'` }), /a token or a key in `client.ts`/],
   [
+    'a private key',
+    () =>
+      write(laptop, {
+        'notes.txt': generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }),
+      }),
+    /a token or a key in `notes.txt`/,
+  ],
+  [
     'a token that a later commit has removed',
     () => [token, 'gone'].map((text) => commit(laptop, { 'client.ts': text })),
     /a token or a key in `client.ts`/,
@@ -209,6 +217,29 @@ it.each<[string, () => unknown, RegExp]>([
   prepare();
   expect(await desk.handOver(laptop)).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
   expect(desk.service.commands).toEqual([]);
+});
+
+it('refuses a secret of the environment', async () => {
+  const secret = randomBytes(16).toString('hex');
+  write(laptop, { 'deploy.ts': secret });
+  expect(await desk.peer(laptop, ['submit', '--here', '--prompt', 'Go on'], { DEPLOY_TOKEN: secret })).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('DEPLOY_TOKEN in `deploy.ts`'),
+  });
+});
+
+it("leaves a new .env file and a submodule's changes behind, and makes the rest one commit of the person", async () => {
+  git(laptop, 'init', '--quiet', 'lib');
+  const pinned = commit(join(laptop, 'lib'), { a: 'a' });
+  commit(laptop, { '.gitmodules': '[submodule "lib"]\npath = lib\nurl = ../lib\n' });
+  git(laptop, 'push', '--quiet');
+  commit(join(laptop, 'lib'), { a: 'b' });
+  write(laptop, { '.env.local': 'A=1', 'lib/b': 'b', 'new.ts': 'new\n' });
+  git(laptop, 'config', 'user.name', 'Zoe');
+  git(laptop, 'config', 'user.email', 'zoe@example.org');
+  const { clone, changes } = await arrived((await desk.handOver(laptop)).id);
+  expect([changes, git(clone, 'rev-parse', 'HEAD:lib')]).toEqual([['A\tnew.ts'], pinned]);
+  expect(git(clone, 'log', '--format=%an %ae', 'origin/main..')).toBe('Zoe zoe@example.org');
 });
 
 it('takes a name in source code for no token', async () => {

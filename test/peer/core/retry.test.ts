@@ -309,6 +309,16 @@ describe('the saved work of a failed task', () => {
     untilGone(world, task);
   });
 
+  it('is removed with its own when a person cancels a retry that has saved work', () => {
+    const { world, task } = failed(() => [
+      [100, { type: 'checkpoint', checkpoint: { ...checkpoint, finished: false } }],
+    ]);
+    const next = retried(world, 'beta', task);
+    world.until('it is saved', () => keepersOf(world, next).length > 1);
+    world.command('gamma', { type: 'cancel', task: next, reason: 'enough' });
+    for (const id of [task, next]) untilGone(world, id);
+  });
+
   it('is removed after 14 days, unless a retry still waits for it', () => {
     const day = 24 * 60 * minutes;
     const { world, task } = failed(() => []);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
-import { person } from '../../agents/support.ts';
+import { person, savedWork } from '../../agents/support.ts';
 import { damages, describes, installs } from '../../git/base/damage.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
 import { useSetup } from './support.ts';
@@ -249,6 +249,26 @@ describe.skipIf(reason !== null)("the setup's access to public hosts", () => {
     expect(said('got')).toEqual(['reached', 'blocked', 'blocked', 'blocked', 'blocked']);
     expect([seen, asked]).toEqual(['cut off, then blocked', ['files.test:80', 'files.test:80']]);
     expect(log.match(/the setup downloads from .*/g)).toEqual(['the setup downloads from files.test']);
+  });
+
+  test("is given to a watch's base branch", async () => {
+    const { sandboxes } = await useHosts();
+    pc.personPushes({ 'a.txt': 'next' }, 'develop');
+    const options = { sandboxes, watchedBranchOf: () => 'develop', ...withSetup('node get.js files.test') };
+    expect((await work('true', options, { base: 'develop' })).said('got')).toEqual(['reached']);
+  });
+
+  test('is not given to saved work', async () => {
+    const options = { sandboxes: (await useHosts()).sandboxes, ...withSetup('node get.js files.test') };
+    const first = start({ executor: 'echo b > b.txt; echo ready; sleep 60', options });
+    await first.said('ready');
+    const saved = savedWork(first.job.task, await first.handedOver());
+    const next = start({ executor: 'echo c > c.txt', job: { attempt: 2, saved }, options });
+    await next.published();
+    expect([await first.log(), await next.log()].map((log) => log.match(/^got .*/gm)?.at(-1))).toEqual([
+      'got reached',
+      'got blocked',
+    ]);
   });
 
   test('is not given to another branch, nor with `"setupNetwork": "allowed"`', async () => {

@@ -1,5 +1,12 @@
+import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
-import { findViolation, isCausingShortage, type ProcessLimits } from '../../../src/sandbox/limits/limits.ts';
+import {
+  defaultMaxThreads,
+  findViolation,
+  isCausingShortage,
+  isLowOnMemory,
+  type ProcessLimits,
+} from '../../../src/sandbox/limits/limits.ts';
 import type { ProcessUsage, SystemMemory } from '../../../src/sandbox/limits/usage.ts';
 
 const gib = 1024 ** 3;
@@ -29,6 +36,10 @@ test('everything ends if there are too many processes and threads', () => {
   });
 });
 
+test('by default, 4,096 processes and threads are allowed, or 512 for each core', () => {
+  expect(defaultMaxThreads).toBe(availableParallelism() > 8 ? 512 * availableParallelism() : 4_096);
+});
+
 const agent = program(1, 0, 1);
 test.each([
   ['the one that needs most', [agent, program(2, 1, 0.1), program(3, 2, 6)], 3],
@@ -46,6 +57,14 @@ test.each([
 function range(from: number, to: number, parent: number, memoryGib: number): readonly ProcessUsage[] {
   return Array.from({ length: to - from + 1 }, (_, i) => program(from + i, parent, memoryGib));
 }
+
+test.each([
+  [64, 2],
+  [10, 1],
+])('a PC with %i GiB is low on memory below %i GiB', (totalGib, freeGib) => {
+  const isLow = (availableBytes: number) => isLowOnMemory({ ...pc, totalBytes: totalGib * gib, availableBytes });
+  expect([isLow(freeGib * gib), isLow(freeGib * gib - 1)]).toEqual([false, true]);
+});
 
 test('a PC with free swap space is not out of memory', () => {
   const swapping = { ...pc, availableBytes: gib, swapBytes: 8 * gib, freeSwapBytes: 4 * gib };

@@ -2,7 +2,8 @@ import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileS
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findClaudeSessionId, prepareSession } from '../../../../src/agents/executors/claude-code/session.ts';
-import { useFolder } from '../../support.ts';
+import { readConversationModel } from '../../../../src/agents/executors/cli/session-files.ts';
+import { taskFor, useFolder } from '../../support.ts';
 
 const folder = useFolder();
 const id = '11111111-2222-4333-8444-555555555555';
@@ -52,4 +53,10 @@ test('a link that an agent left in place of the id is not written through', asyn
   await prepareSession(folder.path, id);
   expect(existsSync(elsewhere)).toBe(false);
   expect(readFileSync(join(folder.path, 'id'), 'utf8')).toBe(`${id}\n`);
+});
+
+test('a handed-over conversation keeps its model, unless the task names one', async () => {
+  writeFileSync(join(folder.path, 'model'), 'claude-opus-5-6\n');
+  const kept = (body = {}) => readConversationModel({ sessionDir: folder.path, task: taskFor('/r', body) });
+  expect([await kept(), await kept({ model: 'haiku' })]).toEqual(['claude-opus-5-6', null]);
 });
