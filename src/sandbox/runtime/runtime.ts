@@ -203,16 +203,11 @@ export class RuntimeSandbox implements Sandbox {
   }
 
   async #openResources(): Promise<RuntimeResources> {
-    const folder = await realpath(await mkdtemp('/tmp/peer-'));
-    const control = join(folder, 'srt');
-    const tmp = join(folder, 'tmp');
-    await Promise.all([mkdir(control), mkdir(tmp), once(this.#server.listen(0, '127.0.0.1'), 'listening')]);
-    return {
-      rootDir: folder,
-      controlDir: control,
-      tmpDir: tmp,
-      proxyPort: (this.#server.address() as AddressInfo).port,
-    };
+    const rootDir = await realpath(await mkdtemp('/tmp/peer-'));
+    const controlDir = join(rootDir, 'srt');
+    const tmpDir = join(rootDir, 'tmp');
+    await Promise.all([mkdir(controlDir), mkdir(tmpDir), once(this.#server.listen(0, '127.0.0.1'), 'listening')]);
+    return { rootDir, controlDir, tmpDir, proxyPort: (this.#server.address() as AddressInfo).port };
   }
 
   #getOrCreateSetup(attemptPaths: AttemptPaths): Promise<AttemptSetup> {
