@@ -4,7 +4,13 @@ import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../base/await-all.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
-import { type GitFileEntry, listIndexFiles, listTreeFiles, removeFromIndex } from './commit/staging/index-files.ts';
+import {
+  type GitFileEntry,
+  listIndexFiles,
+  listTreeFiles,
+  removeFromIndex,
+  withWorkTree,
+} from './commit/staging/index-files.ts';
 import { WorkspaceError } from './errors.ts';
 import { GitError, type GitOptions, git } from './git.ts';
 import { gitOutput } from './git-queries.ts';
@@ -149,10 +155,8 @@ async function commitFiles(request: SessionRequest): Promise<CommitId | null> {
   return commitIdSchema.parse(await gitOutput(['commit-tree', tree], { ...options, input: 'session\n' }));
 }
 
-const sessionGitOptions = ({ gitDir, sessionDir, scratch, signal }: SessionRequest): GitOptions => {
-  const env = { GIT_WORK_TREE: sessionDir, GIT_INDEX_FILE: join(scratch, 'session-index'), ...sessionAuthor };
-  return { gitDir, cwd: sessionDir, signal, env };
-};
+const sessionGitOptions = ({ gitDir, sessionDir, scratch, signal }: SessionRequest): GitOptions =>
+  withWorkTree({ gitDir, signal, env: sessionAuthor }, sessionDir, join(scratch, 'session-index'));
 
 const isRegularFile = ({ modeAndId }: GitFileEntry): boolean => /^100(644|755) /.test(modeAndId);
 

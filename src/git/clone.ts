@@ -6,7 +6,7 @@ import type { CommitId } from '../protocol/values/ids.ts';
 import { lfsDisabledConfig } from './commit/checks/lfs.ts';
 import type { GitIdentity } from './commit/commit.ts';
 import { WorkspaceError } from './errors.ts';
-import { type GitRemote, git, redactUrlCredentials } from './git.ts';
+import { type GitOptions, type GitRemote, git, redactUrlCredentials } from './git.ts';
 
 /**
  * Returns the options for running git in a clone. Never use them once an agent has touched the clone: the agent could
@@ -48,14 +48,7 @@ export async function cloneMirror(
 }
 
 /** Checks out a commit on a new branch. */
-export async function checkOutBranch(
-  clone: string,
-  branch: string,
-  commit: CommitId,
-  remote: GitRemote,
-  signal: AbortSignal,
-): Promise<void> {
-  const gitOptions = cloneGitOptions(clone, signal);
+export async function checkOutBranch(branch: string, commit: CommitId, remote: GitRemote, gitOptions: GitOptions) {
   await awaitAll([
     // Restore the real URL: `git clone` set it to the mirror's path.
     git(['config', 'remote.origin.url', redactUrlCredentials(remote.url)], gitOptions),

@@ -189,10 +189,8 @@ export class JobRun {
     try {
       await this.#workLoop?.earlyFetch;
       await this.#tests?.close();
-      // Installed dependencies are slow to delete, so delete them in the background. If the disk may be full (the
-      // attempt threw, or `hasFilledDisk` is set), wait for the deletion: the next attempt needs the space.
-      const hasManyFiles = workspace.usesBase || this.#tests?.checkout.needsSetup === true;
-      const inBackground = hasManyFiles && result !== null && !hasFilledDisk;
+      // If the attempt threw, the disk may be full. The next attempt then needs the space.
+      const inBackground = (result !== null || this.#signal.aborted) && !hasFilledDisk;
       this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
       if (this.#unsavedWorkFolder !== null)
         this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#unsavedWorkFolder}`);
@@ -292,6 +290,7 @@ export class JobRun {
       join(workspace.executorDir, 'attachments'),
     );
     await tests.setUp();
+    if (tests.commandLine !== null) workspace.prepareView();
     this.#reporter.reportProgress(`the agent has started (${executor.name})`);
     return new WorkLoop({
       ...deps,

@@ -84,10 +84,7 @@ export class AttemptTests {
     const { lendResult, steps, builds } = await withSetupDeadline(this.#context, async (deadline) => {
       // Checking out a few files again in the next task costs less than saving a large base.
       const setUp = () => this.checkout.setUp(deadline, { maxUnsavedFiles: 100 });
-      if (!this.checkout.needsSetup) return setUp();
-      const result = await workspace.runSetupStep(setUp, signal);
-      await workspace.recordSetup(result.lendResult.files, signal);
-      return result;
+      return this.checkout.needsSetup ? workspace.runSetup(setUp, signal) : setUp();
     });
     for (const line of formatSetupLogLines(lendResult, [...steps, ...builds])) reportProgress(line);
     this.setupNotes = formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]);

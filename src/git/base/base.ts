@@ -53,9 +53,6 @@ export interface SaveRequest {
   readonly signal: AbortSignal;
 }
 
-/** By folder, the operation that the next one waits for. */
-const lastOperations = new Map<string, Promise<unknown>>();
-
 /** The folders that a view consists of. */
 const parts = ['clone', 'home'] as const;
 type Part = (typeof parts)[number];
@@ -81,8 +78,9 @@ export class BaseFolder {
   readonly #dir: string;
   readonly #trashDir: string;
   readonly #readFreeBytes: FreeSpaceReader;
-  /** The views that this process has reset since their last use. It is not stored, so a crash cannot break V2. */
-  readonly #cleanViews = new Set<number>();
+  /** The version that each view was reset to since its last use. It is not stored, so a crash cannot break V2. */
+  readonly #cleanViews = new Map<number, string>();
+  #lastOperation: Promise<unknown> = Promise.resolve();
 
   constructor(dir: string, trashDir: string, readFreeBytes: FreeSpaceReader) {
     this.#dir = dir;
@@ -177,7 +175,8 @@ export class BaseFolder {
   prepare(view: number, signal: AbortSignal): Promise<void> {
     return this.#runExclusive(async () => {
       const state = await this.readState();
-      if (state !== null && !(await this.#reset(view, state, signal))) await this.#remove(this.#dir);
+      if (state === null || this.#cleanViews.get(view) === state.version) return;
+      if (!(await this.#reset(view, state, signal))) await this.#remove(this.#dir);
     }).catch((error: unknown) => {
       if (!signal.aborted) throw error;
     });
@@ -189,7 +188,7 @@ export class BaseFolder {
 
   /** Resolves when the operations that have started are over. */
   async settle(): Promise<void> {
-    await lastOperations.get(this.#dir);
+    await this.#lastOperation;
   }
 
   /** Returns false if the base is damaged, or if the disk has no room for another copy. */
@@ -206,7 +205,7 @@ export class BaseFolder {
         restoreFolder({ view: join(viewDir, part), base: join(this.#dir, part) }, wanted[part], current?.[part], walk);
       const record = { version: state.version, clone: await restore('clone'), home: await restore('home') };
       if (walk.hasCheckedFiles) await this.#writeRecord(view, record);
-      this.#cleanViews.add(view);
+      this.#cleanViews.set(view, state.version);
       return true;
     };
     // The view may be beyond repair, for example if it has another user's files. A new copy fails only for the base.
@@ -259,11 +258,8 @@ export class BaseFolder {
   }
 
   #runExclusive<T>(action: () => Promise<T>): Promise<T> {
-    const result = this.settle().then(action);
-    lastOperations.set(
-      this.#dir,
-      result.catch(() => {}),
-    );
+    const result = this.#lastOperation.then(action);
+    this.#lastOperation = result.catch(() => {});
     return result;
   }
 }

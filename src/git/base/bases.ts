@@ -79,14 +79,19 @@ export class Bases {
       release: () => {
         if (isReleased) return;
         isReleased = true;
-        const { signal } = this.#abortController;
         folder.leasedViews.delete(view);
-        spawnJob('resetting a checkout', async () => {
-          await folder.prepare(view, signal);
-          if (!signal.aborted) await this.prune();
-        });
+        this.prepare(key, view);
       },
     };
+  }
+
+  /** Resets or copies a view in the background. The default is the view of the next lease. */
+  prepare(key: BaseKey, view = this.#findFreeView(key)): void {
+    const { signal } = this.#abortController;
+    spawnJob('resetting a checkout', async () => {
+      await this.#folderFor(key, view).prepare(view, signal);
+      if (!signal.aborted) await this.prune();
+    });
   }
 
   /** Removes expired bases, then the least recently used until the rest fit the limit. Also an older version's cache. */

@@ -7,7 +7,14 @@ import { isAttributesFile } from '../commit/checks/lfs.ts';
 import { hasGitFolder } from '../commit/clone-refs.ts';
 import type { GitIdentity } from '../commit/commit.ts';
 import { writeDefaultExcludes } from '../commit/staging/default-excludes.ts';
-import { type GitFileEntry, isGitlink, listIndexFiles, listTreeFiles } from '../commit/staging/index-files.ts';
+import {
+  type GitFileEntry,
+  isGitlink,
+  listIndexFiles,
+  listTreeFiles,
+  refreshIndex,
+  withWorkTree,
+} from '../commit/staging/index-files.ts';
 import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts';
 import { type ClonedSubmodules, cloneSubmodules } from '../commit/submodules.ts';
 import { attemptPaths, removeFolder } from '../folders.ts';
@@ -63,7 +70,7 @@ export interface View {
  */
 export async function openView(request: ViewRequest): Promise<View & { readonly submodules: ClonedSubmodules }> {
   const { root, lease, trustedTip, mirrorDir, commit, source, work, signal } = request;
-  const { clone } = attemptPaths(root);
+  const { clone, viewIndex } = attemptPaths(root);
   const options = { gitDir: mirrorDir, signal };
   const base = (await lease?.take(root, signal)) ?? null;
   const warm = base?.hasClone && !request.isCold ? await checkOutOverBase(request, base).catch(() => null) : null;
@@ -75,15 +82,22 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
   const files = warm?.files ?? (await checkOut(request));
   const isTrusted = !work && !source && trustedTip !== null && (await isAncestor(commit, trustedTip, options));
   const canSave = lease !== null && isTrusted && (base === null || (await isAncestor(base.commit, commit, options)));
+  const save: View['save'] = async (saveRequest) => {
+    // Otherwise git would read, in every later view, each file that it wrote in the same second as the index.
+    await refreshIndex(withWorkTree(options, clone, viewIndex));
+    await lease?.save(root, { ...saveRequest, commit });
+  };
   return {
     files,
     built: warm?.built ?? null,
     isTrusted,
-    save: canSave ? (saveRequest) => lease.save(root, { ...saveRequest, commit }) : null,
+    save: canSave ? save : null,
     // The agent's `.gitmodules` could name any repository that the peer's token can read.
     submodules: await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit }),
   };
 }
+
+const ignoreInodes = Object.entries({ 'core.checkStat': 'minimal', 'core.trustCtime': 'false' });
 
 /** Returns the tracked files. */
 async function checkOut(request: ViewRequest, isWarm = false): Promise<readonly GitFileEntry[]> {
@@ -91,12 +105,10 @@ async function checkOut(request: ViewRequest, isWarm = false): Promise<readonly 
   const { clone, viewIndex } = attemptPaths(root);
   const options = cloneGitOptions(clone, signal);
   if (source) await fetchById(source.gitDir, commit, options);
-  await checkOutBranch(clone, branch, commit, remote, signal);
+  // The index has the inodes of the view that was saved. Reading all files again pays off only for an agent's view.
+  await checkOutBranch(branch, commit, remote, source ? { ...options, settings: ignoreInodes } : options);
   await markUnmodified(clone, options, files);
-  await writeDefaultExcludes(
-    options.gitDir,
-    files.map(({ path }) => path),
-  );
+  await writeDefaultExcludes(options.gitDir, files);
   // The base gets this index, and not the one that the setup can change.
   if (lease !== null) await copyRegularFile(join(options.gitDir, 'index'), viewIndex, Infinity);
   if (work === undefined) return files;

@@ -2,11 +2,11 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { withoutContentConversion } from '../bundle.ts';
-import { type GitOptions, git } from '../git.ts';
+import { git } from '../git.ts';
 import { gitOutput, gitOutputOrNull, gitSucceeds, independentCommits } from '../git-queries.ts';
 import { commitTree, type GitIdentity, type NewCommit } from './commit.ts';
 import { listCommits } from './history.ts';
-import { addToIndex, listIndexFiles, listTreeFiles, removeFromIndex } from './staging/index-files.ts';
+import { addToIndex, listIndexFiles, listTreeFiles, removeFromIndex, withWorkTree } from './staging/index-files.ts';
 import type { CommittedWork } from './work.ts';
 
 /** A bare repository of the peer, with a temporary folder for merges and the author of new commits. */
@@ -74,8 +74,7 @@ export async function mergeTrees(
   // The work tree starts empty, so git writes only the files that it merges. `merge-tree` would need git 2.38.
   const workTree = join(folder, 'files');
   await mkdir(workTree);
-  const env = { GIT_WORK_TREE: workTree, GIT_INDEX_FILE: join(folder, 'index') };
-  const options: GitOptions = { gitDir: publishDir, signal, cwd: workTree, env };
+  const options = withWorkTree({ gitDir: publishDir, signal }, workTree, join(folder, 'index'));
   return withoutContentConversion(publishDir, async () => {
     await git(['read-tree', ours], options);
     if (!(await gitSucceeds(['merge-recursive', ...bases, '--', ours, theirs], options))) {

@@ -1,11 +1,11 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
-import { type GitOptions, git } from '../git.ts';
+import { git } from '../git.ts';
 import { isAncestor } from '../git-queries.ts';
 import { readAddedWords } from './checks/unpublished.ts';
 import { isPristineClone, readWorktrees, type Worktree } from './clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
-import { changedPaths, listModifiedFiles, listNewFiles, refreshIndex } from './staging/index-files.ts';
+import { changedPaths, listModifiedFiles, listNewFiles, refreshIndex, withWorkTree } from './staging/index-files.ts';
 import type { Work } from './work.ts';
 
 /** Nested repositories and extra worktrees that hold changes which the clone's working tree lacks. */
@@ -52,13 +52,12 @@ async function hasUnmergedWork({ folder, commit }: Worktree, clone: string, requ
   // could point it at any folder of this PC.
   if (commit === null || !folder.startsWith(dirname(clone) + sep)) return true;
   const { baseTree, tree, cloneObjectsEnv, head } = work;
-  const env = { ...cloneObjectsEnv, GIT_WORK_TREE: folder, GIT_INDEX_FILE: join(request.scratch, 'worktree-index') };
-  const indexOptions: GitOptions = { ...publishGitOptions(request), cwd: folder, env };
+  const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
+  const indexOptions = withWorkTree(options, folder, join(request.scratch, 'worktree-index'));
   try {
     await git(['read-tree', '--reset', commit], indexOptions);
     await refreshIndex(indexOptions);
     const uncommittedPaths = [...(await listModifiedFiles(indexOptions)), ...(await listNewFiles(indexOptions))];
-    const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
     const isInHistory = await isAncestor(commit, head.commit ?? request.base, options);
     const committedPaths = isInHistory ? [] : await changedPaths(baseTree, commit, options);
     const changedInWorktree = [...uncommittedPaths, ...committedPaths];

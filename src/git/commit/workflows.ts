@@ -6,7 +6,7 @@ import { type GitOptions, git } from '../git.ts';
 import { independentCommits } from '../git-queries.ts';
 import { readCommitMessage } from './commit.ts';
 import { commitWithPureMerge } from './merge.ts';
-import { pathsChangedFromAllParents } from './staging/index-files.ts';
+import { pathsChangedFromAllParents, withWorkTree } from './staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
 /**
@@ -72,11 +72,7 @@ export async function excludeWorkflowChanges(
   const options: GitOptions = { gitDir, signal };
   const files = await listChangedWorkflows(parents, commit, options);
   if (files.length === 0) return { commit, excludedChanges: null };
-  const indexOptions: GitOptions = {
-    ...options,
-    cwd: clone,
-    env: { GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'workflows-index') },
-  };
+  const indexOptions = withWorkTree(options, clone, join(scratch, 'workflows-index'));
   await git(['read-tree', commit], indexOptions);
   const paths = workflowPaths.filter((path) => files.some((file) => `${file}/`.startsWith(`${path}/`)));
   await git(['restore', `--source=${parents.at(-1)}`, '--staged', '--worktree', '--', ...paths], indexOptions);

@@ -67,6 +67,8 @@ export interface WorkspaceContext extends TitledAttempt {
     at: ViewTarget & { readonly isCold: boolean; readonly signal: AbortSignal },
     action: (clone: PristineClone) => Promise<T>,
   ) => Promise<T>;
+  /** Starts to copy what the next `withView` needs, in the background. */
+  readonly prepareView: () => void;
   readonly mirror: Mirror;
   readonly remote: GitRemote;
   /** Fetches the remote into the mirror. Returns false if the fetch failed. */

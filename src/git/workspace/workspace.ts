@@ -1,5 +1,6 @@
 import { chmod, mkdtemp, rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { awaitAll } from '../../base/await-all.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import type { View } from '../base/view.ts';
@@ -20,6 +21,7 @@ import {
 } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
 import { listTreeFiles } from '../commit/staging/index-files.ts';
+import { watchClone } from '../commit/staging/stage.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
@@ -73,6 +75,7 @@ export class Workspace {
   /** The clone, as the agent gets it. */
   readonly view: View;
   readonly withView: WorkspaceContext['withView'];
+  readonly prepareView: WorkspaceContext['prepareView'];
   /** The root of the agent's clone. `cwd` may be a subfolder. */
   readonly clone: string;
   readonly cwd: string;
@@ -82,11 +85,7 @@ export class Workspace {
   /** The bare repository from which the work is pushed. */
   readonly publishDir: string;
   readonly hasEarlierWork: boolean;
-  /**
-   * The files that changed on the pull request's branch since the agent's previous session. Null unless the agent
-   * resumes that session.
-   */
-  readonly filesChangedSinceSession: readonly string[] | null;
+  readonly filesChangedSinceSession: WorkspaceContext['filesChangedSinceSession'];
   readonly restoredWork: RestoredWork | null;
   /** The result of the review. Later commits carry it as a git trailer. */
   reviewTrailer: ReviewTrailer | null;
@@ -120,6 +119,7 @@ export class Workspace {
     this.startCommit = point.start;
     this.view = context.view;
     this.withView = context.withView;
+    this.prepareView = context.prepareView;
     this.clone = clone;
     this.cwd = context.cwd;
     this.executorDir = executorDir;
@@ -159,11 +159,6 @@ export class Workspace {
   get hasNewCommitsInFiles(): boolean {
     const { point } = this.#context;
     return point.conflicting !== null || point.merged === this.tipAtStart;
-  }
-
-  /** Whether the repository has a base, so that the clone may have many files. */
-  get usesBase(): boolean {
-    return this.#context.lease !== null;
   }
 
   get mirror(): MirrorHandle {
@@ -301,19 +296,32 @@ export class Workspace {
   }
 
   /**
-   * Runs a setup step, such as installing dependencies, before the agent starts. Files that it or the base's setup
-   * has changed are not published, unless the agent changes them later. `action` must terminate all processes that it starts.
+   * Runs the setup, before the agent starts. Its lent files are never published. Nor are files that it or the base's
+   * setup has changed, unless the agent changes them later. `action` must terminate all processes that it starts.
    */
-  async runSetupStep<T>(action: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    return this.#withTempDir('before-', async (folder) => {
-      const request = this.#snapshotRequest(folder, signal);
-      const { point, root } = this.#context;
+  runSetup<T extends { readonly lendResult: { readonly files: readonly LentFile[] } }>(
+    action: () => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    return this.#withTempDir('setup-', async (scratch) => {
+      const request = this.#snapshotRequest(scratch, signal);
+      const { point, root, mirror } = this.#context;
       // Only the result of a merge is in no commit.
       const merged = hasMerge(point) ? await readWork(request) : null;
+      const isUntouched = merged ? async () => false : await watchClone(request, this.view.files);
       const result = await action();
       await this.makeReadable();
+      this.#lentFiles = result.lendResult.files;
       const savedWorkDir = point.saved === point.base ? null : attemptPaths(root).savedWorkDir;
-      await this.#markArtifacts(merged?.tree ?? point.saved, merged ? request.publishDir : savedWorkDir, signal);
+      const markArtifacts = async () => {
+        if (await isUntouched()) return;
+        await this.#markArtifacts(merged?.tree ?? point.saved, merged ? request.publishDir : savedWorkDir, signal);
+        await writeArtifacts(root, this.#artifacts);
+      };
+      [this.#preexistingFiles] = await awaitAll([
+        listUntrackedFiles({ ...request, gitDir: mirror.dir, commit: point.base }),
+        markArtifacts(),
+      ]);
       return result;
     });
   }
@@ -454,20 +462,6 @@ export class Workspace {
     } finally {
       await removeFolder(scratch);
     }
-  }
-
-  /**
-   * Records the clone's state before the agent starts. `lentFiles` are never published. `findUnpublishedFiles` ignores
-   * the untracked files that exist now.
-   */
-  async recordSetup(lentFiles: readonly LentFile[], signal: AbortSignal): Promise<void> {
-    const { clone, base } = this;
-    const gitDir = this.#context.mirror.dir;
-    this.#lentFiles = lentFiles;
-    this.#preexistingFiles = await this.#withTempDir('others-', async (scratch) =>
-      listUntrackedFiles({ clone, gitDir, scratch, commit: base.commit, signal }),
-    );
-    await writeArtifacts(this.#context.root, this.#artifacts);
   }
 
   /** Records the git tree of the work that was just saved (a checkpoint). */

@@ -307,6 +307,7 @@ export class Workspaces {
       view,
       lease,
       withView,
+      prepareView: () => trusted && this.bases.prepare(trusted),
       cwd,
       hasEarlierWork: savedWork !== null,
       restoredWork: request.retainedTaskId === null && point.isAsSaved ? restoredWork : null,

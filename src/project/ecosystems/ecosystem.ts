@@ -64,6 +64,8 @@ export interface Ecosystem {
    * each other.
    */
   readonly testsAllProjects?: true;
+  /** Set if a build leaves the output of a deleted source file in place. */
+  readonly keepsStaleOutputs?: true;
   readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;
   /**
    * Returns the test suites to run. `changedPaths` are relative to the project; null selects all suites. `unbuiltPaths`

@@ -35,6 +35,7 @@ export const javascript: Ecosystem = {
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
   isSeparateProject: async (inner, outer) =>
     !(await findMemberFolders(await readPackage(outer))).includes(posix.relative(outer.folder, inner.folder)),
+  keepsStaleOutputs: true,
   findInstallCommand: async (project) => findInstallCommand(await readPackage(project)),
   findSuites: async (project, changedPaths, unbuiltPaths) => {
     const fromRoot = (paths?: readonly string[] | null) =>

@@ -239,6 +239,7 @@ export const make: Ecosystem = {
   markerFilePattern: /^(?:GNUm|m|M)akefile$/,
   sources: matchNothing,
   inputs: matchNothing,
+  keepsStaleOutputs: true,
   findInstallCommand: noInstall,
   findSuites: async (project) => [await findMakeSuite(project)].filter((suite) => suite !== null),
 };

@@ -2,7 +2,6 @@ import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
 import { javascript } from '../ecosystems/javascript.ts';
-import { make } from '../ecosystems/table.ts';
 import type { Project } from '../projects.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
 import { isInFolder, type Tree } from '../tree.ts';
@@ -30,7 +29,7 @@ export class Builder {
   /** A file stays in this set if the agent undoes its change, because it may have been built meanwhile. */
   readonly #changedPaths = new Set<string>();
   #setupEndMs: number | null = null;
-  /** By project id, what the setup's builds have made. Only for scripts and `make`: other tools remove stale outputs. */
+  /** By project id, what the setup's builds have made. Only for an ecosystem that `keepsStaleOutputs`. */
   readonly outputs: Record<string, readonly string[]>;
 
   constructor(
@@ -96,7 +95,7 @@ export class Builder {
         isFresh ? undefined : project.install?.refresh,
         ...suites.map((one) => one.prebuild ?? one.build),
       ];
-      const recordsOutputs = suites.length > 0 && !isCurrent && [javascript, make].includes(project.ecosystem);
+      const recordsOutputs = commands.some(Boolean) && !isCurrent && project.ecosystem.keepsStaleOutputs;
       const untracked = recordsOutputs ? await listUntracked(project.tree) : null;
       let hasFailed = false;
       for (const command of new Map(commands.map((one) => [`${one?.folder} ${one?.line}`, one])).values()) {

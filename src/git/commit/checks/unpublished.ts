@@ -3,6 +3,7 @@ import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutputOrNull, splitNul } from '../../git-queries.ts';
 import { defaultExcludes } from '../staging/default-excludes.ts';
+import { withWorkTree } from '../staging/index-files.ts';
 
 export interface FindUnpublishedOptions {
   readonly clone: string;
@@ -48,20 +49,13 @@ export async function findUnpublishedFiles(options: FindUnpublishedOptions): Pro
   return untrackedPaths.filter((path) => isMentionedInDiff(path) || isMentionedInCommit(path));
 }
 
-const indexOptionsOf = ({
-  clone,
-  gitDir,
-  scratch,
-  signal,
-}: Omit<FindUnpublishedOptions, 'base' | 'preexistingFiles'>): GitOptions => {
-  const env = { GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'unpublished-index') };
-  return { gitDir, cwd: clone, signal, env };
-};
+type ListOptions = Omit<FindUnpublishedOptions, 'base' | 'preexistingFiles'>;
+
+const indexOptionsOf = ({ clone, gitDir, scratch, signal }: ListOptions): GitOptions =>
+  withWorkTree({ gitDir, signal }, clone, join(scratch, 'unpublished-index'));
 
 /** Lists the clone's files that the commit does not contain, except those that match `defaultExcludes`. */
-export async function listUntrackedFiles(
-  options: Omit<FindUnpublishedOptions, 'base' | 'preexistingFiles'>,
-): Promise<ReadonlySet<string>> {
+export async function listUntrackedFiles(options: ListOptions): Promise<ReadonlySet<string>> {
   const indexOptions = indexOptionsOf(options);
   await git(['read-tree', options.commit], indexOptions);
   const args = ['ls-files', '--others', '-z', ...defaultExcludes.map((pattern) => `--exclude=${pattern}`)];

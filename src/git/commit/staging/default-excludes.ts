@@ -53,10 +53,10 @@ export const defaultExcludes: readonly string[] = [
  */
 export async function writeDefaultExcludes(
   gitDir: string,
-  trackedPaths: readonly string[],
+  trackedFiles: readonly { readonly path: string }[],
   extraRules = '',
 ): Promise<void> {
-  const trackedLines = trackedPaths.join('\n');
+  const trackedLines = trackedFiles.map(({ path }) => path).join('\n');
   const patterns = defaultExcludes.filter((pattern) => !patternToRegExp(pattern).test(trackedLines));
   await mkdir(join(gitDir, 'info'), { recursive: true });
   // git matches a pattern that contains a slash only at the root. Add a wildcard prefix so that it matches at any

@@ -26,6 +26,13 @@ export interface StagedFile extends GitFileEntry {
   readonly statusTag: string;
 }
 
+/** Returns the options for running git on a folder's files, with a repository and an index of the peer. */
+export const withWorkTree = (options: GitOptions, folder: string, indexFile: string): GitOptions => ({
+  ...options,
+  cwd: folder,
+  env: { ...options.env, GIT_WORK_TREE: folder, GIT_INDEX_FILE: indexFile },
+});
+
 export async function listIndexFiles(indexOptions: GitOptions): Promise<readonly StagedFile[]> {
   const { stdout } = await git(['ls-files', '--stage', '-v', '-z'], indexOptions);
   return stdout.split('\0').flatMap((entry) => {

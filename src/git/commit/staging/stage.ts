@@ -1,9 +1,11 @@
+import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readRegularFile } from '../../../base/files/regular-file.ts';
+import { awaitAll } from '../../../base/await-all.ts';
+import { copyRegularFile, readRegularFile } from '../../../base/files/regular-file.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutput, gitSucceeds } from '../../git-queries.ts';
 import { readHead } from '../clone-refs.ts';
-import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
+import { initPublishRepository, publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import type { BranchHistory, StagedWork } from '../work.ts';
 import { clearSkipFlags, findStagedModeChanges, type IndexBase, importAgentIndex } from './agent-index.ts';
 import { stageCaseRenames } from './case-renames.ts';
@@ -16,10 +18,12 @@ import {
   type GitFileEntry,
   isGitlink,
   listIndexFiles,
+  listModifiedFiles,
   listNewFiles,
   listTreeFiles,
   removeFromIndex,
   type StagedFile,
+  withWorkTree,
 } from './index-files.ts';
 
 /** Maximum size of the clone's `.git/info/exclude`. */
@@ -35,15 +39,11 @@ export async function stageClone(
   env: Record<string, string>,
 ): Promise<StagedWork> {
   const { clone, scratch, base } = request;
-  const indexOptions: GitOptions = {
-    ...publishGitOptions(request),
-    cwd: clone,
-    env: { ...env, GIT_WORK_TREE: clone, GIT_INDEX_FILE: join(scratch, 'index') },
-  };
+  const indexOptions = withWorkTree({ ...publishGitOptions(request), env }, clone, join(scratch, 'index'));
   const baseFiles = request.baseFiles ?? (await listTreeFiles(base, publishGitOptions(request)));
   const agentExcludes = await readRegularFile(join(clone, '.git', 'info', 'exclude'), maxExcludeBytes);
   const trackedPaths = baseFiles.map(({ path }) => path);
-  await writeDefaultExcludes(request.publishDir, trackedPaths, agentExcludes ?? '');
+  await writeDefaultExcludes(request.publishDir, baseFiles, agentExcludes ?? '');
   const initialEntries = await stageCaseRenames(
     request,
     await importAgentIndex(request, indexBase, baseFiles, indexOptions),
@@ -81,6 +81,23 @@ export async function stageClone(
     nestedRepos: nested,
     unresolvedPaths: findUnresolvedConflicts(initialEntries, files),
     divergentPaths: [...sparsePaths, ...modeChanges.map(({ path }) => path), ...utf8Paths],
+  };
+}
+
+/**
+ * Call this while the clone is as git has checked it out. Returns a test for whether it still has nothing to stage,
+ * which takes a fifth of the time that staging does.
+ */
+export async function watchClone(request: ReadWorkRequest, files: readonly GitFileEntry[]) {
+  const [index, copy] = [join(request.clone, '.git', 'index'), join(request.scratch, 'index')];
+  const { ctimeMs } = await lstat(index);
+  await copyRegularFile(index, copy, Infinity);
+  return async (): Promise<boolean> => {
+    if (request.submodules.size > 0 || (await lstat(index).catch(() => null))?.ctimeMs !== ctimeMs) return false;
+    await initPublishRepository(request);
+    await writeDefaultExcludes(request.publishDir, files);
+    const options = withWorkTree(publishGitOptions(request), request.clone, copy);
+    return (await awaitAll([listModifiedFiles(options), listNewFiles(options)])).flat().length === 0;
   };
 }
 
