@@ -29,7 +29,7 @@ export function expandMatrix(matrix: unknown): readonly Values[] {
 }
 
 const collator = new Intl.Collator('en', { numeric: true });
-const unusualPattern = /nightly|beta|pypy|musl|\d(?:t|-dev|-ea)\b/;
+const unusualPattern = /nightly|beta|pypy|musl|(?<!x86_64)-unknown-|\d(?:t|-dev|-ea)\b/;
 
 const mappingsOf = (list: unknown): readonly Values[] => (Array.isArray(list) ? list.filter(isMapping) : []);
 
@@ -57,7 +57,7 @@ export const listChecks = ({ steps }: WorkflowJob): readonly string[] =>
         ? [step.reason === 'action' ? step.subject : step.reason]
         : step.script
             .split('\n')
-            .filter((line) => !/\b(?:install|rm|rustup|GITHUB_ENV)\b/.test(line))
+            .filter((line) => !/\b(?:install|npm rm|rustup|GITHUB_ENV)\b/.test(line))
             .map((line) => JSON.stringify([line, step.folder, step.env])),
     )
     .map((check) => check.replace(versionPattern, ''));

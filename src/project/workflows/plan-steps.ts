@@ -148,7 +148,7 @@ function planScript(name: string, script: string | Unknown, step: Step, scope: S
 const publishingPatterns = [
   /(?:publish|deploy|upload)(?![a-z]{2})|(?<![\w/]|pre-)push(?![\w/])/,
   /(?<!--|\w|os-|(?:profile|config|mode|target|type|-c)[ =/])release(?:r|:\w+)?(?![\w/=])|goreleaser/,
-  /(?:^|[\s(])(?:gh|scp|ssh|codecov|coveralls|goveralls|kubectl|terraform apply)(?:\s|$)/,
+  /(?:^|[\s(])(?:gh|scp|ssh|codecov|coveralls|goveralls|kubectl)(?:\s|$)|codacy|(?<!git) apply\b/,
 ];
 
 const findPublishingCommand = (commands: string): string | undefined =>
@@ -156,5 +156,7 @@ const findPublishingCommand = (commands: string): string | undefined =>
     .replaceAll('\\\n', ' ')
     .split(/[\n;|]|&&/)
     .map((command) => command.trim())
-    .filter((command) => !/^echo [^(`]*$|--dry-run|\b(?:pip3?|npm|go|cargo) install /.test(command))
+    .filter(
+      (command) => !/^echo [^(`]*$|--dry-run|migrate deploy|^cat |\b(?:pip3?|npm|go|cargo) install /.test(command),
+    )
     .find((command) => publishingPatterns.some((pattern) => pattern.test(command)));

@@ -172,6 +172,7 @@ describe('publishing', () => {
     'npx semantic-release',
     'make release',
     'goreleaser',
+    'timoni bundle apply -f app.cue',
     'gh pr merge --auto',
   ])('never runs: %j', async (run) => {
     expect(await brief(planJob([{ run }]))).toEqual([expect.stringMatching(/^publishes: /)]);
@@ -182,6 +183,8 @@ describe('publishing', () => {
     'ls target/release/app',
     'cargo publish --dry-run',
     'pushd app',
+    'git apply fix.patch',
+    'npx prisma migrate deploy',
     'make test # before we deploy',
     'echo "ready to publish"',
     'pytest tests/deployment',
