@@ -101,6 +101,21 @@ test('the Makefile of a uv project runs through uv', async ({ skip }) => {
   expect(types, printed).toEqual(['passed']);
 });
 
+test.for([
+  ['no-tests', 'module example.test/tools\ngo 1.19\n'],
+  ['failed', 'not a module'],
+])(
+  'the result is `%s` for a Go module without packages whose go.mod is %j',
+  async ([expected, goMod = ''], { skip }) => {
+    const path = await findSearchPath(samples.Go as Sample);
+    skip(path === undefined, 'it needs go');
+    vi.stubEnv('PATH', path);
+    const run = await setUp({ 'go.mod': goMod, 'tools.go': '//go:build tools\n\npackage tools\n' });
+    const { types, printed } = await run();
+    expect(types, printed).toEqual([expected]);
+  },
+);
+
 /** Like vitest and jest, it fails without test files unless told not to. A test passes if it contains "pass". */
 const runner = `#!/bin/sh
   found=$(find . -name '*.test.js' -print -o -name '*.check.js' -print)

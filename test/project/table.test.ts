@@ -227,6 +227,23 @@ describe('the install', () => {
   ])('of Python has what the tests need: %j', async (files, part) => {
     expect((await installs(files))[0]?.line).toContain(part);
   });
+
+  test('is the same in each member of a uv workspace, because they share one environment', async () => {
+    const files = {
+      'py/pyproject.toml': '[tool.uv.workspace]\nmembers = ["libs/*"]\nexclude = ["libs/old"]',
+      'py/uv.lock': '',
+      'py/libs/a/pyproject.toml': pyproject,
+      'py/libs/b/pyproject.toml': '[dependency-groups]\ndev = ["pytest"]',
+      'py/libs/old/pyproject.toml': '[dependency-groups]\ntesting = ["nose"]',
+    };
+    const line = 'uv sync --locked --all-packages --extra tests --group test --group dev';
+    expect((await findProjects(treeOf(files))).map(({ install }) => install?.line)).toEqual([
+      line,
+      line,
+      line,
+      expect.stringContaining('pip install'),
+    ]);
+  });
 });
 
 describe('the version that a repository names', () => {

@@ -46,11 +46,15 @@ export function tryParseYaml(text: string): unknown {
 
 export async function findMemberFolders({ tree, manifest }: NodePackage): Promise<readonly string[]> {
   const pnpmGlobs = packagesFieldSchema.safeParse(tryParseYaml(await tree.read('pnpm-workspace.yaml'))).data ?? [];
-  const globs = [...manifest.workspaces, ...pnpmGlobs];
+  return findFoldersMatching(tree, /\/package\.json$/, [...manifest.workspaces, ...pnpmGlobs]);
+}
+
+/** Returns the folders with a manifest that match the globs of a workspace. A glob that begins with `!` excludes. */
+export function findFoldersMatching(tree: Tree, manifestPattern: RegExp, globs: readonly string[]): readonly string[] {
   const includePatterns = globs.filter((glob) => !glob.startsWith('!')).map(globToRegExp);
   const excludePatterns = globs.filter((glob) => glob.startsWith('!')).map((glob) => globToRegExp(glob.slice(1)));
   return tree
-    .pathsMatching(/\/package\.json$/)
+    .pathsMatching(manifestPattern)
     .map(folderOf)
     .filter(
       (folder) =>

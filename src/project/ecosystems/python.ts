@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { shellQuote } from '../../base/console-text.ts';
-import type { Tree } from '../tree.ts';
+import { folderOf, type Tree } from '../tree.ts';
 import {
   createCommand,
   type Ecosystem,
@@ -9,6 +9,7 @@ import {
   type TestSuite,
 } from './ecosystem.ts';
 import { findMakeTestCommand } from './makefile.ts';
+import { findFoldersMatching } from './node-package.ts';
 
 const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
 const requirementsFilePattern =
@@ -68,12 +69,40 @@ async function findTestExtras(project: Tree, pyproject: Pyproject): Promise<read
   ]);
 }
 
-/**
- * Whether the project uses uv. Also checks the repository root, because the members of a uv workspace share the lock
- * file there.
- */
-const usesUv = (project: Tree): boolean =>
-  project.has('uv.lock') || (project.has('pyproject.toml') && project.root.has('uv.lock'));
+const uvWorkspaceSchema = z.object({
+  tool: z.object({
+    uv: z.object({ workspace: z.object({ members: z.array(z.string()), exclude: z.array(z.string()).catch([]) }) }),
+  }),
+});
+
+/** Returns the projects that share a uv lock file with this one, and so a virtual environment. Empty without uv. */
+async function findUvProjects(project: Tree): Promise<readonly Tree[]> {
+  let { folder } = project;
+  while (folder !== '' && !project.root.has(`${folder}/uv.lock`)) folder = folderOf(folder);
+  const root = project.root.subtree(folder);
+  if (!root.has('uv.lock')) return [];
+  const { members = [], exclude = [] } =
+    uvWorkspaceSchema.safeParse(await root.readToml('pyproject.toml')).data?.tool.uv.workspace ?? {};
+  const globs = [...members, ...exclude.map((glob) => `!${glob}`)];
+  const projects = [root, ...findFoldersMatching(root, /\/pyproject\.toml$/, globs).map((path) => root.subtree(path))];
+  return projects.some((one) => one.folder === project.folder) ? projects : [];
+}
+
+/** `uv sync` removes the packages that it was not asked for, so each member of a workspace asks for those of all. */
+async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Promise<InstallCommand> {
+  const options = new Set(uvProjects.length > 1 ? [' --all-packages'] : []);
+  for (const member of uvProjects) {
+    const pyproject = await readPyproject(member);
+    for (const name of await findTestExtras(member, pyproject)) options.add(` --extra ${name}`);
+    for (const name of selectTestGroups(Object.keys(pyproject['dependency-groups']))) options.add(` --group ${name}`);
+  }
+  return {
+    ...createCommand(project, 'uv sync', `uv sync --locked${[...options].join('')}`),
+    fallbacks: [createCommand(project, 'uv sync --frozen', `uv sync --frozen${[...options].join('')}`)],
+  };
+}
+
+const usesUv = async (project: Tree): Promise<boolean> => (await findUvProjects(project)).length > 0;
 
 /**
  * Shell check that succeeds if a virtual environment can be created. Debian's Python cannot create one by default: it
@@ -82,16 +111,10 @@ const usesUv = (project: Tree): boolean =>
 const canCreateVenvCheck = 'command -v uv || python3 -I -c "import ensurepip, venv"';
 
 async function findInstallCommand(project: Tree): Promise<InstallCommand | null> {
+  const uvProjects = await findUvProjects(project);
+  if (uvProjects.length > 0) return createUvInstall(project, uvProjects);
   const pyproject = await readPyproject(project);
   const extras = await findTestExtras(project, pyproject);
-  if (usesUv(project)) {
-    const groups = selectTestGroups(Object.keys(pyproject['dependency-groups']));
-    const options = [...extras.map((name) => ` --extra ${name}`), ...groups.map((name) => ` --group ${name}`)].join('');
-    return {
-      ...createCommand(project, 'uv sync', `uv sync --locked${options}`),
-      fallbacks: [createCommand(project, 'uv sync --frozen', `uv sync --frozen${options}`)],
-    };
-  }
   if (project.has('poetry.lock')) {
     const line = 'POETRY_VIRTUALENVS_IN_PROJECT=true poetry install --no-interaction --all-extras';
     return { ...createCommand(project, 'poetry install', line), outputPath: '.venv' };
@@ -174,7 +197,7 @@ async function findCustomRunner(project: Tree, testFiles: readonly string[]): Pr
   if (project.has('manage.py')) return createCommand(project, 'python3 manage.py test');
   const makeCommand = await findMakeTestCommand(project);
   if (makeCommand?.name === 'make test')
-    return usesUv(project) ? makeCommand : { ...makeCommand, line: `${pythonShim}; make test` };
+    return (await usesUv(project)) ? makeCommand : { ...makeCommand, line: `${pythonShim}; make test` };
   if (!(await project.anyContentMatches(testFiles, /\bunittest\b/))) return null;
   // unittest discovery descends only into packages, so a test folder without __init__.py must be named explicitly.
   const folder = ['tests', 'test'].find(
@@ -196,7 +219,7 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
   const runner = customRunner ?? { ...createCommand(project, 'pytest'), substituteCheck: canCreateVenvCheck };
   // pytest, and unittest since Python 3.12, exit with code 5 if they find no tests.
   const noTestsCheck = '[ $code = 5 ]';
-  if (usesUv(project))
+  if (await usesUv(project))
     return {
       ...createCommand(
         project,

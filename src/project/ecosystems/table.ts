@@ -58,7 +58,10 @@ const go: Ecosystem = {
   findSuites: async (project) => [
     {
       ...createCommand(project, 'go test ./...'),
-      ...(project.pathsMatching(/_test\.go$/).length === 0 && { noTestsCheck: '[ $code = 0 ]' }),
+      ...(project.pathsMatching(/_test\.go$/).length === 0 && {
+        // It fails in a module without packages, such as one that only pins tools.
+        noTestsCheck: '[ $code = 0 ] || { packages=$(go list ./...) && [ -z "$packages" ]; }',
+      }),
     },
   ],
 };
