@@ -10,6 +10,7 @@ import {
   isFreeModel,
   selfHostedModelFromEnv,
 } from '../../../src/agents/executors/self-hosted-model.ts';
+import { write } from '../../cli/work/desk.ts';
 import { useBench } from '../../contracts/executor.ts';
 import { OwnServer } from '../../support/own-server.ts';
 import { useFolder } from '../support.ts';
@@ -73,6 +74,14 @@ test('Claude Code gets the same model for everything, and neither a budget nor t
     CLAUDE_CODE_MAX_CONTEXT_TOKENS: '64000',
   });
   expect(JSON.stringify(call?.env)).not.toContain('a-plan');
+});
+
+test('a handed-over conversation gives up its model for that of the server', async () => {
+  await using server = await serverOf('true');
+  const env = { ...envOf(server.url), HOME: folder.path, CLAUDE_CODE_PATH: standIn(folder.path) };
+  write(bench.sessionDir, { model: 'claude-opus-5-6\n' });
+  await bench.run(new ClaudeCodeExecutor(readClaudeCodeSettings(env)));
+  expect(callsOf(folder.path).at(-1)?.args).toEqual(expect.arrayContaining(['--model', model]));
 });
 
 test('a system message is refused in the middle of a conversation, in words that Claude Code understands', () => {

@@ -54,7 +54,8 @@ describe("a task that begins with a person's work", () => {
     const continues = { branch: 'lexer', pull: { number: 12, url: 'https://x/12' }, adopted: true } as const;
     const task = submitted(world, world.submit('alpha', { repository, source: { type: 'prompt', continues } }));
     const { signed, body } = world.task('beta', task)?.task ?? expect.unreachable();
-    expect(decodeCbor(signed.bytes)).toMatchObject({ repository: { type: 'github-adopted' } });
+    const unknownKinds = { repository: { type: 'github-adopted' }, source: { type: 'prompt-continued' } };
+    expect(decodeCbor(signed.bytes)).toMatchObject(unknownKinds);
     expect(body.repository).toEqual(repository);
   });
 

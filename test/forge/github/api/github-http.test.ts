@@ -4,8 +4,10 @@ import { type AddressInfo, connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { isTransient } from '../../../../src/base/retry.ts';
+import { secrets } from '../../../../src/base/secrets/secrets.ts';
 import { checkToken } from '../../../../src/forge/github/api/access.ts';
 import { GitHub } from '../../../../src/forge/github/api/github.ts';
+import { createOctokit } from '../../../../src/forge/github/api/github-http.ts';
 import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
 import { findLoginProblem } from '../../../../src/forge/github/logins/login.ts';
 import { createForgeResolver } from '../../../../src/forge/open.ts';
@@ -51,6 +53,17 @@ test('a write request is not retried, because it may have succeeded', async () =
   const opening = setup.forge().openPullRequest(draft);
   await expect(opening).rejects.toMatchObject({ code: 'network', status: 502 });
   expect(count(setup, 'pulls/create')).toBe(1);
+});
+
+test('a secret in a write request is masked, whoever has written the text', async () => {
+  await using setup = await Setup.start({ issues: [{ number: 7, title: 'Fix it' }] });
+  secrets.register('DEPLOY_TOKEN', 'harvest-1981');
+  const comment = { owner: 'acme', repo: 'widgets', issue_number: 7, body: 'It failed with harvest-1981.' };
+  await createOctokit(gitHubSettings(setup.env())).request(
+    'POST /repos/{owner}/{repo}/issues/{issue_number}/comments',
+    comment,
+  );
+  expect(setup.github.comments(7)).toMatchObject([{ body: 'It failed with ***.' }]);
 });
 
 describe('a rate limit', () => {
