@@ -49,10 +49,14 @@ const go: Ecosystem = {
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
-  // `go vet` warms the build cache. Its errors are ignored, because the tests report compile errors.
+  // `go list -export` fills the build cache, and links nothing. The tests report its errors.
   findInstallCommand: async (project) =>
     compiling(
-      createCommand(project, 'go mod download', 'go mod download && { go vet ./... > /dev/null 2>&1 || true; }'),
+      createCommand(
+        project,
+        'go mod download',
+        'go mod download && { go list -e -export -test ./... > /dev/null 2>&1 || true; }',
+      ),
     ),
   // Run `go test` even without test files, because it still compiles the code.
   findSuites: async (project) => [
