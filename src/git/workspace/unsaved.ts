@@ -1,10 +1,11 @@
-import { mkdtemp, stat } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ReadWorkRequest } from '../commit/import.ts';
 import { findUnmergedRepositories } from '../commit/repositories.ts';
 import { readWork } from '../commit/snapshot.ts';
 import { findUnmergedTips } from '../commit/work-problem.ts';
-import { attemptPaths, makeReadableForGit, removeFolder } from '../folders.ts';
+import { attemptPaths, makeReadableForGit, tryRemoveFolder } from '../folders.ts';
 
 export interface UnsavedWorkRequest extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {
   /** The attempt's folder. All processes of the attempt must have exited. */
@@ -20,9 +21,10 @@ export async function hasUnsavedWork({ root, saved: savedTree, ...context }: Uns
   const { clone } = attemptPaths(root);
   await makeReadableForGit([root]);
   if (!(await stat(clone).catch(() => null))?.isDirectory()) return false;
-  const scratch = await mkdtemp(join(root, 'look-'));
+  const scratch = join(root, `look-${randomUUID()}`);
   const publishDir = join(scratch, 'repository.git');
   try {
+    await mkdir(scratch);
     const signal = AbortSignal.timeout(checkTimeoutMs);
     const request = { ...context, clone, publishDir, scratch, start: context.base, merged: null, signal };
     const work = await readWork(request);
@@ -33,6 +35,6 @@ export async function hasUnsavedWork({ root, saved: savedTree, ...context }: Uns
   } catch {
     return true;
   } finally {
-    await removeFolder(scratch);
+    await tryRemoveFolder(scratch);
   }
 }

@@ -1,6 +1,5 @@
 import { resultBranchOf, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { BaseLease } from '../base/bases.ts';
 import type { View } from '../base/view.ts';
 import type { PackedCheckpoint } from '../bundle.ts';
 import type { CommitChecks, GitIdentity } from '../commit/commit.ts';
@@ -52,16 +51,16 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly commitConventions: CommitConventions;
   /** The workspace's folder. */
   readonly root: string;
-  /** Renames the workspace's folder so that its unsaved work is retained. Returns the new path. */
-  readonly retainFolder: () => Promise<string>;
-  /** Moves the workspace's folder out of the way, and deletes it in the background. */
-  readonly trashFolder: () => Promise<void>;
+  /**
+   * `retain` renames the folder, and returns its new path. `reuse` keeps the view for the next attempt, and deletes the
+   * rest in the background.
+   */
+  readonly closeFolder: (fate: 'retain' | 'reuse' | 'remove') => Promise<string | null>;
   readonly point: StartPoint;
   /** The files of the base commit. */
   readonly files: readonly GitFileEntry[];
   /** The clone, as the agent gets it. */
   readonly view: View;
-  readonly lease: BaseLease | null;
   /** Runs `action` in another view, at a commit. `isCold` leaves out what the base has built. */
   readonly withView: <T>(
     at: ViewTarget & { readonly isCold: boolean; readonly signal: AbortSignal },

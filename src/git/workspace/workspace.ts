@@ -1,5 +1,5 @@
 import { chmod, mkdtemp, rename } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
@@ -40,7 +40,6 @@ import { bundleWork } from './bundle-work.ts';
 import { createDisposableClone, type DisposableClone } from './disposable-clone.ts';
 import { createOutdatedHandoverError, hasMerge } from './start-point.ts';
 import { hasUnsavedWork } from './unsaved.ts';
-import { removeVisibleFolderIfEmpty } from './visible-folder.ts';
 import {
   type CommitProvenance,
   commitMetadataOf,
@@ -412,20 +411,9 @@ export class Workspace {
     action: (copy: DisposableClone) => Promise<T>,
     signal: AbortSignal,
   ): Promise<T> {
-    const mirrorDir = this.#context.mirror.dir;
-    const sourceGitDir = this.publishDir;
-    return this.#withTempDir('copy-', async (root) =>
-      action(
-        await createDisposableClone({
-          root,
-          repositoryName: this.sandboxPaths.repositoryName,
-          mirrorDir,
-          sourceGitDir: sourceGitDir,
-          commit,
-          signal,
-        }),
-      ),
-    );
+    const { repositoryName } = this.sandboxPaths;
+    const request = { repositoryName, mirrorDir: this.mirror.dir, sourceGitDir: this.publishDir, commit, signal };
+    return this.#withTempDir('copy-', async (root) => action(await createDisposableClone({ ...request, root })));
   }
 
   #toCommittedWork(commit: CommitId): CommittedWork {
@@ -484,17 +472,11 @@ export class Workspace {
    * and keeps the view for the next attempt.
    */
   async close(shouldDiscardWork: boolean, { inBackground = false } = {}): Promise<string | null> {
-    const { root, retainFolder, trashFolder, lease, mirror, submodules } = this.#context;
-    try {
-      if (!shouldDiscardWork && (await this.#hasUnsavedWork())) return await retainFolder();
-      if (inBackground) await lease?.giveBack(root);
-      await (inBackground ? trashFolder() : removeFolder(root));
-      return null;
-    } finally {
+    const { closeFolder, mirror, submodules } = this.#context;
+    const shouldRetain = !shouldDiscardWork && (await this.#hasUnsavedWork());
+    return closeFolder(shouldRetain ? 'retain' : inBackground ? 'reuse' : 'remove').finally(() => {
       for (const { release } of [mirror, ...submodules.mirrors]) release();
-      await removeVisibleFolderIfEmpty(dirname(root));
-      lease?.release();
-    }
+    });
   }
 
   #hasUnsavedWork(): Promise<boolean> {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/record.ts';
@@ -64,10 +64,17 @@ export interface OpenWorkspaceRequest extends Attempt {
   readonly signal: AbortSignal;
 }
 
-interface BaseUse extends Pick<WorkspaceContext, 'lease' | 'withView'> {
+interface BaseUse extends Pick<WorkspaceContext, 'withView'> {
   /** The files of the branch that the attempt starts from. */
   readonly tipFiles: readonly GitFileEntry[];
   readonly trusted: BaseKey | null;
+}
+
+/** A folder in which a view can be opened. */
+interface ViewFolder {
+  readonly root: string;
+  readonly lease: BaseLease | null;
+  readonly close: WorkspaceContext['closeFolder'];
 }
 
 const visibleFolderPurpose = 'attempts';
@@ -142,8 +149,7 @@ export class Workspaces {
   async open(request: OpenWorkspaceRequest): Promise<Workspace> {
     const { task, attempt, remote, signal } = request;
     const mirror = await this.#mirrors.refresh(remote, startBranchOf(task.body), signal);
-    let root: string | null = null;
-    let lease: BaseLease | null = null;
+    let folder: ViewFolder | null = null;
     try {
       await request.onFetched?.(mirror);
       const tipFiles = await listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, signal });
@@ -156,9 +162,8 @@ export class Workspaces {
         const forkPoint = findMergeBase(savedWork?.base ?? mirror.base.commit, trusted.tip, options).catch(() => null);
         await this.#advanceBase(await forkPoint, trusted, withView, request);
       }
-      lease = trusted && this.bases.lease(trusted);
-      root = await this.#createRoot(`${shortTaskId(task.id)}-${attempt}`, lease);
-      const workspace = await this.#populate(root, mirror, request, { tipFiles, trusted, lease, withView });
+      folder = await this.#openFolder(`${shortTaskId(task.id)}-${attempt}`, trusted);
+      const workspace = await this.#populate(folder, mirror, request, { tipFiles, trusted, withView });
       await workspace.writeMetadataFile();
       return workspace;
     } catch (error) {
@@ -167,8 +172,7 @@ export class Workspaces {
         () => error,
         (diskError: unknown) => diskError,
       );
-      if (root !== null) await tryRemoveFolder(root);
-      lease?.release();
+      await folder?.close('remove').catch(() => {});
       mirror.release();
       if (cause instanceof GitError && cause.code === 'failed') await this.#mirrors.discard(remote.url);
       throw cause;
@@ -176,15 +180,33 @@ export class Workspaces {
   }
 
   /** Creates an empty folder. A view that commands see at its real path gets the same folder each time. */
-  async #createRoot(name: string, lease: BaseLease | null): Promise<string> {
-    const root = this.#sandboxRemapsClones
-      ? join(this.#workFolder, name)
-      : join(await createVisibleFolder(this.#stateDir, visibleFolderPurpose, this.#workFolder), lease?.name ?? name);
-    // An earlier attempt may have left unsaved work, or files that cannot be deleted, such as Docker's.
-    if (await exists(root))
-      await ((await this.#shouldRetain(root)) ? retainWorkspace(this.#workFolder, root) : this.#trash(root));
-    await mkdir(root, { recursive: true, mode: 0o700 });
-    return root;
+  async #openFolder(name: string, trusted: BaseKey | null): Promise<ViewFolder> {
+    const parent = this.#sandboxRemapsClones
+      ? this.#workFolder
+      : await createVisibleFolder(this.#stateDir, visibleFolderPurpose, this.#workFolder);
+    const lease = trusted && this.bases.lease(trusted);
+    const root = join(parent, this.#sandboxRemapsClones ? name : (lease?.name ?? name));
+    const close: ViewFolder['close'] = async (fate) => {
+      try {
+        if (fate === 'retain') return await retainWorkspace(this.#workFolder, root);
+        if (fate === 'reuse') await lease?.giveBack(root);
+        await (fate === 'reuse' ? this.#trash(root) : removeFolder(root));
+        return null;
+      } finally {
+        await removeVisibleFolderIfEmpty(parent);
+        lease?.release();
+      }
+    };
+    try {
+      // An earlier attempt may have left unsaved work, or files that cannot be deleted, such as Docker's.
+      if (await exists(root))
+        await ((await this.#shouldRetain(root)) ? retainWorkspace(this.#workFolder, root) : this.#trash(root));
+      await mkdir(root, { recursive: true, mode: 0o700 });
+    } catch (error) {
+      lease?.release();
+      throw error;
+    }
+    return { root, lease, close };
   }
 
   /** The peer empties `tmp` at every start, which completes an interrupted deletion. */
@@ -204,18 +226,9 @@ export class Workspaces {
       // Where each view has a base of its own, a view that only checks the agent's commits would never get one.
       if (trusted && at.source && !this.#sandboxRemapsClones)
         await this.#advanceBase(await this.bases.readCommit(trusted, 1), trusted, withView, request);
-      const lease = trusted && this.bases.lease(trusted);
-      try {
-        const root = await this.#createRoot(`base-${randomUUID()}`, lease);
-        const viewRequest = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null };
-        return await withPristineClone(viewRequest, action).finally(async () => {
-          await lease?.giveBack(root);
-          await (lease === null ? tryRemoveFolder(root) : this.#trash(root));
-          await removeVisibleFolderIfEmpty(dirname(root));
-        });
-      } finally {
-        lease?.release();
-      }
+      const { root, lease, close } = await this.#openFolder(`base-${randomUUID()}`, trusted);
+      const viewRequest = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null };
+      return withPristineClone(viewRequest, action).finally(() => close('reuse'));
     };
     return withView;
   }
@@ -235,12 +248,13 @@ export class Workspaces {
   }
 
   async #populate(
-    root: string,
+    folder: ViewFolder,
     mirror: Mirror,
     request: OpenWorkspaceRequest,
-    { tipFiles, trusted, lease, withView }: BaseUse,
+    { tipFiles, trusted, withView }: BaseUse,
   ): Promise<Workspace> {
-    const { task, attempt, eventId, identity, coAuthor, sessionFormat, remote, signal } = request;
+    const { task, identity, remote, signal } = request;
+    const { root, lease } = folder;
     const { clone, executorDir, sessionDir, savedWorkDir } = attemptPaths(root);
     for (const dir of [executorDir, sessionDir]) await mkdir(dir);
     const commitConventions = await readCommitConventions(mirror.base.commit, { gitDir: mirror.dir, signal });
@@ -285,27 +299,19 @@ export class Workspaces {
       return handle !== null;
     };
     return new Workspace({
+      ...request,
       root,
-      retainFolder: () => retainWorkspace(this.#workFolder, root),
-      trashFolder: () => this.#trash(root),
+      closeFolder: folder.close,
       mirror,
-      remote,
       refreshMirror,
       submodules,
       usesLfs: hasLfs,
-      task,
       title,
       commitConventions,
-      attempt,
-      eventId,
-      identity,
-      coAuthor,
-      sessionFormat,
       filesChangedSinceSession,
       point,
       files,
       view,
-      lease,
       withView,
       prepareView: () => trusted && this.bases.prepare(trusted),
       cwd,
