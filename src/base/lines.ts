@@ -102,3 +102,5 @@ export class TailBuffer {
 /** Formats untrusted text as a Markdown code span, which the text cannot end. */
 export const inlineCode = (text: string, maxLength = 200): string =>
   `\`${oneLine(text, maxLength).replaceAll('`', "'")}\``;
+
+export const escapeRegExp = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');

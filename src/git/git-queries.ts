@@ -51,5 +51,24 @@ export async function fetchById(gitDir: string, commit: CommitId, options: GitOp
 }
 
 /** Formats paths as the NUL-terminated list that git uses with `-z`. */
+/** Returns the text of a file in a commit, or null if there is none. Reads at most 2 MiB. */
+export async function readCommitFile(commit: string, path: string, options: GitOptions): Promise<string | null> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  const onOutput = (chunk: Uint8Array): void => {
+    if (bytes < 2 * 1024 * 1024) chunks.push(chunk);
+    bytes += chunk.length;
+  };
+  const result = await git(['cat-file', 'blob', `${commit}:${path}`], { ...options, onOutput }).catch(() => null);
+  options.signal?.throwIfAborted();
+  return result && Buffer.concat(chunks).toString();
+}
+
+/** Returns the lines that differ between two commits or trees, as a patch. Omits the text of files over 1 MiB. */
+export async function readPatch(from: string, to: string, options: GitOptions): Promise<string> {
+  const diffArgs = ['-r', '-p', '--unified=0', '--no-color', '--no-ext-diff', '--no-textconv', '--no-renames'];
+  return (await git(['-c', 'core.bigFileThreshold=1m', 'diff-tree', ...diffArgs, from, to], options)).stdout;
+}
+
 export const joinNul = (paths: readonly string[]): string => paths.map((path) => `${path}\0`).join('');
 export const splitNul = (text: string): readonly string[] => text.split('\0').filter((path) => path !== '');

@@ -7,33 +7,44 @@ import type { LentFile } from '../git/commit/checks/leaks.ts';
 import type { GitFileEntry } from '../git/commit/staging/index-files.ts';
 import type { Obstacle } from '../protocol/causes.ts';
 import { noSandbox, type Sandbox } from '../sandbox/sandbox.ts';
-import { createCommand, type ProjectCommand, type TestSuite } from './ecosystems/ecosystem.ts';
+import { createCommand, type ProjectCommand } from './ecosystems/ecosystem.ts';
 import { make } from './ecosystems/table.ts';
-import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
+import { findProjects, findProjectsForFolder, isInSideFolder, type Project } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
 import { Builder } from './setup/builder.ts';
-import { Installer, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
+import { Installer, type Installs, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { type CommandFailure, canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
 import {
+  type CheckPlan,
+  createCheckPlan,
   createCustomPlan,
-  createTestPlan,
-  findRemovedSuites,
-  type PlannedSuite,
-  type TestPlan,
+  findRemovedChecks,
+  type PlanRequest,
 } from './testing/plan.ts';
 import { findToolchain, type Toolchain, withToolchain } from './toolchain.ts';
 import { Tree } from './tree.ts';
+import { planWorkflows } from './workflows/plan-workflows.ts';
+import type { WorkflowSource } from './workflows/workflow.ts';
 
 export interface CheckoutOptions extends ShellOptions {
   readonly view: View;
   /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
   readonly baselineFiles?: readonly GitFileEntry[];
+  /** Set if the view has the agent's commit. */
+  readonly before?: StateBeforeChange | undefined;
   /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
   /** Receives a line for the log. */
   readonly onNotice: (text: string) => void;
+}
+
+/** What the agent's checkout had before the agent started. */
+export interface StateBeforeChange {
+  readonly baselineFiles: readonly GitFileEntry[] | undefined;
+  readonly projects: readonly Project[];
+  readonly installs: Installs;
 }
 
 export interface SetupResult {
@@ -54,19 +65,7 @@ const baseSetupSchema = z.object({
 export const retryCold = <T>(action: (isCold: boolean) => Promise<T>): Promise<T> =>
   action(false).catch((error: unknown) => (error instanceof WarmSetupError ? action(true) : Promise.reject(error)));
 
-export type SuiteResult = PlannedSuite &
-  (
-    | { readonly type: 'passed' | 'no-tests' | 'lacks-program' }
-    | { readonly type: 'failed'; readonly failure: CommandFailure }
-  );
-
-/** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
-export const noTestsExitCode = 93;
-
-/**
- * Installs dependencies and runs tests in one clone. Used to test an agent's work, to test the base commit for
- * comparison, and for dry runs.
- */
+/** Installs and builds one view, and plans its checks. The view is the agent's, or a fresh one in which checks run. */
 export class Checkout {
   /** The sandbox, with the repository's toolchain on PATH. The agent runs in the same sandbox. */
   readonly sandbox: Sandbox;
@@ -97,12 +96,14 @@ export class Checkout {
     this.sandbox = withToolchain(options.sandbox, toolchain);
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
     const { files, built } = options.view;
+    const { before } = options;
     const canRunHere = (projectCommand: ProjectCommand) => this.canRun(projectCommand);
     const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
     this.#installer = new Installer({
       shell: this.shell,
       customCommand: customSetup,
-      baselineTree: treeOf(options.baselineFiles),
+      baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
+      baselineInstalls: before?.installs,
       toolFolders: toolchain.binFolders,
       canRun: canRunHere,
     });
@@ -133,6 +134,14 @@ export class Checkout {
           )
         : this.#customSetup !== false;
     return hasCommands || view.built !== null || Object.keys(settings.lend).length > 0;
+  }
+
+  get initialState(): StateBeforeChange {
+    return { baselineFiles: this.#options.baselineFiles, projects: this.#projects, installs: this.#installer.installs };
+  }
+
+  get canBecomeBase(): boolean {
+    return this.#options.view.save !== null;
   }
 
   /** The projects of the task's folder, and those that the base has installed, so that all of it stays current. */
@@ -188,7 +197,7 @@ export class Checkout {
     const projects = this.#relevantProjects;
     // Nothing would update the outputs before the user's own test command.
     await this.#builder.removeStaleOutputs(this.#projects, typeof settings.verify === 'string');
-    const steps = await this.#installer.setUp(this.#projects, projects, this.#baseSetup?.installs ?? {}, deadline);
+    const steps = await this.#installer.setUp(projects, this.#baseSetup?.installs ?? {}, deadline);
     const [failure] = steps.flatMap((step) => (step.type === 'failed' ? [step.failure] : []));
     // The user's command may fail on top of its own earlier result, as `mkdir build` does.
     if (this.#customSetup && view.built !== null && failure && failure.exitCode !== null && failure.obstacle === null)
@@ -210,49 +219,32 @@ export class Checkout {
     return { steps, builds: await this.#builder.build(this.tree, toBuild, options, deadline) };
   }
 
-  /**
-   * Plans the tests for a change to the given paths, and removes the build outputs that they must not see. `tree` is the
-   * clone's current state. Returns null if tests are disabled.
-   */
-  async planTests(changedPaths: readonly string[], tree = this.tree): Promise<TestPlan | null> {
-    const { settings, folder } = this.#options;
+  /** Plans the checks for a change. `tree` has the clone's current files. Returns null if checks are disabled. */
+  async planChecks(request: Pick<PlanRequest, 'changedPaths' | 'jobs'>, tree = this.tree): Promise<CheckPlan | null> {
+    const { settings, folder, before = this.initialState } = this.#options;
+    const { changedPaths } = request;
     if (settings.verify === false) return null;
-    const projects = tree === this.tree ? this.#projects : await findProjects(tree, folder);
-    if (tree !== this.tree) await this.#builder.removeStaleOutputs(projects);
-    if (settings.verify !== null) return createCustomPlan(projects, settings.verify, folder);
-    const plan = await createTestPlan(projects, changedPaths, (project) => this.#builder.findUnbuiltPaths(project));
-    return { ...plan, suites: [...plan.suites, ...findRemovedSuites(this.#projects, projects, changedPaths, tree)] };
+    if (settings.verify !== null) return createCustomPlan(settings.verify, folder);
+    const isKnown = tree === this.tree && !changedPaths.some(isInSideFolder);
+    const projects = isKnown ? this.#projects : await findProjects(tree, folder, changedPaths);
+    const findUnbuiltPaths = (project: Project) => this.#builder.findUnbuiltPaths(project);
+    const plan = await createCheckPlan(projects, { ...request, isConfined: this.shell.isConfined, findUnbuiltPaths });
+    return { ...plan, checks: [...plan.checks, ...findRemovedChecks(before.projects, projects, changedPaths, tree)] };
   }
 
-  /** Runs all suites. Does not stop at a failed suite, because the failure may also occur on the base commit. */
-  async runTests(
-    { projects, suites }: Pick<TestPlan, 'projects' | 'suites'>,
-    deadline: Deadline,
-  ): Promise<readonly SuiteResult[]> {
-    const stepResults = new Map<string, CommandFailure | null>();
-    const runOnce = async (key: string, step: () => Promise<CommandFailure | null>): Promise<CommandFailure | null> => {
-      if (!stepResults.has(key)) stepResults.set(key, await step());
-      return stepResults.get(key) ?? null;
-    };
-    const results: SuiteResult[] = [];
-    for (const plannedSuite of suites) {
-      const { suite, project } = plannedSuite;
-      if (!(await this.canRun(suite))) {
-        results.push({ ...plannedSuite, type: 'lacks-program' });
-        continue;
-      }
-      let failure = await runOnce('custom', () => this.#installer.rerunCustomIfStale(projects, deadline));
-      for (const projectToUpdate of projects.filter(
-        (candidate) => candidate.id === project?.id || this.#installer.isStale(candidate),
-      ))
-        failure ??= await runOnce(projectToUpdate.id, () => this.#installer.ensureInstalled(projectToUpdate, deadline));
-      const { build } = suite;
-      if (build)
-        failure ??= await runOnce(`${build.folder} ${build.line}`, () => this.shell.run('build', build, deadline));
-      failure ??= await this.shell.run('test', { ...suite, line: toSuiteScript(suite) }, deadline);
-      results.push(toSuiteResult(plannedSuite, failure));
-    }
-    return results;
+  /** Reads the jobs that a pull request starts from the workflows of `base`. */
+  async planJobs(base: Pick<WorkflowSource, 'files' | 'readFile' | 'baseBranch' | 'changedPaths'>) {
+    const { settings, paths } = this.#options;
+    const workspaceDir = this.sandbox.toSandboxPath(paths.clone, paths);
+    return settings.verify === null ? planWorkflows({ ...base, workspaceDir }) : [];
+  }
+
+  ensureInstalled(project: Project, deadline: Deadline): Promise<CommandFailure | null> {
+    return this.#installer.ensureInstalled(project, deadline);
+  }
+
+  onNotice(text: string): void {
+    this.#options.onNotice(text);
   }
 
   /**
@@ -285,18 +277,6 @@ export class Checkout {
     await removeLentFiles(this.tree.clone, this.#lentFiles);
   }
 }
-
-function toSuiteResult(plannedSuite: PlannedSuite, failure: CommandFailure | null): SuiteResult {
-  if (failure === null) return { ...plannedSuite, type: 'passed' };
-  const hasNoTests =
-    failure.stage === 'test' && failure.exitCode === noTestsExitCode && plannedSuite.suite.noTestsCheck !== undefined;
-  return hasNoTests ? { ...plannedSuite, type: 'no-tests' } : { ...plannedSuite, type: 'failed', failure };
-}
-
-const toSuiteScript = ({ line, noTestsCheck }: TestSuite): string =>
-  noTestsCheck === undefined
-    ? line
-    : `(${line}\n)\ncode=$?\nif ${noTestsCheck}; then exit ${noTestsExitCode}; fi\nexit $code`;
 
 /** Schema of `.cursor/environment.json`, which many repositories have. Cursor's agents run `install` in a new clone. */
 const cursorEnvironmentSchema = z.object({ install: z.string().min(1).max(10_000).regex(/\S/) });

@@ -7,16 +7,17 @@ import { tryRemoveFolder } from '../git/folders.ts';
 import type { GitRemote } from '../git/git.ts';
 import { Mirrors } from '../git/mirror.ts';
 import { withPristineClone } from '../git/workspace/baseline.ts';
-import type { Obstacle } from '../protocol/causes.ts';
 import type { Repository } from '../protocol/record.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
-import { Checkout, type SuiteResult } from './checkout.ts';
+import { Checkout } from './checkout.ts';
+import { isInSideFolder } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
-import type { SetupStep } from './setup/installer.ts';
-import type { LendResult } from './setup/lend.ts';
-import { createSetupDeadline, type ShellEvent, testTimeoutMs } from './shell/shell.ts';
+import { type ShellEvent, testTimeoutMs } from './shell/shell.ts';
+import { computeVerdict } from './testing/compute-verdict.ts';
+import { type CheckedView, checkView } from './testing/run-checks.ts';
+import type { Verdict } from './testing/verdict.ts';
 
 export interface DryRunRequest {
   readonly repository: Repository;
@@ -32,14 +33,9 @@ export interface DryRunRequest {
   readonly onNotice: (text: string) => void;
 }
 
-export interface DryRunResult {
-  /** The result of copying ("lending") the user's local files, such as `.env`, into the clone. */
-  readonly lendResult: LendResult;
-  readonly setupSteps: readonly SetupStep[];
-  /** Null if tests are disabled. */
-  readonly suiteResults: readonly SuiteResult[] | null;
-  /** An environment problem that may explain test failures even though the test output does not mention it. */
-  readonly suspectedObstacle: Obstacle | null;
+export interface DryRunResult extends CheckedView {
+  /** The verdict that a harmless change would get. Null if checks are disabled. */
+  readonly verdict: Verdict | null;
 }
 
 /**
@@ -80,7 +76,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
         tagPrefix,
       });
       try {
-        return await setUpAndTest(checkout, request);
+        return await setUpAndCheck(checkout, request, base.branch);
       } finally {
         await checkout.close();
         await removeComposeProject(composeProjectName(tagPrefix));
@@ -91,12 +87,19 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   }
 }
 
-async function setUpAndTest(checkout: Checkout, { limits, signal }: DryRunRequest): Promise<DryRunResult> {
-  const { lendResult, steps } = await checkout.setUp(createSetupDeadline(limits, signal), { shouldBuild: false });
-  const plan = await checkout.planTests(checkout.tree.paths);
-  // Skip the tests after a failed setup: they would repeat the install, which would fail again.
-  const hasSetupFailed = steps.some(({ type }) => type === 'failed');
-  const deadline = { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal };
-  const results = plan && (hasSetupFailed ? [] : await checkout.runTests(plan, deadline));
-  return { lendResult, setupSteps: steps, suiteResults: results, suspectedObstacle: checkout.suspectedObstacle };
+/** A harmless change behaves like the base, so the runs are compared with themselves. */
+async function setUpAndCheck(checkout: Checkout, request: DryRunRequest, baseBranch: string): Promise<DryRunResult> {
+  const { limits, signal, settings } = request;
+  const { tree } = checkout;
+  const readFile = (path: string) => tree.read(path);
+  const checked = await checkView(checkout, {
+    changedPaths: tree.paths.filter((path) => !isInSideFolder(path)),
+    jobs: await checkout.planJobs({ files: tree.paths, readFile, baseBranch, changedPaths: null }),
+    deadline: { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal },
+    selectChecks: (checks) => checks,
+    isKnownFailure: () => false,
+  });
+  const baseRuns = new Map(checked.runs.map((run) => [run.check.id, run]));
+  const verdict = computeVerdict({ ...checked, plan: { ...checked.plan, sources: [] }, baseRuns });
+  return { ...checked, verdict: settings.verify === false ? null : verdict };
 }

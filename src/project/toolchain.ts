@@ -151,6 +151,7 @@ export function withToolchain(sandbox: Sandbox, { binFolders }: Toolchain): Sand
     },
     toSandboxPath: (path, paths) => sandbox.toSandboxPath(path, paths),
     blockedHosts: () => sandbox.blockedHosts(),
+    countUnroutableDials: async () => (await sandbox.countUnroutableDials?.()) ?? 0,
     close: () => sandbox.close(),
   };
 }

@@ -124,7 +124,7 @@ export const declineGroupsSchema = z.array(declineGroupSchema).max(Limits.declin
  * `ConnectionObstacle`.
  */
 export type Obstacle = {
-  readonly code: 'blocked-host' | 'local-service' | 'hidden-path' | 'missing-program' | 'missing-version';
+  readonly code: 'blocked-host' | 'local-service' | 'hidden-path' | 'missing-program' | 'missing-version' | 'no-route';
   /**
    * What is blocked or missing, depending on `code`: a host for the `allowHosts` setting, a path for `allowPaths`, a
    * command, or a version such as `node 24`.
@@ -139,8 +139,8 @@ export type Obstacle = {
 export const maxSubjectBytes = 160;
 
 /**
- * Why tests did not pass although the change is not at fault. `code` is an `Obstacle` code, `fails-on-base` or
- * `not-comparable`. Later versions may add codes.
+ * Why tests did not pass although the change is not at fault. `code` is one of `CheckReasons` or
+ * `CheckResults`. Later versions may add codes.
  */
 export const testProblemSchema = extensible({ code: z.string().max(30), subject: z.string().max(maxSubjectBytes) });
 export type TestProblem = z.infer<typeof testProblemSchema>;

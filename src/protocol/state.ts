@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { causeSchema, testProblemSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
+import { packedChecksSchema } from './checks.ts';
 import { type Generation, generationSchema } from './generation.ts';
 import type { TaskBody } from './record.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
@@ -32,10 +33,13 @@ export const resultSchema = extensible({
     url: z.string().max(1_000),
     state: z.enum(['open', 'closed', 'merged']),
   }).nullable(),
-  /** Whether the repository's own test command passed. Absent or null if none was run. */
+  /** Whether the repository's checks passed. Absent or null if they prove nothing. */
   verified: z.boolean().nullable().optional(),
   /** Why the tests did not pass, if the change is not at fault. */
   testProblem: testProblemSchema.optional(),
+  /** The checks, those that did not pass first. `omittedChecks` counts those that have no room. */
+  checks: packedChecksSchema.optional(),
+  omittedChecks: z.int().positive().optional(),
   /**
    * The code review by a second agent before publishing. `by` is that agent, and `remarks` is the number of its
    * comments, or null if the review failed. Absent if no review was requested.

@@ -170,6 +170,10 @@ export class Bubblewrap implements Sandbox {
     return this.#denials.blockedHosts();
   }
 
+  async countUnroutableDials(): Promise<number> {
+    return (await this.#gateway?.catch(() => null))?.namespace.countUnroutableDials() ?? 0;
+  }
+
   async close(): Promise<void> {
     const pendingGateway = this.#gateway;
     this.#gateway = null;

@@ -86,6 +86,8 @@ export interface Sandbox {
    * Returns the hosts that the sandbox has blocked since the last command started, formatted as `allowHosts` entries.
    */
   blockedHosts(): readonly string[];
+  /** Returns how often commands have dialled an IPv4 address to which the sandbox has no route. */
+  countUnroutableDials?(): Promise<number>;
   /** Shuts down the sandbox's network. */
   close(): Promise<void>;
 }

@@ -155,14 +155,19 @@ export const taskJsonSchema = z.object({
           unknownSince: timestampSchema.exactOptional(),
         })
         .nullable(),
-      /** Whether the repository's test command passed, or null if none was run. */
+      /** Whether the repository's checks passed, or null if they prove nothing. */
       verified: z.boolean().nullable(),
       /**
-       * The cause of a test failure that is unrelated to the change. `code` is `fails-on-base`, `not-comparable`,
-       * `blocked-host`, `local-service`, `hidden-path`, `missing-program` or `missing-version`. `subject` names the
-       * command, host, path or version concerned.
+       * Why the change is not verified, although it breaks no check. `code` is a `result` or a `reason` of a check.
+       * `subject` names the command, host, path, version, service or variable concerned.
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
+      /** The checks, those that did not pass first. docs/testing.md lists the results and the reasons. */
+      checks: z
+        .array(z.object({ command: z.string(), result: z.string(), reason: z.string().nullable() }))
+        .exactOptional(),
+      /** The number of further checks. The pull request and the task's log have them all. */
+      omittedChecks: z.int().exactOptional(),
       /**
        * The code review that a second agent did before publishing. `by` names the reviewer. `remarks` is the number of
        * review comments, or null if the review failed.

@@ -25,7 +25,7 @@ it('installs and tests as a task would, shows each command with its time, and le
   writeFileSync(join(world.home, 'config.json'), JSON.stringify({ setup: { [repo]: 'touch made' } }));
   const { code, stdout, stderr } = await rehearse(repo);
   expect(stdout).toMatch(
-    /ok +clone +main \([\d.]+ s\)\nok +install +touch made \([\d.]+ s\)\nok +test +make test \([\d.]+ s\)$/,
+    /ok +clone +main \([\d.]+ s\)\nok +install +touch made \([\d.]+ s\)\nok +test +make test \([\d.]+ s\)\nok +verdict +a harmless change would be verified$/,
   );
   expect(stderr).toContain('make test …');
   expect([code, readdirSync(join(world.home, 'tmp'))]).toEqual([0, []]);
@@ -36,6 +36,22 @@ it('shows the output of what fails, and the setting for a command of one’s own
   const { code, stdout, stderr } = await rehearse(repo);
   expect([code, stderr]).toEqual([1, expect.stringContaining('  no calendar')]);
   expect(stdout).toContain(`"verify": { "${repo}": "YOUR COMMAND" }`);
+});
+
+it('shows the failing test, although a table of coverage follows it, and predicts the verdict', async () => {
+  const { stdout, stderr } = await rehearse(
+    repositoryWith({ Makefile: 'test:\n\t@echo "not ok 1 - adds"; seq 50; false\n' }),
+  );
+  expect(stderr).toContain('  not ok 1 - adds\n  …\n');
+  expect(stdout).toContain('a harmless change would not be verified: `make test` fails without the change too');
+});
+
+it.skipIf((await whyNoSandbox()) !== null)('does not advise `allowHosts` for the name of a container', async () => {
+  const { stdout } = await rehearse(
+    repositoryWith({ Makefile: `test:\n\t@node -e 'require("net").connect(5432, "db")'\n` }),
+  );
+  expect(stdout).toContain('the checks ask for the container `db`');
+  expect(stdout).not.toContain('"allowHosts"');
 });
 
 it('says that a repository without tests cannot be verified', async () => {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { Checkout } from '../../src/project/checkout.ts';
-import { Tree } from '../../src/project/tree.ts';
+import { runChecks } from '../../src/project/testing/run-checks.ts';
 import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
@@ -28,6 +28,10 @@ beforeEach(() => {
 async function setUp(files: Files) {
   const clone = join(folder.path, 'clone');
   let output: string[] = [];
+  const deadline = {
+    remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }),
+    signal: new AbortController().signal,
+  };
   const checkout = await Checkout.open({
     view: { files: writeTree(clone, files), built: null, isTrusted: false, save: null },
     folder: '',
@@ -38,19 +42,14 @@ async function setUp(files: Files) {
     tagPrefix: `real-tools.${crypto.randomUUID()}.`,
     onEvent: (event) => event.type === 'output' && output.push(event.line),
   });
-  const deadline = {
-    remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }),
-    signal: new AbortController().signal,
-  };
-  await checkout.setUp(deadline);
+  await checkout.setUp(deadline, { shouldBuild: false });
   return async (changed: Files = {}) => {
-    const entries = [
-      ...Object.entries(files).map(([path, text]) => ({ path, modeAndId: text })),
-      ...writeTree(clone, changed),
-    ];
-    const paths = Object.keys(changed).length > 0 ? Object.keys(changed) : ['/'];
-    const plan = await checkout.planTests(paths, Tree.of(clone, entries));
-    const results = plan === null ? [] : await checkout.runTests(plan, deadline);
+    writeTree(clone, changed);
+    const plan = await checkout.planChecks({
+      changedPaths: Object.keys(changed).length > 0 ? Object.keys(changed) : ['/'],
+    });
+    const options = { deadline, isKnownFailure: () => true, findRewrittenPaths: async () => [] };
+    const results = await runChecks(checkout, plan?.checks ?? [], options);
     await checkout.shell.cleanUp();
     const printed = output.join('\n');
     output = [];
@@ -83,6 +82,10 @@ test.for(Object.entries(samples))(
     const run = await setUp(sample.files);
     const correct = await run();
     expect(correct.types, correct.printed).toEqual(['passed']);
+    const { ecosystems = [], passed } = correct.results.at(-1)?.tests ?? {};
+    // Without a count, a run that skips every test would pass.
+    if (!['Composer', 'Mix', 'Make'].includes(name))
+      expect([ecosystems.length, passed === 0], correct.printed).toEqual([1, false]);
     const broken = await run({ [sample.source]: String(sample.files[sample.source]).replace('* 2', '+ 2') });
     const failure = broken.results.find((result) => result.type === 'failed')?.failure;
     expect(failure?.stage, broken.printed).toBe('test');

@@ -3,7 +3,7 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { findProjects, findProjectsForFolder } from '../../src/project/projects.ts';
-import { createTestPlan } from '../../src/project/testing/plan.ts';
+import { createCheckPlan } from '../../src/project/testing/plan.ts';
 import { findToolchain, withToolchain } from '../../src/project/toolchain.ts';
 import { Tree } from '../../src/project/tree.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
@@ -24,8 +24,18 @@ const tested = manifest({ test: 'node test.js' });
 
 /** The builds and tests for a change to these files. */
 async function commands(files: Files, ...changed: readonly string[]): Promise<readonly string[]> {
-  const { suites } = await createTestPlan(await findProjects(treeOf(files)), changed.length === 0 ? ['/'] : changed);
-  return [...new Set(suites.flatMap(({ suite }) => [...(suite.build ? [suite.build] : []), suite]).map(named))];
+  const changedPaths = changed.length === 0 ? ['/'] : changed;
+  const { checks } = await createCheckPlan(await findProjects(treeOf(files), '', changedPaths), { changedPaths });
+  return [...new Set(checks.flatMap(({ command }) => [...(command.build ? [command.build] : []), command]).map(named))];
+}
+
+/** The source files among these for which no project's tests vouch. */
+async function untested(files: Files, ...changedPaths: readonly string[]): Promise<readonly string[]> {
+  const { checks, sources } = await createCheckPlan(await findProjects(treeOf(files), '', changedPaths), {
+    changedPaths,
+  });
+  const tested = checks.flatMap(({ kind, project }) => (kind === 'test' && project ? [project.id] : []));
+  return sources.filter(({ testedBy }) => !testedBy.some((id) => tested.includes(id))).map(({ path }) => path);
 }
 
 const installs = async (files: Files, within = '') =>
@@ -61,7 +71,7 @@ describe('the tests of a repository', () => {
     ['phpunit', { 'composer.json': '{}', 'phpunit.xml.dist': '' }],
     ['dotnet test', { 'A.sln': '', 'test/A.Tests/A.Tests.csproj': 'Microsoft.NET.Test.Sdk' }],
     ['mix test', { 'mix.exs': '', 'test/a_test.exs': '' }],
-    ['make test', { Makefile: 'all:\n\nlint test: all\n\ttrue\n' }],
+    ['make test', { Makefile: 'all:\n\nother test: all\n\ttrue\n' }],
     ['make check', { GNUmakefile: 'check:\n' }],
   ])('are `%s` with %j', async (name, files) => {
     expect(await commands(files)).toEqual([name]);
@@ -87,7 +97,7 @@ describe('the tests of a repository', () => {
       folder.path,
       ['package.json', 'Makefile'].map((path) => ({ path, modeAndId: '' })),
     );
-    expect((await createTestPlan(await findProjects(tree), ['/'])).suites).toEqual([]);
+    expect((await createCheckPlan(await findProjects(tree), { changedPaths: ['/'] })).checks).toEqual([]);
   });
 });
 
@@ -106,12 +116,70 @@ describe('a change runs', () => {
   });
 
   test('no test of a language that has none, and says so', async () => {
-    const { untestedPaths } = await createTestPlan(await findProjects(treeOf({ 'package.json': tested })), [
-      'a.rb',
-      'a.js',
-      'a.md',
+    expect(await untested({ 'package.json': tested }, 'a.rb', 'a.js', 'a.md', 'docs/conf.py')).toEqual(['a.rb']);
+  });
+
+  test('the checks that a project declares first, except those that its tests run', async () => {
+    const scripts = { lint: 'x', typecheck: 'x', 'format:check': 'x', deploy: 'x', test: 'npm run typecheck && x' };
+    expect(await commands({ 'package.json': manifest(scripts), Makefile: 'lint:\n' }, 'a.js')).toEqual([
+      'npm run format:check',
+      'npm run lint',
+      'make lint',
+      'npm test',
     ]);
-    expect(untestedPaths).toEqual(['a.rb']);
+  });
+
+  test('the tests of a website only if it touches that', async () => {
+    const files = { 'package.json': tested, 'website/package.json': tested };
+    expect(await commands(files, 'a.js')).toEqual(['npm test']);
+    expect(await commands(files, 'website/src/a.js')).toEqual(['npm test', 'website: npm test']);
+  });
+
+  test.each<[string, Files, string]>([
+    [
+      'JavaScript',
+      {
+        'lib/package.json': '{"name": "lib"}',
+        'app/package.json': manifest({ test: 'x' }, { dependencies: { lib: 'file:../lib' } }),
+        'library/package.json': tested,
+      },
+      'lib/a.js',
+    ],
+    [
+      'Rust',
+      {
+        'lib/Cargo.toml': '',
+        'app/Cargo.toml': 'lib = { path = "../lib" }',
+        'other/Cargo.toml': 'x = { path = "../library" }',
+      },
+      'lib/a.rs',
+    ],
+    ['Python', { 'lib/setup.py': '', 'app/requirements.txt': '-e ../lib\r\n', 'app/pytest.ini': '' }, 'lib/a.py'],
+  ])('the tests of a project that depends on the changed one without a workspace: %s', async (_, files, path) => {
+    const folders = (await commands(files, path)).map((name) => name.split(':')[0]);
+    expect(folders.filter((name) => name !== 'lib')).toEqual(['app']);
+    expect(await untested(files, path)).toEqual([]);
+  });
+
+  test('no test that vouches for a project without tests', async () => {
+    const files = {
+      'package.json': tested,
+      'tool/package.json': '{"name": "tool"}',
+      'esm/package.json': '{"type": "module"}',
+    };
+    expect(await untested(files, 'tool/a.js', 'esm/a.js', 'test/fixtures/a.js')).toEqual(['tool/a.js']);
+  });
+
+  test('no test that vouches for a member of a workspace that nothing tests', async () => {
+    const names = ['alone', 'used', 'spec', 'imported'];
+    const files = {
+      'package.json': manifest({ test: 'x' }, { workspaces: ['packages/*'] }),
+      ...Object.fromEntries(names.map((name) => [`packages/${name}/package.json`, JSON.stringify({ name })])),
+      'packages/user/package.json': manifest({ test: 'x' }, { dependencies: { used: '*' } }),
+      'packages/spec/a.test.js': '',
+      'test/a.js': "require('imported')",
+    };
+    expect(await untested(files, ...names.map((name) => `packages/${name}/a.js`))).toEqual(['packages/alone/a.js']);
   });
 
   test('the Makefile for C, although Python may compile such files too', async () => {
@@ -160,9 +228,7 @@ describe('a change runs', () => {
 describe('the build runs before the tests', () => {
   const scripts = { build: 'tsc', test: 'node test.js' };
   const built = ['npm run build', 'npm test'];
-  const ci = 'jobs:\n  a:\n    steps:\n      - uses: x\n      - run: npm run build\n      - run: npm test';
   test.each<[string, Files, readonly string[]]>([
-    ['if CI builds first', { '.github/workflows/ci.yml': ci }, built],
     ['if tests import its output', { 'test/a.js': "import '../dist/a.js'" }, built],
     [
       'if tests import the package',
@@ -174,12 +240,8 @@ describe('the build runs before the tests', () => {
       { 'package.json': manifest({ ...scripts, prepare: 'npm run build' }) },
       ['npm run prepare', 'npm test'],
     ],
-    ['not if nothing needs it', { 'test/a.js': "import '../src/a.js'" }, ['npm test']],
-    [
-      'not twice',
-      { 'package.json': manifest({ ...scripts, pretest: 'npm run build' }), '.github/workflows/ci.yml': ci },
-      ['npm test'],
-    ],
+    ['as a check of its own if nothing needs it', { 'test/a.js': "import '../src/a.js'" }, built],
+    ['not twice', { 'package.json': manifest({ ...scripts, pretest: 'npm run build' }) }, ['npm test']],
   ])('%s', async (_, files, expected) => {
     expect(await commands({ 'package.json': manifest(scripts), ...files })).toEqual(expected);
   });

@@ -43,15 +43,15 @@ import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptTests } from '../testing/attempt-tests.ts';
-import { withTestProblem } from '../testing/test-problem.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
+import { withVerdict } from '../testing/with-verdict.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { downloadAttachments, withPullDescription } from './attachments.ts';
 import type { AttemptResources, JobDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
 import { AttemptReporter } from './reporting/attempt-reporter.ts';
-import { type FinishedOutcome, WorkLoop, type WorkOutcome, wasSavedBeforeTests } from './work-loop.ts';
+import { type FinishedOutcome, WorkLoop, type WorkOutcome } from './work-loop.ts';
 
 /** If an agent fails within this time, its installation on this PC is probably broken. */
 const immediateFailureMs = 10_000;
@@ -268,7 +268,7 @@ export class JobRun {
       fetchResult,
       review: workLoop.review,
     });
-    return withTestProblem(result, outcome.verdict);
+    return withVerdict(result, outcome.verdict);
   }
 
   /** Installs the clone's dependencies, and gathers everything that the agent needs. */
@@ -290,7 +290,7 @@ export class JobRun {
       join(workspace.executorDir, 'attachments'),
     );
     await tests.setUp();
-    if (tests.commandLine !== null) workspace.prepareView();
+    if (tests.commandLines.length > 0) workspace.prepareView();
     this.#reporter.reportProgress(`the agent has started (${executor.name})`);
     return new WorkLoop({
       ...deps,
@@ -314,7 +314,7 @@ export class JobRun {
   #needsCheckpoint(outcome: WorkOutcome, { isNewWork }: Publisher): boolean {
     const isReplyOnly = outcome.type === 'unchanged' && !isNewWork;
     const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isReplyOnly;
-    return isUnfinished || (this.#isHandingOver && !wasSavedBeforeTests(outcome));
+    return isUnfinished || (this.#isHandingOver && !(outcome.type === 'interrupted' && outcome.isSaved));
   }
 
   get #viewContext(): JobDeps & ViewContext {
@@ -362,7 +362,7 @@ export class JobRun {
    * because the tests and the reviewer had write access to the old directory.
    */
   async #addResultTrailers(workspace: Workspace, work: FinishedOutcome): Promise<SnapshotCommit> {
-    if (!wasSavedBeforeTests(work) && workspace.reviewTrailer === null) return work.commit;
+    if (work.verdict.checks.length === 0 && workspace.reviewTrailer === null) return work.commit;
     return workspace.recreateCommit(work.commit, toVerifiedFlag(work.verdict), this.#signal);
   }
 

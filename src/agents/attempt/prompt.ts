@@ -12,8 +12,8 @@ type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
 /** Information for the prompt besides the task itself. */
 export interface PromptContext {
-  /** The command that will test the work. */
-  readonly testCommand: string | null;
+  /** The commands that will check the work. */
+  readonly checkCommands: readonly string[];
   readonly pullTemplate: PullTemplate | null;
   /** Extra instructions for the agent about its clone, one bullet point each. */
   readonly hints: readonly string[];
@@ -25,7 +25,11 @@ export interface PromptContext {
  */
 export const buildPrompt = (
   task: Task,
-  context: PromptContext = { testCommand: task.body.verify, pullTemplate: null, hints: [] },
+  context: PromptContext = {
+    checkCommands: task.body.verify === null ? [] : [task.body.verify],
+    pullTemplate: null,
+    hints: [],
+  },
 ): string => `${buildPromptHeader(task, context)}\n${formatTaskText(task)}`;
 
 /** The part of the prompt that comes before the task itself. */
@@ -120,7 +124,7 @@ function formatHeading({ body: { source, title } }: Task): string {
   }
 }
 
-function formatInstructions({ body }: Task, { testCommand, pullTemplate, hints }: PromptContext): string {
+function formatInstructions({ body }: Task, { checkCommands, pullTemplate, hints }: PromptContext): string {
   const lines = [
     'You are working in a fresh clone of the repository, in the current folder. Make the change that the task asks for.',
     '- Change files only inside this folder. Follow the conventions of the code that is there.',
@@ -139,8 +143,13 @@ function formatInstructions({ body }: Task, { testCommand, pullTemplate, hints }
       '- Change CI workflows (`.github/workflows` and the like) only where the task asks for it. Those changes are not published with the rest: the reviewer gets them as a patch, and tests run without them.',
     );
   if (body.path !== null) lines.push(`- The task concerns the folder \`${body.path}\` of a larger repository.`);
-  if (testCommand !== null)
-    lines.push(`- This command must pass when you are done: \`${testCommand}\`. It is run for you afterwards.`);
+  if (checkCommands.length === 1)
+    lines.push(`- This command must pass when you are done: \`${checkCommands[0]}\`. It is run for you afterwards.`);
+  if (checkCommands.length > 1)
+    lines.push(
+      "- These are the repository's checks, and they are run on your commit afterwards. Do not break one that works. If the repository has a formatter, run it.",
+      ...checkCommands.map((command) => `  - \`${command}\``),
+    );
   lines.push(...hints.map((hint) => `- ${hint}`));
   return lines.join('\n');
 }

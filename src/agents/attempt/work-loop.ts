@@ -3,8 +3,8 @@ import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { DiskSpaceMonitor, hasFilledDisk } from '../../git/disk-space.ts';
 import type { FetchResult } from '../../git/workspace/workspace.ts';
-import { testTimeoutMs } from '../../project/shell/shell.ts';
-import type { Verdict } from '../../project/testing/verdict.ts';
+import { type Deadline, testTimeoutMs } from '../../project/shell/shell.ts';
+import { isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
@@ -16,8 +16,9 @@ import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/review-change.ts';
 import { withModelAfterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import type { AttemptTests, ChangeUnderTest } from '../testing/attempt-tests.ts';
-import { buildFixTestsPrompt, describeVerdict } from '../testing/verdict-text.ts';
+import type { AttemptTests } from '../testing/attempt-tests.ts';
+import { buildFixTestsPrompt, describeChecks, describeVerdict } from '../testing/verdict-text.ts';
+import type { ChangeUnderTest } from '../testing/verifier.ts';
 import { AgentRuns } from './agent-runs.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 import type { Notes } from './notes.ts';
@@ -64,7 +65,7 @@ export interface FinishedOutcome {
 export type WorkOutcome =
   | FinishedOutcome
   | { readonly type: 'unchanged'; readonly summary: string | null }
-  /** `isSaved`: the work was checkpointed before the tests started. */
+  /** `isSaved`: the work was checkpointed after the agent had finished. */
   | { readonly type: 'interrupted'; readonly isSaved: boolean }
   /** `hasIgnoredFixRequests`: the problem remained although the agent was asked to fix it as often as allowed. */
   | { readonly type: 'failed'; readonly reason: string; readonly hasIgnoredFixRequests?: boolean }
@@ -81,15 +82,6 @@ type Feedback =
   | { readonly type: 'fix'; readonly prompt: string }
   | { readonly type: 'review'; readonly review: Review }
   | { readonly type: 'notes' };
-
-/**
- * Whether the work was checkpointed before the tests ran. If so, no further checkpoint is needed: only the tests have
- * changed files since.
- */
-export function wasSavedBeforeTests(outcome: WorkOutcome): boolean {
-  if (outcome.type === 'interrupted') return outcome.isSaved;
-  return outcome.type === 'finished' && (outcome.verdict.type !== 'not-run' || outcome.verdict.tail !== undefined);
-}
 
 /**
  * Drives the work in an attempt's clone, from the start of the agent to the last test: run the agent, commit, run the
@@ -169,7 +161,7 @@ export class WorkLoop {
         return this.#toFinalOutcome(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
       const feedback = await this.#collectFeedback(result);
       if (feedback === null) return this.#toFinalOutcome(result, { hasIgnoredFixRequests: false });
-      const next = await this.#runWithFeedback(result, feedback);
+      const next = await this.#runWithFeedback(feedback);
       if (next.type === 'failed') return this.#fallBackToLastFinished(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
       summary = joinSummaries(summary, next.summary);
@@ -203,9 +195,8 @@ export class WorkLoop {
     return notes.hasPending ? { type: 'notes' } : null;
   }
 
-  async #runWithFeedback(result: CheckedWork, feedback: Feedback): Promise<ExecutorOutcome> {
-    const { workspace, verify, reportProgress } = this.#deps;
-    if (result.type === 'finished') await workspace.markArtifactsSince(result.commit, this.#signal);
+  async #runWithFeedback(feedback: Feedback): Promise<ExecutorOutcome> {
+    const { verify, reportProgress } = this.#deps;
     switch (feedback.type) {
       case 'notes':
         // The prompt can be empty, because `#runOnce` appends the pending notes.
@@ -281,15 +272,17 @@ export class WorkLoop {
     return outcome.type === 'interrupted' ? { ...outcome, isSaved: this.#isCheckpointCurrent } : outcome;
   }
 
-  /**
-   * Commits and tests the agent's work. The commit comes first, because files that the tests create are not part of the
-   * work.
-   */
   async #commitAndTest(summary: string | null): Promise<CheckedWork> {
-    const { workspace, reviewer, tests, reportProgress } = this.#deps;
+    const { workspace, reviewer, tests, checkpointer, reportProgress } = this.#deps;
     reportProgress('the agent has finished; committing its work');
+    if (await tests.hasCommitHook()) {
+      // A hook may put changes aside, and be stopped before it brings them back.
+      await checkpointer.save();
+      this.#isCheckpointCurrent = true;
+      await tests.runCommitHook(this.#deadline);
+    }
     // With no tests and no review, publishing is next, so start its fetch now.
-    if (tests.commandLine === null && reviewer === null) this.earlyFetch = workspace.refreshMirror(this.#signal);
+    if (tests.commandLines.length === 0 && reviewer === null) this.earlyFetch = workspace.refreshMirror(this.#signal);
     const snapshot = await workspace.takeSnapshot(this.#signal);
     if (snapshot.type === 'unchanged') return this.#checkUnchangedWork(summary);
     if (snapshot.type === 'complaint') {
@@ -298,8 +291,8 @@ export class WorkLoop {
     }
     const { commit } = snapshot;
     await this.#excludeWorkflows(commit);
-    const verdict = await this.#runTests(await tests.planTestsForCommit(commit, this.#signal));
-    reportProgress(describeVerdict(verdict));
+    const verdict = await this.#runTests(await tests.readChange(commit, this.#signal));
+    for (const line of [...describeChecks(verdict), describeVerdict(verdict)]) reportProgress(line);
     return { type: 'finished', summary, commit, verdict };
   }
 
@@ -329,22 +322,24 @@ export class WorkLoop {
 
   /** Runs the tests. Reuses the previous verdict if the content has not changed since. */
   async #runTests(change: ChangeUnderTest): Promise<Verdict> {
-    const { job, tests, checkpointer } = this.#deps;
+    const { tests, checkpointer } = this.#deps;
     const lastTested = this.#lastTested;
     this.#isStuck = lastTested?.content === change.contentHash;
-    if (change.plan?.suites.length) {
-      await checkpointer.save(change.commit);
+    if (change.plan?.checks.length) {
+      await checkpointer.save(change.target.commit);
       this.#isCheckpointCurrent = true;
       await this.#discardEarlyFetch();
     }
     if (lastTested !== null && this.#isStuck) return lastTested.verdict;
-    const limits = () => ({
-      wallMs: Math.min(testTimeoutMs, this.#runs.remainingMs),
-      idleMs: job.task.body.limits.idleMs,
-    });
-    const verdict = await tests.verify(change, { remainingLimits: limits, signal: this.#signal });
+    const verdict = await tests.verify(change, this.#deadline);
     this.#lastTested = { content: change.contentHash, verdict };
     return verdict;
+  }
+
+  get #deadline(): Deadline {
+    const { idleMs } = this.#deps.job.task.body.limits;
+    const remainingLimits = () => ({ wallMs: Math.min(testTimeoutMs, this.#runs.remainingMs), idleMs });
+    return { remainingLimits, signal: this.#signal };
   }
 
   /** Starts the agent's first run, which may resume an earlier session. */
@@ -380,7 +375,7 @@ export class WorkLoop {
   #promptContext(): PromptContext {
     const { workspace } = this.#deps;
     return {
-      testCommand: this.#deps.tests.commandLine,
+      checkCommands: this.#deps.tests.commandLines,
       pullTemplate: this.#template,
       hints: [...workspace.agentHints, ...(workspace.hasEarlierWork ? [] : this.#setupAndPublishingHints)],
     };
@@ -454,8 +449,7 @@ export class WorkLoop {
 /** Returns the prompt that asks the agent for a fix, or null if the agent has nothing to fix. */
 function buildFixPrompt(result: CheckedWork): string | null {
   if (result.type === 'complaint') return workProblemPrompt(result.complaint);
-  const verdict = result.type === 'finished' ? result.verdict : null;
-  return verdict?.type === 'failed' && verdict.baseComparison === undefined ? buildFixTestsPrompt(verdict) : null;
+  return result.type === 'finished' && isChangeAtFault(result.verdict) ? buildFixTestsPrompt(result.verdict) : null;
 }
 
 const appendText = (text: string, suffix: string): string => [text, suffix].filter((part) => part !== '').join('\n');

@@ -4,7 +4,7 @@ import { buildReplies, splitReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
-import { toVerifiedFlag } from '../../project/testing/verdict.ts';
+import { createVerdict, toVerifiedFlag } from '../../project/testing/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
@@ -95,7 +95,7 @@ export class ExistingBranchPublisher implements Publisher {
   async endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome> {
     const { followUp } = this.#target;
     if (followUp?.why !== 'reviews') return unchangedResult(summary, null, followUp === null);
-    return this.#reply(tip, { summary, verdict: { type: 'not-run', reason: null }, files: [] });
+    return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [] });
   }
 
   /** Replies to the reviewers, and marks a draft as ready if its tests pass now. `commit` is the branch's tip. */

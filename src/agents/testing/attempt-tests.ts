@@ -1,77 +1,70 @@
-import { relative } from 'node:path';
-import { listTreeFiles } from '../../git/commit/staging/index-files.ts';
-import { Checkout, type SuiteResult } from '../../project/checkout.ts';
-import type { CommandFailure, Deadline } from '../../project/shell/shell.ts';
-import { commandNotFoundCode, computeVerdict } from '../../project/testing/compute-verdict.ts';
-import type { TestPlan } from '../../project/testing/plan.ts';
+import { join, relative } from 'node:path';
+import { exists } from '../../base/files/inspect.ts';
+import { readRegularFile } from '../../base/files/regular-file.ts';
+import { oneLine } from '../../base/lines.ts';
+import { Checkout } from '../../project/checkout.ts';
+import { createCommand } from '../../project/ecosystems/ecosystem.ts';
+import type { Deadline } from '../../project/shell/shell.ts';
+import type { Check } from '../../project/testing/check.ts';
+import { toCheck } from '../../project/testing/plan.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import { Tree } from '../../project/tree.ts';
-import { formatRepository } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { composeProjectName, removeComposeProject } from '../../sandbox/processes/containers.ts';
-import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
 import { cannotTestCause } from '../attempt-result.ts';
 import { formatSetupLogLines, formatSetupNotes } from './setup-text.ts';
-import { unpublishedFilesVerdict } from './verdict-text.ts';
-import { toCheckoutOptions, type ViewContext, withCheckout, withSetupDeadline } from './views.ts';
+import { type ChangeUnderTest, type TestContext, Verifier } from './verifier.ts';
+import { toCheckoutOptions, withSetupDeadline } from './views.ts';
 
-export interface TestContext extends ViewContext, StepDeps, Pick<JobDeps, 'baseResultCache'> {}
+const maxPromptLines = 15;
+const findHookScript = 'hook=$(git rev-parse --git-path hooks/pre-commit); [ -x "$hook" ] || exit 0';
 
-/** A commit by the agent, and the tests to run for it. */
-export interface ChangeUnderTest {
-  readonly commit: CommitId;
-  /** Null if tests are disabled. */
-  readonly plan: TestPlan | null;
-  /** Hash of the commit's files. Two commits with identical files have the same hash. */
-  readonly contentHash: string;
-  readonly changedPaths: readonly string[];
-}
-
-/** Sets up the project in an attempt's clone before the agent starts, and runs the tests on the agent's changes. */
+/** Sets up the project in an attempt's clone before the agent starts, and checks the agent's changes. */
 export class AttemptTests {
   readonly checkout: Checkout;
   setupNotes: readonly string[] = [];
   readonly #context: TestContext;
-  /** The test plan for the task's folder, as it was before the agent started. */
-  readonly #initialPlan: TestPlan | null;
+  readonly #verifier: Verifier;
+  /** The checks for the task's folder, as it was before the agent started. */
+  #initialChecks: readonly Check[] = [];
+  #hasHookFailed = false;
 
-  private constructor(context: TestContext, checkout: Checkout, initialPlan: TestPlan | null) {
+  private constructor(context: TestContext, checkout: Checkout) {
     this.#context = context;
     this.checkout = checkout;
-    this.#initialPlan = initialPlan;
+    this.#verifier = new Verifier(context, checkout);
   }
 
   static async open(context: TestContext): Promise<AttemptTests> {
     const { workspace, sandbox } = context;
     const folder = relative(workspace.clone, workspace.cwd);
     const options = toCheckoutOptions(context, sandbox, workspace, { folder, logPrefix: '' });
-    const checkout = await Checkout.open({
-      ...options,
-      baselineFiles: (await workspace.getBaseline(context.signal)).files,
-    });
-    return new AttemptTests(context, checkout, await checkout.planTests([`${options.folder}/`]));
+    const baselineFiles = (await workspace.getBaseline(context.signal)).files;
+    const checkout = await Checkout.open({ ...options, baselineFiles });
+    const tests = new AttemptTests(context, checkout);
+    const jobs = await tests.#verifier.planJobs(checkout, null);
+    const plan = await checkout.planChecks({ changedPaths: [`${folder}/`], jobs });
+    tests.#initialChecks = await tests.#verifier.withoutBrokenChecks(plan?.checks ?? []);
+    return tests;
   }
 
-  /**
-   * The test commands as one shell line, for the agent's prompt. Null if the project had no tests when the attempt
-   * began.
-   */
-  get commandLine(): string | null {
+  /** The checks as shell lines, for the agent's prompt. */
+  get commandLines(): readonly string[] {
     const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
-    const lines = (this.#initialPlan?.suites ?? [])
-      .slice(0, 5)
-      .map(({ suite: { name, folder, promptLine = name } }) =>
-        folder === cwd ? promptLine : `(cd ${relative(cwd, folder)} && ${promptLine})`,
-      );
-    return lines.length === 0 ? null : lines.join(' && ');
+    const lines = this.#initialChecks.flatMap(({ command: { name, folder, promptLine = name } }) => {
+      const line = oneLine(promptLine.replaceAll(/\s*\\\n\s*/g, ' ').replaceAll('\n', '; '), 500);
+      return line === '' ? [] : [folder === cwd ? line : `(cd ${relative(cwd, folder)} && ${line})`];
+    });
+    return [...new Set(lines)].slice(0, maxPromptLines);
   }
 
-  /** Checks that this PC has the executables that the initial test plan needs. Throws if any is missing. */
+  /** Checks that this PC has the executables that the project's tests need. Throws if any is missing. */
   async requireExecutables(): Promise<void> {
-    for (const { suite } of this.#initialPlan?.suites ?? []) {
-      if (await this.checkout.canRun(suite)) continue;
-      throw new HostFaultError(cannotTestCause(suite.name), `this PC lacks a program that \`${suite.name}\` needs`);
+    for (const { command, isRequired } of this.#initialChecks) {
+      if (!isRequired || (await this.checkout.canRun(command))) continue;
+      const { name } = command;
+      throw new HostFaultError(cannotTestCause(name), `this PC lacks a program that \`${name}\` needs`);
     }
   }
 
@@ -90,117 +83,40 @@ export class AttemptTests {
     this.setupNotes = formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]);
   }
 
-  /**
-   * Finds the paths that `commit` changes and plans their tests. The clone must currently contain the commit's files.
-   */
-  async planTestsForCommit(commit: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
-    const { workspace } = this.#context;
-    const tree = Tree.of(workspace.clone, await listTreeFiles(commit, { gitDir: workspace.publishDir, signal }));
-    const paths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
-    const plan = await this.checkout.planTests(paths, tree);
-    return { commit, contentHash: tree.hash(), changedPaths: paths, plan };
+  async hasCommitHook(): Promise<boolean> {
+    const gitDir = join(this.#context.workspace.clone, '.git');
+    const config = (await readRegularFile(join(gitDir, 'config'), 1024 * 1024)) ?? '';
+    return /^\s*hooksPath\s*=/im.test(config) || exists(join(gitDir, 'hooks', 'pre-commit'));
   }
 
   /**
-   * Runs the tests for a change. If the change seems to depend on files that will not be published, such as git-ignored
-   * files, the tests must also pass without them.
+   * Runs the repository's pre-commit hook on what the agent has left uncommitted, as `git commit --all` would, so that its
+   * formatter applies. A hook that fails becomes one of the checks.
    */
+  async runCommitHook(deadline: Deadline): Promise<void> {
+    const stage = 'export GIT_INDEX_FILE="$TMPDIR/hook-index"; git read-tree HEAD && git add --all';
+    const line = `${findHookScript}\n${stage} && { git diff --cached --quiet || "$hook"; }`;
+    const failure = await this.checkout.shell.run('check', toHookCommand(line), deadline);
+    this.#hasHookFailed = failure !== null;
+    await this.#context.workspace.makeReadable();
+  }
+
+  /** Finds the paths that `commit` changes. The clone must currently contain the commit's files. */
+  async readChange(commit: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
+    const { workspace } = this.#context;
+    const target = await workspace.toViewTarget(commit, signal);
+    const tree = Tree.of(workspace.clone, target.files);
+    const changedPaths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
+    const jobs = await this.#verifier.planJobs(this.checkout, changedPaths);
+    const plan = await this.checkout.planChecks({ changedPaths, jobs }, tree);
+    return { target, contentHash: tree.hash(), changedPaths, plan };
+  }
+
   async verify(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
-    const { workspace, reportProgress } = this.#context;
-    const { plan, commit } = change;
-    if (plan === null) return { type: 'not-run', reason: 'it is switched off for this repository' };
-    const verdictFor = (results: readonly SuiteResult[], baseFailures = new Map<string, CommandFailure>()): Verdict =>
-      computeVerdict({ plan, results, baseFailures, suspectedObstacle: this.checkout.suspectedObstacle });
-    if (plan.suites.length === 0) return verdictFor([]);
-    const runTests = () => this.checkout.runTests(plan, deadline).finally(() => workspace.makeReadable());
-    const unpublishedFiles = await workspace.findUnpublishedFiles(commit, deadline.signal);
-    const results = await runTests();
-    const verdict = verdictFor(results, await this.#findFailuresOnBase(change, results, deadline));
-    if (verdict.type !== 'passed' || unpublishedFiles.length === 0) return verdict;
-    reportProgress(`once more without files that are not published, such as ${unpublishedFiles[0]}`);
-    const verdictWithoutFiles = verdictFor(await workspace.withoutFiles(unpublishedFiles, runTests));
-    return verdictWithoutFiles.type === 'passed'
-      ? verdictWithoutFiles
-      : unpublishedFilesVerdict(verdict.command, unpublishedFiles, verdictWithoutFiles);
-  }
-
-  /**
-   * Reruns the failed suites on the base commit, without the agent's change. Returns the failures by suite id. Results
-   * are cached.
-   */
-  async #findFailuresOnBase(
-    { changedPaths }: ChangeUnderTest,
-    results: readonly SuiteResult[],
-    deadline: Deadline,
-  ): Promise<Map<string, CommandFailure>> {
-    const { task, workspace, baseResultCache } = this.#context;
-    const resultsToCompare = results.filter(
-      (result) => result.type === 'failed' && this.#shouldCompareWithBase(result.failure),
-    );
-    const { commit } = await workspace.getBaseline(deadline.signal);
-    const cacheKeyOf = (id: string): string =>
-      `${formatRepository(task.body.repository)} ${commit} ${task.body.path} ${id}`;
-    const uncachedIds = resultsToCompare
-      .map(({ id }) => id)
-      .filter((id) => baseResultCache.get(cacheKeyOf(id)) === undefined);
-    const freshResults =
-      uncachedIds.length === 0
-        ? []
-        : await this.checkout.withFreePorts(() => this.#testBase(changedPaths, uncachedIds, deadline), deadline);
-    // If the attempt has run out of time, a timeout on the base commit does not count as a failure.
-    const hadTimeLeft = deadline.remainingLimits().wallMs > 1;
-    const failures = new Map<string, CommandFailure>();
-    for (const { id } of resultsToCompare) {
-      const result = freshResults.find((candidate) => candidate.id === id);
-      const failure = uncachedIds.includes(id)
-        ? result?.type === 'failed'
-          ? result.failure
-          : null
-        : baseResultCache.get(cacheKeyOf(id));
-      // Do not cache a timeout (`exitCode` is null): the next attempt may have more time.
-      if (uncachedIds.includes(id) && failure?.exitCode !== null) baseResultCache.set(cacheKeyOf(id), failure ?? null);
-      if (failure && (failure.exitCode !== null || hadTimeLeft)) failures.set(id, failure);
-    }
-    return failures;
-  }
-
-  /**
-   * Whether to rerun a failed suite on the base commit. Usually false if the task has its own `verify` command, because
-   * that command is expected to fail before the change.
-   */
-  #shouldCompareWithBase({ stage, exitCode, obstacle }: CommandFailure): boolean {
-    if (stage === 'install' && obstacle?.code === 'blocked-host') return false;
-    return this.#context.task.body.verify === null || obstacle !== null || exitCode === commandNotFoundCode;
-  }
-
-  /** Runs suites on the base commit, in a separate view and sandbox that the agent has never accessed. */
-  async #testBase(
-    paths: readonly string[],
-    suiteIds: readonly string[],
-    deadline: Deadline,
-  ): Promise<readonly SuiteResult[]> {
-    const { workspace } = this.#context;
-    const { signal } = deadline;
-    const folder = relative(workspace.clone, workspace.cwd);
-    const at = { ...(await workspace.getBaseline(signal)), folder, logPrefix: 'without the change, ', signal };
-    return withCheckout(this.#context, workspace.withView, at, async (checkout) => {
-      const planSuites = async () => {
-        const plan = await checkout.planTests(paths);
-        return { projects: plan?.projects ?? [], suites: plan?.suites.filter(({ id }) => suiteIds.includes(id)) ?? [] };
-      };
-      if ((await planSuites()).suites.length === 0) return [];
-      const { steps } = await checkout.setUp(deadline);
-      // Plan again, because the setup has built what the first plan would build.
-      const { projects, suites } = await planSuites();
-      // If an install command that all suites need has failed, report its failure. Running the suites would only
-      // repeat it.
-      const failedSteps = steps.filter((step) => step.type === 'failed');
-      const failure = failedSteps.find(({ command }) =>
-        suites.every(({ project }) => project?.install === command),
-      )?.failure;
-      if (failure !== undefined) return suites.map((suite): SuiteResult => ({ ...suite, type: 'failed', failure }));
-      return checkout.runTests({ projects, suites }, deadline);
-    });
+    const { commit } = await this.#context.workspace.getBaseline(deadline.signal);
+    const line = `${findHookScript}\ngit reset --quiet --soft ${commit} && "$hook"`;
+    const hookChecks = this.#hasHookFailed ? [toCheck('lint', toHookCommand(line))] : [];
+    return this.checkout.withFreePorts(() => this.#verifier.verify(change, hookChecks, deadline), deadline);
   }
 
   /**
@@ -216,3 +132,5 @@ export class AttemptTests {
       );
   }
 }
+
+const toHookCommand = (line: string) => createCommand({ folder: '' }, 'git hook run pre-commit', line);

@@ -54,14 +54,17 @@ export async function createBasePolicy(
 export function withCheckout<T>(
   context: ViewContext,
   withView: WorkspaceContext['withView'],
-  { folder, logPrefix, signal = context.signal, ...at }: ViewTarget & CheckoutPlace,
+  { folder, logPrefix, before, signal = context.signal, ...at }: ViewTarget & CheckoutPlace,
   action: (checkout: Checkout) => Promise<T>,
 ): Promise<T> {
   return retryCold((isCold) =>
     withView({ ...at, isCold, signal }, async (clone) => {
       const sandbox = context.openSandbox();
       try {
-        const checkout = await Checkout.open(toCheckoutOptions(context, sandbox, clone, { folder, logPrefix }));
+        const checkout = await Checkout.open({
+          ...toCheckoutOptions(context, sandbox, clone, { folder, logPrefix }),
+          before,
+        });
         return await action(checkout).finally(() => checkout.close());
       } finally {
         await sandbox.close();
@@ -74,6 +77,7 @@ interface CheckoutPlace {
   /** The subfolder that the task is about. */
   readonly folder: string;
   readonly logPrefix: string;
+  readonly before?: CheckoutOptions['before'];
   readonly signal?: AbortSignal;
 }
 

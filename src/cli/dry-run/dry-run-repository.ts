@@ -11,9 +11,10 @@ import { resolveStartOptions, type StartFlags } from '../../daemon/startup/start
 import { createForgeResolver } from '../../forge/open.ts';
 import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { noTestsExitCode } from '../../project/checkout.ts';
 import { dryRun } from '../../project/dry-run.ts';
 import type { ShellEvent } from '../../project/shell/shell.ts';
+import { toFailureReport } from '../../project/testing/compute-verdict.ts';
+import { noTestsExitCode } from '../../project/testing/run-checks.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
@@ -92,6 +93,7 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
  */
 function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
   let lastPrintedAt = 0;
+  let lastName = '';
   return (event) => {
     const name = sanitizeLine(formatWithFolder(event.command.name, event.command.folder));
     if (event.type === 'output') {
@@ -103,18 +105,17 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
       const { stage, failure, durationMs } = event;
       const durationText = `(${formatElapsed(durationMs)})`;
       const hasNoTests = stage === 'test' && failure?.exitCode === noTestsExitCode;
+      // A command that has failed runs once more, and only its last result is listed.
+      if (name === lastName) checks.pop();
+      lastName = name;
       if (failure === null || hasNoTests) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
-      else if (stage === 'install')
-        checks.push({ name: stage, ...warningFinding(`${name} ${failure.exitDescription} ${durationText}`) });
-      else checks.push({ name: stage, ...badFinding(`${name} ${failure.exitDescription} ${durationText}`) });
-      if (failure?.tail && !hasNoTests)
-        err(
-          failure.tail
-            .split('\n')
-            .slice(-maxTailLines)
-            .map((line) => `  ${line}`)
-            .join('\n'),
-        );
+      else {
+        // The verdict says whether the failure of an install or of a step of CI matters.
+        const toFinding = stage === 'install' || stage === 'check' ? warningFinding : badFinding;
+        checks.push({ name: stage, ...toFinding(`${name} ${failure.exitDescription} ${durationText}`) });
+        const { output } = toFailureReport(failure, '', failure.tail.split('\n').slice(-maxTailLines).join('\n'));
+        if (output !== '') err(output.replaceAll(/^/gm, '  '));
+      }
     }
     lastPrintedAt = performance.now();
   };

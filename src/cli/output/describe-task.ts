@@ -1,6 +1,7 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { causeText } from '../../view/cause-text.ts';
+import { checkResultText } from '../../view/check-text.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import {
@@ -43,6 +44,7 @@ export function describeTask(
       wrapWithIndent(0),
     ),
     details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
+    formatTableSection(['CHECK', 'RESULT'], checkRows(task)),
     formatTableSection(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
     formatTableSection(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, allTasks, nameOf)),
     formatTableSection(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
@@ -112,6 +114,11 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
     ['stored by', isVerbose ? peersText(task.electors) : null],
   ];
 }
+
+const checkRows = ({ id, result }: TaskJson): readonly (readonly string[])[] => [
+  ...(result?.checks ?? []).map((check) => [check.command, checkResultText(check.result, check.reason)]),
+  ...(result?.omittedChecks ? [[`${result.omittedChecks} more`, `see \`peer logs ${id.slice(0, 8)}\``]] : []),
+];
 
 type Attempt = TaskJson['attempts'][number];
 

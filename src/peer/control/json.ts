@@ -1,4 +1,5 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
+import { unpackCheck } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
@@ -333,7 +334,7 @@ const savedWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
 
 /** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
 const resultJson = (
-  { branch, commit, pullRequest, verified, testProblem, secondLook }: TaskResult,
+  { branch, commit, pullRequest, verified, testProblem, checks, omittedChecks, secondLook }: TaskResult,
   endedAt: WallMs | null,
   pull: PullRequestStatus | null = null,
 ): NonNullable<TaskJson['result']> => ({
@@ -350,6 +351,8 @@ const resultJson = (
   },
   verified: verified ?? null,
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
+  ...(checks !== undefined && { checks: checks.map(unpackCheck) }),
+  ...(omittedChecks !== undefined && { omittedChecks }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });
 

@@ -36,7 +36,7 @@ export interface TestSuite extends ProjectCommand {
   readonly build?: ProjectCommand;
   /** Runs in the setup, and builds what the suite would otherwise build by itself. Defaults to `build`. */
   readonly prebuild?: ProjectCommand;
-  /** What the agent's prompt names as the command, if `name` alone would not work. */
+  /** What the agent's prompt names as the command, if `name` alone would not work. Empty leaves it out. */
   readonly promptLine?: string;
   /**
    * A shell check that runs after the tests and succeeds if no tests exist. `$code` holds the exit code of the tests.
@@ -60,8 +60,8 @@ export interface Ecosystem {
    */
   readonly isSeparateProject?: (inner: Tree, outer: Tree) => Promise<boolean>;
   /**
-   * If set, a change to one project runs the tests of all projects of this ecosystem, because they usually depend on
-   * each other.
+   * If set, all projects of this ecosystem count as dependents of each other. Otherwise a dependent names the other's
+   * folder in its manifest.
    */
   readonly testsAllProjects?: true;
   /** Set if a build leaves the output of a deleted source file in place. */
@@ -76,6 +76,10 @@ export interface Ecosystem {
     changedPaths: readonly string[] | null,
     unbuiltPaths?: readonly string[] | null,
   ) => Promise<readonly TestSuite[]>;
+  /** Returns the other checks that the project declares under their usual names, such as `lint`. */
+  readonly findLints?: (project: Tree) => Promise<readonly ProjectCommand[]>;
+  /** Returns the folders of the project, relative to the clone, that none of its suites tests. */
+  readonly findUntestedFolders?: (project: Tree) => Promise<readonly string[]>;
 }
 
 /** Creates a command. Assumes that the first word of `name` is the required executable. */

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
+import { escapeRegExp } from '../../base/lines.ts';
 import {
   createCommand,
   type Ecosystem,
@@ -7,7 +8,7 @@ import {
   type ProjectCommand,
   type TestSuite,
 } from './ecosystem.ts';
-import { findCodegenScripts, lacksBuildOutput, needsBuild } from './node-build.ts';
+import { findCodegenScripts, lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
@@ -33,9 +34,17 @@ export const javascript: Ecosystem = {
   // The pattern also matches the sources of native addons, because the install command compiles them.
   inputs:
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
-  isSeparateProject: async (inner, outer) =>
-    !(await findMemberFolders(await readPackage(outer))).includes(posix.relative(outer.folder, inner.folder)),
   keepsStaleOutputs: true,
+  isSeparateProject: async (inner, outer) => {
+    const { manifest } = await readPackage(inner);
+    // A manifest may only set the `type` of its folder's files.
+    const isPackage =
+      manifest.name !== '' || Object.keys({ ...manifest.scripts, ...dependenciesOf(manifest) }).length > 0;
+    const memberFolders = await findMemberFolders(await readPackage(outer));
+    return isPackage && !memberFolders.includes(posix.relative(outer.folder, inner.folder));
+  },
+  findLints: async (project) => findLints(await readPackage(project)),
+  findUntestedFolders: async (project) => findUntestedMembers(await readPackage(project)),
   findInstallCommand: async (project) => findInstallCommand(await readPackage(project)),
   findSuites: async (project, changedPaths, unbuiltPaths) => {
     const fromRoot = (paths?: readonly string[] | null) =>
@@ -113,6 +122,41 @@ const findTestScript = ({ manifest: { scripts } }: NodePackage): string | undefi
     (name) => /\S/.test(scripts[name] ?? '') && !/no test specified/i.test(scripts[name] ?? ''),
   );
 
+const readMembers = async (root: NodePackage): Promise<readonly NodePackage[]> =>
+  Promise.all((await findMemberFolders(root)).map((folder) => readPackage(root.tree.subtree(folder))));
+
+const lintScripts = ['format:check', 'lint', 'typecheck', 'type-check', 'build'];
+
+/** Leaves out a script that the tests run anyway, and a build that comes before them. */
+async function findLints(root: NodePackage): Promise<readonly ProjectCommand[]> {
+  const { scripts } = root.manifest;
+  const manager = detectPackageManager(root);
+  const testWords = ['pretest', findTestScript(root) ?? '', 'posttest', ...findCodegenScripts(root.manifest)].flatMap(
+    (name) => scripts[name]?.split(/\s+/) ?? [],
+  );
+  const isBuilt = scripts.build !== undefined && (await needsBuild(root, await readMembers(root)));
+  return lintScripts
+    .filter((name) => scripts[name] && !testWords.includes(name) && !(name === 'build' && isBuilt))
+    .map((name) => createCommand(root.tree, `${manager} run ${name}`));
+}
+
+/** A member is tested if it or a member that depends on it has tests, or if the root's tests name it. */
+async function findUntestedMembers(root: NodePackage): Promise<readonly string[]> {
+  const members = await readMembers(root);
+  const hasTests = (member: NodePackage): boolean =>
+    findTestScript(member) !== undefined || member.tree.pathsMatching(testFilePattern).length > 0;
+  const candidates = members.filter(({ tree }) => !findAffectedMembers(members, [`${tree.folder}/`]).some(hasTests));
+  const rootTestFiles = candidates.length === 0 ? [] : root.tree.pathsMatching(testFilePattern).slice(0, 100);
+  const rootTests = (await Promise.all(rootTestFiles.map((path) => root.tree.read(path)))).join('\n');
+  return candidates
+    .filter(
+      ({ tree, manifest }) =>
+        !rootTests.includes(`/${posix.basename(tree.folder)}`) &&
+        !new RegExp(`['"]${escapeRegExp(manifest.name)}['"/]`).test(rootTests),
+    )
+    .map(({ tree }) => tree.folder);
+}
+
 /** Matches a root script that runs the scripts of the workspace members. */
 const recursiveScriptPattern =
   /\b(?:turbo|lerna|nx)\b|\b(?:npm|pnpm|yarn|bun)\b[^&;|]*\s(?:-r|--recursive|-ws|--filter|-F|(?:--)?workspaces)\b/;
@@ -123,9 +167,7 @@ async function findSuites(
   unbuiltPaths: readonly string[] | null,
 ): Promise<readonly TestSuite[]> {
   const manager = detectPackageManager(root);
-  const members = await Promise.all(
-    (await findMemberFolders(root)).map((folder) => readPackage(root.tree.subtree(folder))),
-  );
+  const members = await readMembers(root);
   const rootScript = root.manifest.scripts[findTestScript(root) ?? ''] ?? '';
   const affectedMembers = recursiveScriptPattern.test(rootScript)
     ? []

@@ -15,6 +15,12 @@ export async function findMakeTestCommand(project: Tree): Promise<ProjectCommand
   return (await hasTarget(project, 'check')) ? createCommand(project, 'make check') : null;
 }
 
+export async function findMakeLints(project: Tree): Promise<readonly ProjectCommand[]> {
+  const targets = ['lint', 'typecheck'];
+  const areDefined = await Promise.all(targets.map((target) => hasTarget(project, target)));
+  return targets.filter((_, index) => areDefined[index]).map((target) => createCommand(project, `make ${target}`));
+}
+
 /** Returns the Makefile's tests. The setup builds `all` or `build`, and not the first target, which may do anything. */
 export async function findMakeSuite(project: Tree): Promise<TestSuite | null> {
   const suite = await findMakeTestCommand(project);

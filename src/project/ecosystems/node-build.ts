@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
-import type { Tree } from '../tree.ts';
-import { type NodePackage, type PackageJson, tryParseYaml } from './node-package.ts';
+import type { NodePackage, PackageJson } from './node-package.ts';
 
+export const testFilePattern = /(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/;
 const buildStepPattern = /\b(?:build|compile|generate|tsc|tshy|tsup|tsdown|rollup|babel|unbuild)\b/;
 const outputFolderPattern = '(?:dist|build|lib|out|cjs|esm)';
 
@@ -31,11 +30,7 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
     )
   )
     return false;
-  return (
-    members.some(createMustBuildPredicate(members)) ||
-    (await ciBuildsBeforeTests(pkg.tree.root)) ||
-    (await testsUseBuildOutput(pkg))
-  );
+  return members.some(createMustBuildPredicate(members)) || (await testsUseBuildOutput(pkg));
 }
 
 const hasGeneratedEntryPoint = (pkg: NodePackage): boolean => findGeneratedFolders(pkg).length > 0;
@@ -61,20 +56,6 @@ const createMustBuildPredicate =
         member.manifest.name in manifest.dependencies || member.manifest.name in manifest.devDependencies,
     );
 
-const workflowSchema = z.object({
-  jobs: z.record(z.string(), z.object({ steps: z.array(z.object({ run: z.string().catch('') })).catch([]) })),
-});
-const toRunScriptPattern = (name: string): string => `\\b(?:npm|pnpm|yarn|bun|turbo)(?: run)? ${name}`;
-const buildThenTestPattern = new RegExp(`${toRunScriptPattern('build')}(?![\\w:-])[^]*${toRunScriptPattern('test')}`);
-
-async function ciBuildsBeforeTests(root: Tree): Promise<boolean> {
-  for (const path of root.pathsMatching(/^\.github\/workflows\/[^/]+\.ya?ml$/).slice(0, 30)) {
-    const jobs = Object.values(workflowSchema.safeParse(tryParseYaml(await root.read(path))).data?.jobs ?? {});
-    if (jobs.some(({ steps }) => buildThenTestPattern.test(steps.map(({ run }) => run).join('\n')))) return true;
-  }
-  return false;
-}
-
 /**
  * Whether the tests use build output: the test script names an output folder, or a test file imports an output folder
  * or the package's generated entry point.
@@ -92,8 +73,5 @@ async function testsUseBuildOutput(pkg: NodePackage): Promise<boolean> {
   const importPattern = new RegExp(
     `(?:from |import |require\\(|import\\()['"](?:(?:\\.\\.?/)+${folderPattern}['"/]${selfImportPattern})`,
   );
-  return tree.anyContentMatches(
-    tree.pathsMatching(/(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/),
-    importPattern,
-  );
+  return tree.anyContentMatches(tree.pathsMatching(testFilePattern), importPattern);
 }

@@ -4,7 +4,7 @@ import { shellQuote } from '../../base/console-text.ts';
 import type { Tree } from '../tree.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type ProjectCommand } from './ecosystem.ts';
 import { javascript } from './javascript.ts';
-import { findMakeSuite } from './makefile.ts';
+import { findMakeLints, findMakeSuite } from './makefile.ts';
 import { python } from './python.ts';
 
 const matchNothing = /(?!)/;
@@ -34,11 +34,7 @@ const rust: Ecosystem = {
     outputPath: 'target',
   }),
   findSuites: async (project) => [
-    {
-      ...createCommand(project, 'cargo test --workspace', 'cargo test --workspace --no-fail-fast'),
-      noTestsCheck:
-        '[ $code = 0 ] && ! cargo test --workspace -q -- --list --format terse 2>/dev/null | grep ": test$" > /dev/null',
-    },
+    createCommand(project, 'cargo test --workspace', 'cargo test --workspace --no-fail-fast'),
   ],
 };
 
@@ -248,6 +244,7 @@ export const make: Ecosystem = {
   inputs: matchNothing,
   keepsStaleOutputs: true,
   findInstallCommand: noInstall,
+  findLints: findMakeLints,
   findSuites: async (project) => [await findMakeSuite(project)].filter((suite) => suite !== null),
 };
 

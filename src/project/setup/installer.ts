@@ -28,6 +28,8 @@ export interface InstallerOptions {
   readonly shell: Shell;
   /** The tracked files before the agent's changes. */
   readonly baselineTree: Tree;
+  /** What the projects needed before the agent's changes, if no base says so. */
+  readonly baselineInstalls?: Installs | undefined;
   /** The folders of the tool versions that the repository asks for. */
   readonly toolFolders: readonly string[];
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
@@ -38,17 +40,9 @@ export interface InstallerOptions {
   readonly customCommand: ProjectCommand | false | null;
 }
 
-interface InstallState {
-  /** Hash of the files that the install depended on, such as manifests and lock files. */
-  readonly inputHash: string;
-  readonly failure: CommandFailure | null;
-  /** How many fallback commands the install needed with the original manifests. Zero if the primary command worked. */
-  readonly neededFallbackCount: number;
-}
-
 const hashInputs = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem.inputs);
 
-/** Installs the dependencies of a clone's projects, and reinstalls them when their manifests change. */
+/** Installs the dependencies of a view's projects, unless the base has them. */
 export class Installer {
   /**
    * The environment problem that made an install command fail. Kept even if a fallback command succeeds, because the
@@ -60,24 +54,22 @@ export class Installer {
   /** The ids of the projects that `setUp` has installed anew. */
   readonly freshIds = new Set<string>();
   readonly #options: InstallerOptions;
-  readonly #installStates = new Map<string, InstallState>();
-  /** The input hashes of all projects at the last run of the custom command. Empty before the first run. */
-  #customCommandInputHashes = '';
+  /** How the install of each project has ended, by project id. */
+  readonly #failures = new Map<string, CommandFailure | null>();
 
   constructor(options: InstallerOptions) {
     this.#options = options;
   }
 
-  /** Prepares a clone before the agent runs. Installs only `projectsToInstall`, and not what the base has. */
+  /** Prepares a clone before the agent runs. Does not install what the base has. */
   async setUp(
-    allProjects: readonly Project[],
     projectsToInstall: readonly Project[],
     baseInstalls: Installs,
     deadline: Deadline,
   ): Promise<readonly SetupStep[]> {
     const { customCommand } = this.#options;
     if (customCommand === false) return [];
-    if (customCommand !== null) return [await this.#setUpCustom(customCommand, allProjects, deadline)];
+    if (customCommand !== null) return [await this.#setUpCustom(customCommand, deadline)];
     const steps: SetupStep[] = [];
     for (const project of projectsToInstall) {
       if (project.install !== null)
@@ -87,25 +79,11 @@ export class Installer {
   }
 
   /** Runs the user's setup command. It runs in every task, because it may have side effects such as starting a server. */
-  async #setUpCustom(command: ProjectCommand, allProjects: readonly Project[], deadline: Deadline): Promise<SetupStep> {
+  async #setUpCustom(command: ProjectCommand, deadline: Deadline): Promise<SetupStep> {
     if (!(await this.#options.canRun(command))) return { type: 'lacks-program', command };
-    const failure = await this.#runCustom(command, allProjects, deadline);
+    const failure = await this.#options.shell.run('install', command, deadline, true);
     this.obstacle = failure?.obstacle ?? failure?.suspectedObstacle ?? null;
     return failure === null ? { type: 'ran', command } : { type: 'failed', command, failure };
-  }
-
-  async #runCustom(
-    command: ProjectCommand,
-    allProjects: readonly Project[],
-    deadline: Deadline,
-  ): Promise<CommandFailure | null> {
-    await this.#options.shell.cleanUp();
-    const failure = await this.#options.shell.run('install', command, deadline, true);
-    // Recording the hashes prevents a rerun until a manifest changes. Record them even if the first run fails, because
-    // the agent did not cause that failure. After a later failure, keep the old hashes so that the command is retried.
-    if (failure === null || this.#customCommandInputHashes === '')
-      this.#customCommandInputHashes = `of ${allProjects.map(hashInputs)}`;
-    return failure;
   }
 
   async #setUpDetected(
@@ -116,10 +94,9 @@ export class Installer {
   ): Promise<SetupStep> {
     const { canRun, toolFolders } = this.#options;
     if (!(await canRun(install))) return { type: 'lacks-program', command: install };
-    const inputHash = hashInputs(project);
-    const key = [inputHash, install.line, ...toolFolders].join('\n');
+    const key = [hashInputs(project), install.line, ...toolFolders].join('\n');
     if (inBase?.key === key && (install.outputPath === undefined || hasInstallOutput(project))) {
-      this.#installStates.set(project.id, { inputHash, failure: null, neededFallbackCount: inBase.fallbackCount });
+      this.#failures.set(project.id, null);
       this.installs[project.id] = inBase;
       return { type: 'restored', command: install };
     }
@@ -127,81 +104,43 @@ export class Installer {
     if (inBase !== undefined && install.outputPath === 'target' && !hasInstallOutput(project))
       throw new WarmSetupError();
     if (inBase !== undefined) await removeVirtualEnvironment(project);
-    const failure = await this.#install(project, install, deadline);
+    const { failure, fallbackCount } = await this.#install(project, install, inBase, deadline);
     if (failure !== null) return { type: 'failed', command: install, failure };
-    const fallbackCount = this.#installStates.get(project.id)?.neededFallbackCount ?? 0;
     this.installs[project.id] = { key, fallbackCount };
     this.freshIds.add(project.id);
     return { type: 'ran', command: install.fallbacks?.[fallbackCount - 1] ?? install };
   }
 
-  /** Reruns the custom command if a manifest changed. `allProjects` must reflect the current state of the clone. */
-  async rerunCustomIfStale(allProjects: readonly Project[], deadline: Deadline): Promise<CommandFailure | null> {
-    const { customCommand } = this.#options;
-    const isStale =
-      this.#customCommandInputHashes !== '' && this.#customCommandInputHashes !== `of ${allProjects.map(hashInputs)}`;
-    return customCommand && isStale ? this.#runCustom(customCommand, allProjects, deadline) : null;
-  }
-
-  /**
-   * Whether the project needs a reinstall: its manifests changed since the last install, or that install failed after
-   * the agent had changed the manifests.
-   */
-  isStale(project: Project): boolean {
-    const state = this.#installStates.get(project.id);
-    return (
-      state !== undefined &&
-      (state.inputHash !== hashInputs(project) || (state.failure !== null && !this.#hasUnchangedInputs(project)))
-    );
-  }
-
-  /** Installs a project before its tests, unless the install is up to date. */
+  /** Installs a project before its checks, unless the setup has tried that. */
   async ensureInstalled(project: Project, deadline: Deadline): Promise<CommandFailure | null> {
-    const { install } = project;
+    const { install, id } = project;
     const { customCommand, canRun } = this.#options;
-    const state = this.#installStates.get(project.id);
-    if (install === null || !(await canRun(install))) return null;
-    const isCurrent = state?.inputHash === hashInputs(project);
-    if (isCurrent && state.failure === null) return null;
+    if (install === null || this.#failures.has(id) || !(await canRun(install))) return this.#failures.get(id) ?? null;
     // After a custom command, install only a project whose output folder is missing.
-    if (customCommand && state === undefined && (install.outputPath === undefined || hasInstallOutput(project)))
-      return null;
-    // Skip the install if its output exists and the manifests are unchanged: the agent has installed the project some
-    // other way.
-    if (hasInstallOutput(project) && this.#hasUnchangedInputs(project) && (isCurrent || state === undefined))
-      return null;
-    if (isCurrent && state.failure?.obstacle) return state.failure;
-    return this.#install(project, install, deadline);
+    if (customCommand && (install.outputPath === undefined || hasInstallOutput(project))) return null;
+    return (await this.#install(project, install, undefined, deadline)).failure;
   }
 
-  #hasUnchangedInputs({ ecosystem, tree }: Project): boolean {
-    return this.#options.baselineTree.subtree(tree.folder).hash(ecosystem.inputs) === tree.hash(ecosystem.inputs);
-  }
-
-  async #install(project: Project, install: InstallCommand, deadline: Deadline): Promise<CommandFailure | null> {
-    const { shell } = this.#options;
-    const neededFallbackCount = this.#installStates.get(project.id)?.neededFallbackCount ?? 0;
+  async #install(project: Project, install: InstallCommand, inBase: Installs[string] | undefined, deadline: Deadline) {
+    const { shell, baselineTree, baselineInstalls } = this.#options;
     // If the agent changed the manifests, allow only the fallbacks that the unmodified project needed. Further
     // fallbacks could mask a failure that the agent caused.
-    const allowedFallbacks = (install.fallbacks ?? []).slice(
-      0,
-      this.#hasUnchangedInputs(project) ? undefined : neededFallbackCount,
-    );
-    const primaryFailure = await shell.run('install', install, deadline);
-    let state: InstallState = {
-      inputHash: hashInputs(project),
-      failure: primaryFailure,
-      neededFallbackCount,
-    };
-    for (const [index, fallback] of allowedFallbacks.entries()) {
+    const isUnchanged =
+      baselineTree.subtree(project.tree.folder).hash(project.ecosystem.inputs) === hashInputs(project);
+    const neededCount = (inBase ?? baselineInstalls?.[project.id])?.fallbackCount ?? 0;
+    let failure = await shell.run('install', install, deadline);
+    let fallbackCount = 0;
+    for (const [index, fallback] of (install.fallbacks ?? [])
+      .slice(0, isUnchanged ? undefined : neededCount)
+      .entries()) {
       // Stop on success, or if the command was killed: a fallback would hang too.
-      if (state.failure === null || state.failure.exitCode === null) break;
+      if (failure === null || failure.exitCode === null) break;
       if ((await shell.run('install', fallback, deadline)) !== null) continue;
-      this.obstacle ??= state.failure.obstacle ?? state.failure.suspectedObstacle;
-      state = { ...state, failure: null, neededFallbackCount: index + 1 };
+      this.obstacle ??= failure.obstacle ?? failure.suspectedObstacle;
+      [failure, fallbackCount] = [null, index + 1];
     }
-    this.#installStates.set(project.id, state);
-    return state.failure;
+    this.#failures.set(project.id, failure);
+    return { failure, fallbackCount };
   }
 
   async rerunCustom(deadline: Deadline): Promise<void> {

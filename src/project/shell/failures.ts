@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { oneLine } from '../../base/lines.ts';
 
 /** The output of a failed run, normalized for comparison with another run. */
 export interface FailureSummary {
@@ -7,6 +6,8 @@ export interface FailureSummary {
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
   /** Hash of the whole output, with durations and temporary paths removed. */
   readonly digest: string;
+  /** Whether the output points to a line of the sources, as that of a compiler or linter does. */
+  readonly hasLocation: boolean;
 }
 
 /**
@@ -21,7 +22,14 @@ const failurePatterns = [
   /\sFAILED$|\((?:Failed|SEGFAULT|Timeout)\)$/,
   // compilers, ESLint
   /\berror(?:\[\w+\]| [A-Z]+\d+)?: |^\s*\d+:\d+\s+error\s/,
+  // linters of Python and Go; rustfmt, Prettier, Black and Ruff
+  /^[\w./-]+\.\w+:\d+:(?!(?:\d+:)? (?:note|warning))|^(?:Diff in|\[warn\]|[wW]ould reformat:?) \S+\.\w+/,
 ];
+
+const locationPattern =
+  /^[\w./-]+\.\w+(?::\d+:|\(\d+,\d+\))|^(?:--> \S+|\d+:\d+ error |Diff in|\[warn\] |[wW]ould reformat)|:\[\d+,\d+\]/;
+/** A linter that searches the whole checkout also finds the installed packages, which CI keeps elsewhere. */
+const installedFilePattern = /^(?:\.\/)?\.venv\//;
 
 const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|duration_ms:? [\d.]+|\d\d:\d\d:\d\d/g;
 const tempPathPattern = /\/tmp\/\S+/g;
@@ -31,9 +39,12 @@ export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
   readonly #hash = createHash('sha256');
   #failureLineCount = 0;
+  #hasLocation = false;
 
-  push(rawLine: string): void {
-    const line = oneLine(rawLine, 500);
+  /** `line` has no control characters, and single spaces. */
+  push(line: string): void {
+    if (installedFilePattern.test(line)) return;
+    this.#hasLocation ||= locationPattern.test(line);
     const normalized = line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
     this.#hash.update(`${normalized}\n`);
     if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some((pattern) => pattern.test(line))) return;
@@ -46,13 +57,13 @@ export class FailureCollector {
   }
 
   end(): FailureSummary {
-    return { failureLines: this.#lines, digest: this.#hash.digest('hex') };
+    return { failureLines: this.#lines, digest: this.#hash.digest('hex'), hasLocation: this.#hasLocation };
   }
 }
 
 /**
  * `same`: the change added no failure. `worse`: the change added the failure lines in `added`. `unclear`: the outputs
- * differ, but one of them has no recognizable failure line.
+ * differ, but that with the change has no recognizable failure line.
  */
 export type FailureComparison =
   | { readonly type: 'same' | 'unclear' }
@@ -60,7 +71,7 @@ export type FailureComparison =
 
 export function compareFailures(runWithChange: FailureSummary, runOnBase: FailureSummary): FailureComparison {
   if (runWithChange.digest === runOnBase.digest) return { type: 'same' };
-  if (runWithChange.failureLines.size === 0 || runOnBase.failureLines.size === 0) return { type: 'unclear' };
+  if (runWithChange.failureLines.size === 0) return { type: 'unclear' };
   const added = [...runWithChange.failureLines].flatMap(([key, lines]) => {
     const baseLines = runOnBase.failureLines.get(key) ?? [];
     return lines.length > baseLines.length ? lines.filter((line) => !baseLines.includes(line)) : [];

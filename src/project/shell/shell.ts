@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { clip, stripControlCharacters } from '../../base/lines.ts';
+import { clip, oneLine, stripControlCharacters } from '../../base/lines.ts';
 import { run } from '../../base/run.ts';
 import { tryRemoveFolder } from '../../git/folders.ts';
 import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
@@ -21,6 +21,7 @@ import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../..
 import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
 import { FailureCollector, type FailureSummary } from './failures.ts';
 import { ObstacleFinder } from './obstacles.ts';
+import { type TestCount, TestCounter } from './test-count.ts';
 
 /** Characters of output to keep: enough to show the failure, and small enough for an agent's context. */
 const maxTailLength = 8 * 1024;
@@ -28,7 +29,7 @@ const maxTailLength = 8 * 1024;
 /** Disables Python's bytecode cache, which goes stale if a file changes within the same second and keeps its size. */
 const noBytecodeEnv = { PYTHONDONTWRITEBYTECODE: '1' };
 
-export type CommandStage = 'install' | 'build' | 'test';
+export type CommandStage = 'install' | 'build' | 'check' | 'test';
 
 export interface CommandFailure {
   readonly stage: CommandStage;
@@ -47,6 +48,13 @@ export interface CommandFailure {
    * server.
    */
   readonly suspectedObstacle: Obstacle | null;
+  /** Set if the command dialled an address by its number. In a sandbox that fails at once, and never times out. */
+  readonly missingRoute: Obstacle | null;
+}
+
+export interface CommandResult {
+  readonly failure: CommandFailure | null;
+  readonly tests: TestCount | null;
 }
 
 export type ShellEvent = { readonly stage: CommandStage; readonly command: ProjectCommand } & (
@@ -122,6 +130,16 @@ export class Shell {
     deadline: Deadline,
     mayLeaveServers = false,
   ): Promise<CommandFailure | null> {
+    return (await this.runCheck(stage, command, deadline, mayLeaveServers)).failure;
+  }
+
+  /** Like `run`, and also counts the tests. */
+  async runCheck(
+    stage: CommandStage,
+    command: ProjectCommand,
+    deadline: Deadline,
+    mayLeaveServers = false,
+  ): Promise<CommandResult> {
     // A sandbox has its own /tmp, so a temp folder is needed only for unconfined commands. Keep the path short: a Unix
     // socket path is limited to 103 bytes.
     if (!this.isConfined) this.#tempDir ??= await mkdtemp(join(tmpdir(), 'peer-'));
@@ -134,7 +152,7 @@ export class Shell {
     command: ProjectCommand,
     { remainingLimits: getRemainingLimits, signal }: Deadline,
     mayLeaveServers: boolean,
-  ) {
+  ): Promise<CommandResult> {
     const { sandbox, paths, tagPrefix, onEvent } = this.#options;
     const processTag = `${tagPrefix}${randomUUID()}`;
     const limits = getRemainingLimits();
@@ -157,13 +175,17 @@ export class Shell {
     const tail = new Tail(maxTailLength);
     const failureCollector = new FailureCollector();
     const obstacleFinder = new ObstacleFinder(() => sandbox.blockedHosts());
+    const testCounter = new TestCounter();
+    const unroutableDials = await sandbox.countUnroutableDials?.();
     let hasEnded = false;
     const exit = await runWithTimeLimits(confinedCommand, limits, signal, (line, stream) => {
       if (hasEnded) return;
       // Strip the clone's path so that outputs are comparable. Without a sandbox, the base commit is tested in another
       // folder.
-      for (const collector of [failureCollector, obstacleFinder])
-        collector.push(stripControlCharacters(line).replaceAll(paths.clone, ''));
+      const text = stripControlCharacters(line).replaceAll(paths.clone, '');
+      obstacleFinder.push(text);
+      for (const collector of [failureCollector, testCounter])
+        collector.push(oneLine(text, 500).replaceAll(/ +/g, ' '));
       tail.push(line);
       onEvent({ type: 'output', stage, command, line, stream });
     });
@@ -188,9 +210,13 @@ export class Shell {
               ? await obstacleFinder.find(confinedCommand.visiblePaths ?? [], sandboxHomeOf(paths))
               : null,
             suspectedObstacle: blockedHost === undefined ? null : { code: 'blocked-host', subject: blockedHost },
+            missingRoute:
+              unroutableDials === (await sandbox.countUnroutableDials?.())
+                ? null
+                : { code: 'no-route', subject: command.name },
           };
     onEvent({ type: 'ended', stage, command, durationMs: performance.now() - startedAt, failure, hasLeftServers });
-    return failure;
+    return { failure, tests: testCounter.end() };
   }
 
   /** Resumes the suspended servers, runs `action`, and suspends the servers again. */

@@ -1,85 +1,96 @@
 import { createCommand, type TestSuite } from '../ecosystems/ecosystem.ts';
 import { make } from '../ecosystems/table.ts';
-import { findAffectedProjects, type Project } from '../projects.ts';
+import { findAffectedProjects, type Project, type SourceFile } from '../projects.ts';
 import { isInFolder, type Tree } from '../tree.ts';
+import type { WorkflowJob } from '../workflows/workflow.ts';
+import { type Check, checkIdOf, type SkippedCheck } from './check.ts';
+import { findLackOfTests, toWorkflowChecks } from './workflow-checks.ts';
 
-export interface PlannedSuite {
-  /** Identifies the suite. The id is the same on every commit. */
-  readonly id: string;
-  readonly suite: TestSuite;
-  /** The project that defines the suite. Null for a custom test command, and for a suite that the change removed. */
-  readonly project: Project | null;
-  /** One of the project's changed source files, if any. */
-  readonly changedSourceFile?: string | undefined;
+export interface CheckPlan {
+  /** In the order in which they run. A project's own checks run only if no step of CI has run its tests. */
+  readonly checks: readonly Check[];
+  readonly skipped: readonly SkippedCheck[];
+  /** The changed source files. */
+  readonly sources: readonly SourceFile[];
 }
 
-export interface TestPlan {
-  readonly projects: readonly Project[];
-  readonly suites: readonly PlannedSuite[];
-  /** Suites that the change does not affect. */
-  readonly unaffectedSuites: readonly TestSuite[];
-  readonly untestedPaths: readonly string[];
+export interface PlanRequest {
+  /** A path with a trailing slash means a whole folder, and `/` means the repository root. */
+  readonly changedPaths: readonly string[];
+  readonly jobs?: readonly WorkflowJob[];
+  readonly isConfined?: boolean;
+  readonly findUnbuiltPaths?: (project: Project) => readonly string[] | null;
 }
 
-/** Creates a plan that runs only the user's own test command. */
-export const createCustomPlan = (projects: readonly Project[], commandLine: string, folder: string): TestPlan => ({
-  projects,
-  suites: [{ id: commandLine, suite: createCommand({ folder }, commandLine), project: null }],
-  unaffectedSuites: [],
-  untestedPaths: [],
+export const toCheck = (kind: Check['kind'], command: TestSuite, more: Partial<Check> = {}): Check => ({
+  id: checkIdOf(command),
+  kind,
+  command,
+  project: null,
+  isRequired: kind === 'test',
+  ...more,
 });
 
-/**
- * Selects the test suites that the changed paths affect. A path with a trailing slash means a whole folder, and `/`
- * means the repository root.
- */
-export async function createTestPlan(
-  projects: readonly Project[],
-  changedPaths: readonly string[],
-  findUnbuiltPaths: (project: Project) => readonly string[] | null = () => null,
-): Promise<TestPlan> {
-  const affected = findAffectedProjects(projects, changedPaths);
-  const suites = new Map<string, PlannedSuite>();
-  for (const project of affected.projects) {
+/** Creates a plan that runs only the user's own command. */
+export const createCustomPlan = (commandLine: string, folder: string): CheckPlan => ({
+  checks: [toCheck('test', createCommand({ folder }, commandLine))],
+  skipped: [],
+  sources: [],
+});
+
+/** Selects the checks for a change: the steps of the repository's CI, then the checks of the projects that it affects. */
+export async function createCheckPlan(projects: readonly Project[], request: PlanRequest): Promise<CheckPlan> {
+  const { changedPaths, jobs = [], isConfined = false, findUnbuiltPaths } = request;
+  const { changed, dependents, sources } = await findAffectedProjects(projects, changedPaths);
+  const lacks = findLackOfTests(jobs, isConfined);
+  const checks = new Map<string, Check>();
+  // Two ecosystems may yield the same check, for example if both run their tests through the Makefile.
+  const add = (check: Check) => checks.has(check.id) || checks.set(check.id, check);
+  for (const project of projects) {
+    if (changedPaths.some((path) => isInFolder(path, project.tree.folder)) || dependents.includes(project))
+      for (const command of project.lints) add(toCheck('lint', command, { project }));
+  }
+  for (const project of [...changed, ...dependents]) {
     const { tree, ecosystem } = project;
     const relativePaths = changedPaths
       .filter((path) => isInFolder(path, tree.folder))
       .map((path) => (tree.folder === '' ? path : path.slice(tree.folder.length + 1)));
-    const changedSourceFile = changedPaths.find(
-      (path) => isInFolder(path, tree.folder) && ecosystem.sources.test(path),
-    );
     const paths = relativePaths.length === 0 ? null : relativePaths;
-    for (const suite of await ecosystem.findSuites(tree, paths, findUnbuiltPaths(project))) {
-      // Deduplicate: two ecosystems may yield the same suite, for example if both run their tests through the Makefile.
-      if (!suites.has(idOf(suite))) suites.set(idOf(suite), { id: idOf(suite), suite, project, changedSourceFile });
-    }
+    for (const suite of await ecosystem.findSuites(tree, paths, findUnbuiltPaths?.(project)))
+      add(toCheck('test', suite, { project, isRequired: changed.includes(project), lacks }));
   }
-  // Do not list Makefile suites as unaffected: they usually run the same tests as another project.
-  const nonMakeSuites = projects.filter(({ ecosystem }) => ecosystem !== make).flatMap((project) => project.suites);
-  const unaffectedSuites = nonMakeSuites.filter((suite) => !suites.has(idOf(suite)));
-  return { projects, suites: [...suites.values()], unaffectedSuites, untestedPaths: affected.untestedPaths };
+  // Do not list Makefile suites as untouched: they usually run the same tests as another project.
+  const untouched = projects
+    .flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites))
+    .filter((suite) => !checks.has(checkIdOf(suite)))
+    .map(({ name, folder }): SkippedCheck => ({ name, folder, result: 'untouched' }));
+  const workflows = toWorkflowChecks(jobs, projects, isConfined);
+  return {
+    checks: [...workflows.checks, ...checks.values()],
+    skipped: [...workflows.skipped.filter((step) => !checks.has(checkIdOf(step))), ...untouched],
+    sources,
+  };
 }
 
-const idOf = ({ folder, name }: TestSuite): string => `${folder} ${name}`;
-
 /**
- * Returns the suites that the change removed, unless their whole folder is gone. Removed tests must not count as
- * passed.
+ * Returns the checks that the change has removed from a project, unless their whole folder is gone. They still run, so
+ * that they do not count as passed.
  */
-export function findRemovedSuites(
+export function findRemovedChecks(
   projectsBefore: readonly Project[],
   projectsAfter: readonly Project[],
   changedPaths: readonly string[],
   tree: Tree,
-): readonly PlannedSuite[] {
-  return projectsBefore.flatMap(({ ecosystem, suites }) => {
-    const remainingSuites = projectsAfter
-      .filter((project) => project.ecosystem === ecosystem)
-      .flatMap((project) => project.suites);
-    const isRemoved = ({ folder }: TestSuite): boolean =>
-      !remainingSuites.some((suite) => suite.folder === folder) &&
-      changedPaths.some((path) => isInFolder(path, folder)) &&
-      tree.subtree(folder).paths.length > 0;
-    return suites.filter(isRemoved).map((suite) => ({ id: idOf(suite), suite, project: null }));
+): readonly Check[] {
+  return projectsBefore.flatMap(({ ecosystem, suites, lints }) => {
+    const remaining = projectsAfter.filter((project) => project.ecosystem === ecosystem);
+    const isTouched = ({ folder }: TestSuite): boolean =>
+      changedPaths.some((path) => isInFolder(path, folder)) && tree.subtree(folder).paths.length > 0;
+    const testedFolders = remaining.flatMap((project) => project.suites.map(({ folder }) => folder));
+    const lintIds = remaining.flatMap((project) => project.lints.map(checkIdOf));
+    return [
+      ...lints.filter((lint) => !lintIds.includes(checkIdOf(lint))).map((lint) => toCheck('lint', lint)),
+      ...suites.filter(({ folder }) => !testedFolders.includes(folder)).map((suite) => toCheck('test', suite)),
+    ].filter(({ command }) => isTouched(command));
   });
 }

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Socket as UdpSocket } from 'node:dgram';
+import { readFile } from 'node:fs/promises';
 import { Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
@@ -67,6 +68,13 @@ export class NetworkNamespace {
   /** Arguments for `nsenter` that run the rest of a command line in this namespace. */
   get nsenterArgs(): readonly string[] {
     return ['--target', String(this.#pid), '--user', '--net', '--preserve-credentials', '--'];
+  }
+
+  /** Reads the kernel's counter `OutNoRoutes` (RFC 1213). The file's first two lines have the names and the values. */
+  async countUnroutableDials(): Promise<number> {
+    const table = await readFile(`/proc/${this.#pid}/net/snmp`, 'latin1').catch(() => '');
+    const [names = [], values = []] = table.split('\n', 2).map((line) => line.split(' '));
+    return Number(values[names.indexOf('OutNoRoutes')] ?? 0);
   }
 
   async listen(address: string, port: number): Promise<Server> {

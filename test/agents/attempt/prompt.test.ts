@@ -5,6 +5,7 @@ import { downloadAttachments, withPullDescription } from '../../../src/agents/at
 import { buildPrompt, formatOriginalTask } from '../../../src/agents/attempt/prompt.ts';
 import { findPullTemplate } from '../../../src/agents/attempt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
+import { createVerdict } from '../../../src/project/testing/verdict.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
 import { taskFor, useFolder } from '../support.ts';
 
@@ -22,13 +23,13 @@ test('the agent fills in the repository’s template for pull requests', async (
   expect(await findPullTemplate(folder.path)).toBeNull();
   writeFileSync(join(folder.path, 'docs/PULL_REQUEST_TEMPLATE.md'), '## Why');
   const template = await findPullTemplate(folder.path);
-  expect(buildPrompt(taskFor('/r'), { testCommand: null, pullTemplate: template, hints: [] })).toContain(
+  expect(buildPrompt(taskFor('/r'), { checkCommands: [], pullTemplate: template, hints: [] })).toContain(
     'Fill in the template `docs/PULL_REQUEST_TEMPLATE.md`',
   );
 });
 
 test('without one, it fills in that of the organization', () => {
-  const about = { testCommand: null, pullTemplate: { text: '## Why\n' }, hints: [] };
+  const about = { checkCommands: [], pullTemplate: { text: '## Why\n' }, hints: [] };
   expect(buildPrompt(taskFor('/r'), about)).toContain('<template>\n## Why\n</template>');
 });
 
@@ -69,7 +70,7 @@ test('the fence depends on the text of the issue, so an issue cannot contain the
 
 test('a pull request closes its issue, and the agent’s summary triggers nothing on GitHub', () => {
   const task = taskFor('/r', { source, title: 'Fix\nit, fixes #45' });
-  const verdict = { type: 'not-run', reason: 'there are no tests' } as const;
+  const verdict = createVerdict('not-run', { reason: 'there are no tests' });
   const { title, body } = formatPullRequest(task, 2, { summary: 'done @everyone\n```\nCloses #1', verdict }, 0);
   expect(title).toBe('Fix it, fixes #\u200B45');
   expect(body.split('\n\n')[0]).toBe('Closes #7.');
@@ -83,7 +84,7 @@ test('a pull request closes its issue, and the agent’s summary triggers nothin
 describe('a pull request without the changes to workflows', () => {
   const bodyWith = (patch: string): string => {
     const leftOut = { files: ['.github/workflows/ci.yml'], patch };
-    const verdict = { type: 'passed', command: 'npm test' } as const;
+    const verdict = createVerdict('passed');
     return formatPullRequest(taskFor('/r', { source }), 1, { summary: null, verdict, leftOut }, 0).body;
   };
 
@@ -109,19 +110,16 @@ describe('a pull request without the changes to workflows', () => {
 
 test('a pull request says what it cost, if that is known', () => {
   const task = taskFor('/r');
-  const account = { summary: null, verdict: { type: 'not-run', reason: 'there are no tests' } } as const;
+  const account = { summary: null, verdict: createVerdict('not-run', { reason: 'there are no tests' }) } as const;
   const costs = (attempt: number, costUsd: number) => formatPullRequest(task, attempt, account, costUsd).body;
   expect(costs(1, 1.234)).toMatch(/`\. It cost \$1\.23\.$/);
   expect(costs(2, 1.234)).toMatch(/`\. It cost \$1\.23 over all attempts\.$/);
 });
 
 test('a pull request starts with what fails, and the output of the tests triggers nothing on GitHub', () => {
-  const verdict = {
-    type: 'failed',
-    command: 'npm test',
-    exitDescription: 'ended with exit code 1',
-    tail: '@all ```',
-  } as const;
+  const verdict = createVerdict('failed', {
+    failures: [{ command: 'npm test', folder: '', exitDescription: 'ended with exit code 1', output: '@all ```' }],
+  });
   const { body } = formatPullRequest(taskFor('/r', { source }), 1, { summary: 'done', verdict }, 0);
   expect(body.split('\n\n').slice(1, 3)).toEqual([
     '**Not ready: `npm test` ended with exit code 1.**',

@@ -77,7 +77,8 @@ describe('a broken change', () => {
     const { published, log } = start({ executor: `${counted} echo "run $n"; echo fail > cases/sum` });
     expect(await published()).toMatchObject({ verified: false });
     const text = await log();
-    expect([runsIn(text), text.match(/^not ok/gm)?.length]).toEqual([2, 1]);
+    // A failure runs once more before the agent is told, and not again for the same files.
+    expect([runsIn(text), text.match(/^not ok/gm)?.length]).toEqual([2, 2]);
   });
 
   test.each([
@@ -130,7 +131,7 @@ test('the pull request says what ran, and what did not', async () => {
   pc.personPushes({ 'api/package.json': tested, 'web/package.json': tested });
   expect(await start({ executor: does('echo > web/a.js') }).published()).toMatchObject({ verified: true });
   expect(body()).toContain(
-    '- `npm test` in `web`: passes\n- `npm test` in `api`: not run, because the change does not touch it',
+    '| `npm test` in `web` | passes |\n| `npm test` in `api` | not run, because the change does not touch it |',
   );
 });
 

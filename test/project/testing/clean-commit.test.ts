@@ -26,28 +26,6 @@ describe('the commit holds the agent’s work', () => {
     expect(pc.fileOf(job.task, 'n.txt')).toBe('3');
   });
 
-  test('including files that tests and then the agent have changed', async () => {
-    const agent = `${counted} echo $n > n.txt; [ $n = 1 ] || { echo mine > a.txt; }`;
-    const verify = 'grep -q mine a.txt || { echo x > a.txt; exit 1; }';
-    const { job, published } = start({ executor: agent, body: { verify } });
-    expect(await published()).toMatchObject({ verified: true });
-    expect(pc.fileOf(job.task, 'a.txt')).toBe('mine');
-  });
-
-  test('including a file in the place of a folder that tests have removed', async () => {
-    const agent = `${counted} [ $n = 1 ] && { mkdir d; echo 1 > d/one; }; [ $n = 1 ] || echo mine > d`;
-    const { job, published } = start({ executor: agent, body: { verify: 'test -f d || { rm -r d; exit 1; }' } });
-    expect(await published()).toMatchObject({ verified: true });
-    expect(pc.fileOf(job.task, 'd')).toBe('mine');
-  });
-
-  test('including a folder in the place of a file that tests have removed', async () => {
-    const agent = `${counted} [ $n = 1 ] && echo 1 > d; [ $n = 1 ] || { mkdir d; echo mine > d/one; }`;
-    const { job, published } = start({ executor: agent, body: { verify: 'test -d d || { rm d; exit 1; }' } });
-    expect(await published()).toMatchObject({ verified: true });
-    expect(pc.fileOf(job.task, 'd/one')).toBe('mine');
-  });
-
   test('and not a repository that tests create', async () => {
     const verify =
       'git init -q nested; git -C nested -c user.name=x -c user.email=x commit -q --allow-empty -m x; exit 1';
@@ -55,16 +33,6 @@ describe('the commit holds the agent’s work', () => {
     await published();
     expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
     expect(pc.fileOf(job.task, 'b.txt')).toBe('3');
-  });
-
-  test('including files that tests have created and the agent has changed', async () => {
-    const agent = `${counted} echo $n > b.txt; if [ -e made.txt ]; then echo mine > made.txt; fi`;
-    const { job, published } = start({
-      executor: agent,
-      body: { verify: 'test -e made.txt || { echo made > made.txt; exit 1; }' },
-    });
-    expect(await published()).toMatchObject({ verified: true });
-    expect(pc.fileOf(job.task, 'made.txt')).toBe('mine');
   });
 
   test('and is not made if only the tests left files', async () => {

@@ -1,7 +1,8 @@
 import { basename, dirname, extname, join } from 'node:path';
+import { escapeRegExp } from '../../../base/lines.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutputOrNull, splitNul } from '../../git-queries.ts';
+import { gitOutputOrNull, readPatch, splitNul } from '../../git-queries.ts';
 import { defaultExcludes } from '../staging/default-excludes.ts';
 import { withWorkTree } from '../staging/index-files.ts';
 
@@ -84,7 +85,6 @@ async function createMentionCheck(
 }
 
 const firstAndLastWord = (words: readonly string[]): string => `${words[0]} ${words.at(-1)}`;
-const escapeRegExp = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 /** `src/app.test.ts` → `app` */
 const stemOf = (path: string): string => basename(path).split('.')[0] ?? '';
 
@@ -93,10 +93,7 @@ const stemOf = (path: string): string => basename(path).split('.')[0] ?? '';
  * parts: `data.json` gives `data.json`, `data` and `json`.
  */
 export async function readAddedWords(from: string, to: string, options: GitOptions): Promise<ReadonlySet<string>> {
-  // Make git treat files over 1 MiB as binary, which omits their text.
-  const sizeLimitArgs = ['-c', 'core.bigFileThreshold=1m'];
-  const diffArgs = ['-r', '-p', '--unified=0', '--no-color', '--no-ext-diff', '--no-textconv', '--no-renames'];
-  const { stdout: patch } = await git([...sizeLimitArgs, 'diff-tree', ...diffArgs, from, to], options);
+  const patch = await readPatch(from, to, options);
   const addedLines = patch.split('\n').filter((line) => line.startsWith('+') && !line.startsWith('+++ '));
   const names = addedLines.flatMap((line) => line.match(/[\w.-]+/g) ?? []);
   return new Set(names.flatMap((name) => [name, ...name.split('.')]));

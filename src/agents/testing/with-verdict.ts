@@ -1,0 +1,44 @@
+import { clip } from '../../base/lines.ts';
+import type { Verdict } from '../../project/testing/verdict.ts';
+import { CheckResults, packCheck } from '../../protocol/checks.ts';
+import type { TaskResult } from '../../protocol/state.ts';
+import { encodeCbor } from '../../protocol/values/cbor.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
+import { formatWithFolder } from './setup-text.ts';
+
+/**
+ * Adds the checks, and the reason why they did not pass, to an attempt's result. If the tests need an executable that
+ * this PC lacks, also sets `cannotTest`, so that this PC leaves similar tasks to other PCs.
+ */
+export function withVerdict(attemptResult: AttemptResult, { problem, checks }: Verdict): AttemptResult {
+  if (attemptResult.type !== 'done') return attemptResult;
+  const { forkPoint, ...required } = { ...attemptResult.result, ...(problem !== null && { testProblem: problem }) };
+  const complete = { ...required, ...(forkPoint !== undefined && { forkPoint }) };
+  const result = withChecks(complete, checks) ?? (fits(complete) ? complete : required);
+  const cannotTest = problem?.code === 'missing-program' && { cannotTest: cannotTestCause(problem.subject) };
+  return { ...attemptResult, result, ...cannotTest };
+}
+
+/** Every release passes on and stores a result whose newer fields have at most `Limits.unknownFields` bytes. */
+const fits = ({ branch: _, commit: __, pullRequest: ___, ...newerFields }: TaskResult): boolean =>
+  encodeCbor(newerFields).length <= Limits.unknownFields;
+
+/** Shortens the commands, and then leaves out the checks that matter least, until the result fits. */
+function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult | undefined {
+  const sorted = checks.toSorted((a, b) => CheckResults.indexOf(a.result) - CheckResults.indexOf(b.result));
+  for (let count = Math.min(sorted.length, 50); count > 0; count -= 1) {
+    for (const maxLength of [200, 40, 24]) {
+      const packed = sorted
+        .slice(0, count)
+        .map((one) => packCheck(clip(formatWithFolder(one.name, one.folder), maxLength), one.result, one.cause?.code));
+      const candidate = {
+        ...result,
+        checks: packed,
+        ...(count < sorted.length && { omittedChecks: sorted.length - count }),
+      };
+      if (fits(candidate)) return candidate;
+    }
+  }
+  return undefined;
+}

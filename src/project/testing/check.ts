@@ -1,0 +1,46 @@
+import type { CheckReason } from '../../protocol/checks.ts';
+import type { TestSuite } from '../ecosystems/ecosystem.ts';
+import type { Project } from '../projects.ts';
+import type { CommandFailure } from '../shell/shell.ts';
+import type { TestCount } from '../shell/test-count.ts';
+
+/** Why a check did not run, or may fail. `subject` names the host, service, variable or the like. */
+export type CheckCause = { readonly code: CheckReason; readonly subject: string };
+
+/** A command that judges a change. */
+export interface Check {
+  /** The same on every commit. */
+  readonly id: string;
+  /** `step`: from the repository's CI. `lint`: declared by a project, like `typecheck`. `test`: a project's tests. */
+  readonly kind: 'step' | 'lint' | 'test';
+  /** An empty `line` stands for the project's install alone. */
+  readonly command: TestSuite;
+  /** The project that must be installed first. */
+  readonly project: Project | null;
+  /** Whether it runs the tests of a changed project. Then it counts even if it does not work on the base. */
+  readonly isRequired: boolean;
+  /** What the repository's CI gives it, and this PC does not. */
+  readonly lacks?: CheckCause | undefined;
+  /** The id of its job in a workflow. */
+  readonly job?: string;
+}
+
+/** A check that is named, but not run. */
+export interface SkippedCheck {
+  readonly name: string;
+  readonly folder: string;
+  readonly result: 'ci-only' | 'not-run' | 'untouched';
+  readonly cause?: CheckCause;
+}
+
+export type CheckRun = {
+  readonly check: Check;
+  readonly tests: TestCount | null;
+} & (
+  | { readonly type: 'passed' | 'no-tests' | 'lacks-program' }
+  | { readonly type: 'failed'; readonly failure: CommandFailure }
+  /** It has ended without an error, but has changed these files of the change. */
+  | { readonly type: 'rewrote'; readonly paths: readonly string[] }
+);
+
+export const checkIdOf = ({ folder, name }: Pick<TestSuite, 'folder' | 'name'>): string => `${folder} ${name}`;

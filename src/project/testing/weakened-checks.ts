@@ -1,0 +1,81 @@
+import { posix } from 'node:path';
+import { z } from 'zod';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import type { Check } from './check.ts';
+
+/** Reads a file of one commit. Returns null if it has no such file. */
+export type ReadFile = (path: string) => Promise<string | null>;
+
+export interface ChangeText {
+  readonly changedPaths: readonly string[];
+  /** The change as a unified diff. */
+  readonly patch: string;
+  readonly readBefore: ReadFile;
+  readonly readAfter: ReadFile;
+}
+
+const testPattern =
+  /^\s*(?:(?:it|test)(?:\.each|\.concurrent)? ?[(`'"]|(?:async )?def test|func Test|#\[(?:\w+::)?test\b|@(?:Parameterized)?Test\b|TEST(?:_F|_CASE)?\()/;
+const skipPattern =
+  /\bskip: true|@(?:pytest\.mark|unittest)\.skip\b|\b(?:pytest\.skip|t\.Skip\w*|describe\.(?:skip|only)|xdescribe)\(|#\[ignore|@(?:Disabled|Ignore)\b/;
+const testFilePattern = /(?:^|[/._-])(?:tests?|specs?)[/._-]|Tests?\.\w+$/;
+
+/**
+ * Returns the checks that the change may have weakened: it has replaced a script that they run, or it deletes or skips
+ * more tests than it adds. This is only a suspicion. The number of tests that pass on the base decides, if it is known.
+ */
+export async function findWeakenedChecks(checks: readonly Check[], change: ChangeText): Promise<readonly Check[]> {
+  const hasFewerTests = countAddedTests(change.patch) < 0;
+  const weakened: Check[] = [];
+  for (const check of checks) {
+    const runsTests = check.kind === 'test' || check.isRequired;
+    if ((runsTests && hasFewerTests) || (await hasReplacedScript(check, change))) weakened.push(check);
+  }
+  return weakened;
+}
+
+/** Counts tests, or test files if their tests have no known form. */
+function countAddedTests(patch: string): number {
+  let [tests, files, path] = [0, 0, ''];
+  for (const line of patch.split('\n')) {
+    const sign = line.startsWith('+') ? 1 : line.startsWith('-') ? -1 : 0;
+    const text = line.slice(1, 500);
+    if (line.startsWith('diff --git ')) path = line;
+    else if (/^(?:new|deleted) file mode/.test(line) && testFilePattern.test(path)) files += line[0] === 'n' ? 1 : -1;
+    tests += sign * (Number(testPattern.test(text)) - Number(skipPattern.test(text)));
+  }
+  return tests === 0 ? files : tests;
+}
+
+const manifestSchema = z.object({ scripts: z.record(z.string(), z.string()) });
+
+/** For each kind of file that gives commands a name, reads the commands by name. */
+const scriptReaders: Readonly<Record<string, (text: string) => ReadonlyMap<string, string>>> = {
+  'package.json': (text) => new Map(Object.entries(parseJsonAs(manifestSchema, text.trim())?.scripts ?? {})),
+  Makefile: (text) =>
+    new Map(
+      [...text.matchAll(/^([\w-]+) *:(?!=)(.*(?:\r?\n\t.*)*)/gm)].map(([, name = '', rule = '']) => [name, rule]),
+    ),
+};
+
+/** Whether a script that the check runs, also through other scripts, has lost a command or ignores more errors. */
+async function hasReplacedScript({ command }: Check, change: ChangeText): Promise<boolean> {
+  for (const [file, readScripts] of Object.entries(scriptReaders)) {
+    const path = posix.join(command.folder, file);
+    if (!change.changedPaths.includes(path)) continue;
+    const before = readScripts((await change.readBefore(path)) ?? '');
+    const after = readScripts((await change.readAfter(path)) ?? '');
+    // A Set iterator also visits elements added during the loop.
+    const names = new Set(wordsOf(command.promptLine || command.name));
+    for (const name of names) {
+      const [oldScript, newScript = ''] = [before.get(name), after.get(name)];
+      if (oldScript === undefined) continue;
+      const isKept = oldScript.split(/&&|\n/).every((part) => newScript.includes(part.trim()));
+      if (!isKept || newScript.split(/\|\||;/).length > oldScript.split(/\|\||;/).length) return true;
+      for (const word of wordsOf(oldScript)) names.add(word);
+    }
+  }
+  return false;
+}
+
+const wordsOf = (script: string): readonly string[] => script.match(/[\w:-]+/g) ?? [];

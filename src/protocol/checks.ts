@@ -1,0 +1,65 @@
+import { z } from 'zod';
+
+/**
+ * How a check ended. Messages hold a position in this list, so only append to it.
+ *
+ * - `fails-on-base`: it has the same failures without the change.
+ * - `not-comparable`: it fails without the change too, and the outputs do not show whether the change adds a failure.
+ * - `removed`: it passes, but the change has taken tests or commands out of it.
+ * - `not-run`: it cannot run on the worker's PC. `ci-only`: it can run on no PC.
+ */
+export const CheckResults = [
+  'failed',
+  'removed',
+  'not-comparable',
+  'fails-on-base',
+  'not-run',
+  'no-tests',
+  'passed',
+  'ci-only',
+  'untouched',
+] as const;
+export type CheckResult = (typeof CheckResults)[number];
+
+/** Why a check did not run, or why it may fail without the change. Only append to this list too. */
+export const CheckReasons = [
+  'blocked-host',
+  'local-service',
+  'hidden-path',
+  'missing-program',
+  'missing-version',
+  'no-route',
+  'ci-service',
+  'ci-variable',
+  'ci-step',
+  'fails-on-base',
+  'no-sandbox',
+  'secret',
+  'sudo',
+  'expression',
+  'action',
+  'publishes',
+  'other-system',
+  'unreadable',
+] as const;
+export type CheckReason = (typeof CheckReasons)[number];
+
+/**
+ * The checks of a result, each as its command, its result and its reason. The form is compact, because older peers pass
+ * on only `Limits.unknownFields` bytes of a result's new fields.
+ */
+export const packedChecksSchema = z
+  .array(z.tuple([z.string().max(200), z.int().nonnegative(), z.int().nonnegative().optional()]))
+  .max(100);
+export type PackedChecks = z.infer<typeof packedChecksSchema>;
+
+export const packCheck = (command: string, result: CheckResult, reason?: CheckReason): PackedChecks[number] =>
+  reason === undefined
+    ? [command, CheckResults.indexOf(result)]
+    : [command, CheckResults.indexOf(result), CheckReasons.indexOf(reason)];
+
+export const unpackCheck = ([command, result, reason]: PackedChecks[number]) => ({
+  command,
+  result: CheckResults[result] ?? 'newer',
+  reason: reason === undefined ? null : (CheckReasons[reason] ?? 'newer'),
+});

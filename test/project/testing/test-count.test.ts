@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { TestCounter } from '../../../src/project/shell/test-count.ts';
+
+function count(output: string) {
+  const counter = new TestCounter();
+  for (const line of output.split('\n')) counter.push(line);
+  return counter.end();
+}
+
+test.each<[string, string, number | null]>([
+  ['JavaScript', 'ok 1 - file\n# pass 0\n# skipped 1', 0],
+  ['JavaScript', 'ℹ pass 3', 3],
+  ['JavaScript', '12 passing (8ms)\n2 pending', 12],
+  ['JavaScript', '1 test passed', 1],
+  ['JavaScript', 'Test Suites: 2 passed, 2 total\nTests: 1 failed, 2 skipped, 5 passed, 8 total', 5],
+  ['JavaScript', 'Tests: 2 skipped, 2 total', 0],
+  ['JavaScript', 'a test: Tests 1 failed | 4 passed (5)\nb test: Tests 2 passed (2)', 6],
+  ['JavaScript', 'Tests 3 skipped (3)', 0],
+  ['Python', '==== 1 failed, 7 passed, 2 skipped in 0.12s ====', 7],
+  ['Python', '2 skipped, 1 warning in 0.01s', 0],
+  ['Python', 'Ran 5 tests in 0.001s\nFAILED (failures=1, skipped=2)', 2],
+  ['Python', 'Ran 2 tests in 0.001s\nOK (skipped=2)', 0],
+  ['Rust', 'test result: ok. 0 passed; 0 failed; 1 ignored\ntest result: FAILED. 4 passed; 1 failed', 4],
+  ['Go', 'ok example.org/a 0.002s\n? example.org/b [no test files]', null],
+  ['Go', '--- SKIP: TestA (0.00s)\nPASS\nok example.org/a 0.002s', 0],
+  ['Go', '--- PASS: TestA (0.00s)\nok example.org/a (cached)', 1],
+  [
+    'Maven',
+    'Tests run: 9, Failures: 1, Errors: 0, Skipped: 2, Time elapsed: 1 s\n[ERROR] Tests run: 9, Failures: 1, Errors: 0, Skipped: 2',
+    6,
+  ],
+  ['CMake', '50% tests passed, 1 tests failed out of 2', 1],
+  ['Ruby', '3 examples, 0 failures, 3 pending', 0],
+])('%s: %j means that %s passed', (ecosystem, output, passed) => {
+  expect(count(output)).toEqual({ ecosystems: [ecosystem], passed });
+});
+
+test('lines of TAP count if there is no summary, and other output says nothing', () => {
+  expect(count('ok 1\nnot ok 2\nok 3 # SKIP')).toEqual({ ecosystems: [], passed: 1 });
+  expect(count('All checks passed!\nFound 2 errors')).toBeNull();
+});

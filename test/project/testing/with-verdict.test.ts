@@ -1,0 +1,47 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
+import { createVerdict } from '../../../src/project/testing/verdict.ts';
+import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
+import { CheckResults, unpackCheck } from '../../../src/protocol/checks.ts';
+import { resultSchema } from '../../../src/protocol/state.ts';
+import { extensible } from '../../../src/protocol/values/bounds.ts';
+import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
+
+const commit = 'a'.repeat(40) as CommitId;
+const firstReleaseSchema = extensible({
+  branch: z.string(),
+  commit: z.string(),
+  pullRequest: z.null(),
+  verified: z.boolean(),
+});
+
+test('a result with any checks is one that the first release accepts, and it keeps the failures first', () => {
+  const check = fc.record({
+    name: fc.string({ unit: 'grapheme', maxLength: 100 }),
+    folder: fc.constant(''),
+    result: fc.constantFrom(...CheckResults),
+  });
+  fc.assert(
+    fc.property(fc.array(check, { maxLength: 60 }), fc.nat(maxSubjectBytes), (checks, subjectBytes) => {
+      const result = {
+        branch: 'b',
+        commit,
+        forkPoint: commit,
+        pullRequest: null,
+        verified: false,
+        secondLook: { by: 'codex', remarks: 1 },
+      };
+      const problem = subjectBytes % 2 === 0 ? null : { code: 'hidden-path', subject: 'x'.repeat(subjectBytes) };
+      const done = withVerdict({ type: 'done', result, costUsd: null }, createVerdict('failed', { checks, problem }));
+      const sent = decodeCbor(encodeCbor(done.type === 'done' && done.result));
+      expect(firstReleaseSchema.safeParse(sent).error).toBeUndefined();
+      const { checks: kept = [], omittedChecks = 0 } = resultSchema.parse(sent);
+      if (problem !== null) return;
+      expect(kept.length + omittedChecks).toBe(checks.length);
+      if (checks.some(({ result }) => result === 'failed')) expect(kept.map(unpackCheck)[0]?.result).toBe('failed');
+    }),
+  );
+});
