@@ -77,7 +77,7 @@ const layers: readonly (readonly [folder: string, mayImport: readonly string[]])
   ['src/view', ['src/view', 'src/election', 'src/protocol', 'src/base']],
   ['src/peer/core', ['src/peer/core', 'src/election', 'src/protocol']],
   ['src/peer', ['src/peer', 'src/view', 'src/election', 'src/protocol', 'src/base']],
-  ['src/forge', ['src/forge', 'src/watch', 'src/git', 'src/protocol', 'src/base']],
+  ['src/forge', ['src/forge', 'src/git', 'src/protocol', 'src/base']],
   ['src/watch', ['src/watch', 'src/forge', 'src/view', 'src/protocol', 'src/base']],
   ['src/sandbox', ['src/sandbox', 'src/protocol', 'src/base']],
   ['src/git', ['src/git', 'src/sandbox', 'src/protocol', 'src/base']],

@@ -8,8 +8,8 @@ import { badFinding, type Check, type Finding, goodFinding, warningFinding } fro
 import { checkStart } from '../daemon/checks/start-checks.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
-import { checkToken } from '../forge/github/api/access.ts';
-import { gitHubSettings } from '../forge/github/api/settings.ts';
+import { forgeAddress } from '../forge/address.ts';
+import { checkToken } from '../forge/open.ts';
 import { freeBytesOf, requireWritableDisk } from '../git/disk-space.ts';
 import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
@@ -185,7 +185,7 @@ async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readon
   if (peerLogin === null) return [loginFinding(await readShellLogin(env), '', '')];
   const peerFinding = loginFinding(peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
   // Skip the second check if the login comes from the `gh` CLI: that login is the same in every shell.
-  const shellLogin = gitHubSettings(env).login.type === 'gh' ? null : await readShellLogin(env);
+  const shellLogin = forgeAddress(env).isLoginShared ? null : await readShellLogin(env);
   return shellLogin?.type === 'refused'
     ? [peerFinding, warningFinding(`this terminal: ${shellLogin.reason}`)]
     : [peerFinding];

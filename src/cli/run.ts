@@ -3,7 +3,7 @@ import { CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts'
 import type { SubmitRequest } from '../daemon/requests/draft.ts';
 import { runPeer } from '../daemon/run-peer.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
-import { checkToken } from '../forge/github/api/access.ts';
+import { checkToken } from '../forge/open.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import { locateHome } from '../peer/home/home.ts';
 import { loadMesh } from '../peer/home/mesh.ts';

@@ -1,7 +1,6 @@
 import type { ProcessContext } from '../base/process-context.ts';
 import { every, spawnJob } from '../base/supervisor.ts';
-import { GitHub } from '../forge/github/api/github.ts';
-import { gitHubSettings } from '../forge/github/api/settings.ts';
+import { openForge } from '../forge/open.ts';
 import { taskJson } from '../peer/control/json.ts';
 import type { TaskView } from '../peer/core/step/io.ts';
 import type { PeerService } from '../peer/service.ts';
@@ -24,22 +23,21 @@ const checkIntervalMs = 30_000;
  */
 const cacheInvalidationDelayMs = 10_000;
 
-const jobName = 'updating comments on GitHub';
+const jobName = 'updating comments';
 
 /**
  * Keeps the progress comments on issues up to date, in the repositories that this PC polls. Returns a function that
  * stops reporting.
  *
- * `requestsAllowedAt` returns the time at which the GitHub rate limit allows requests again.
+ * `requestsAllowedAt` returns the time at which the forge rate limit allows requests again.
  */
 export function startProgressReporter(
   { env }: ProcessContext,
   service: PeerService,
   requestsAllowedAt: () => WallMs,
 ): () => void {
-  const github = new GitHub(gitHubSettings(env));
   const comments = new ProgressComments(
-    github,
+    openForge(env),
     supervisedClock(jobName),
     wallMs(service.startedAt.getTime()),
     requestsAllowedAt,

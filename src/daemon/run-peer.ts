@@ -4,7 +4,7 @@ import { DisposeStack } from '../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
-import { hasGitHubCredentials } from '../forge/github/api/access.ts';
+import { openForge } from '../forge/open.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
 import { createMeshCredentials, loadMesh } from '../peer/home/mesh.ts';
@@ -135,7 +135,7 @@ async function openMesh({ context, home, flags, isAlone }: StartRequest, { mdns 
 async function launchPeer(startRequest: StartRequest, options: StartOptions, offer: Offer, resources: DisposeStack) {
   const { context, home, flags, isAlone, log } = startRequest;
   // Cache the GitHub login now: the peer needs it to bid for tasks, and `gh` is slow.
-  await hasGitHubCredentials(context.env);
+  await openForge(context.env).hasLogin();
   const { meshFile, isNewMesh } = await openMesh(startRequest, options);
   // Redact the notification target: a webhook URL often contains a token.
   secrets.registerVariables({ notify: options.notify.customTarget ?? undefined });

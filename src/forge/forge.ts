@@ -4,7 +4,6 @@ import type { Cause } from '../protocol/causes.ts';
 import type { Fork, Repository } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { CommitId, TaskId } from '../protocol/values/ids.ts';
-import type { AttachedImage } from './github/attachments.ts';
 import type { CommitRules } from './patterns.ts';
 import type { ReviewReply } from './text/replies.ts';
 
@@ -54,7 +53,13 @@ export interface NewPullRequest {
   readonly commit: CommitId;
 }
 
-/** The git host that receives a task's result. Every method can throw ForgeError or GitError. */
+export interface AttachedImage {
+  readonly bytes: Uint8Array;
+  /** The file extension, such as `png`. */
+  readonly extension: string;
+}
+
+/** Where an attempt publishes its result: a plain git remote, or a repository on a forge. Throws ForgeError or GitError. */
 export interface Forge {
   /** The URL to clone from and push to. */
   readonly url: string;

@@ -1,27 +1,46 @@
 import { tmpdir } from 'node:os';
 import type { Environment } from '../base/process-context.ts';
+import { ForgeError } from './errors.ts';
 import type { ForgeResolver } from './forge.ts';
 import { GitForge } from './git/git-forge.ts';
-import { GitHub } from './github/api/github.ts';
-import { gitHubSettings } from './github/api/settings.ts';
-import { GitHubForge } from './github/code-host.ts';
+import { openGitHub } from './github/server.ts';
+import type { RepositoryName } from './names.ts';
+import { PullRequestForge } from './pull-request-forge.ts';
+import type { ForgeOptions, ForgeServer } from './server.ts';
 
-/**
- * Returns a function that selects the forge of a repository, using this PC's login. `scratchDir` holds temporary files.
- */
+/** Opens the forge that the environment names. Sends no request. */
+export const openForge = (env: Environment, options: ForgeOptions = {}): ForgeServer => openGitHub(env, options);
+
+/** Returns a function that says where a repository's work is published. `scratchDir` holds temporary files. */
 export function createForgeResolver(env: Environment, scratchDir: string = tmpdir()): ForgeResolver {
-  const settings = gitHubSettings(env);
-  const github = new GitHub(settings);
+  const server = openForge(env);
   return (repository, fork) => {
-    switch (repository.type) {
-      case 'github':
-        return settings.login.isAvailable
-          ? new GitHubForge(github, repository, scratchDir, fork)
-          : { noAccess: { code: 'no-token' } };
-      case 'git':
-        return new GitForge(repository.url, scratchDir);
-      case 'path':
-        return new GitForge(repository.path, scratchDir);
-    }
+    if (repository.type === 'git') return new GitForge(repository.url, scratchDir);
+    if (repository.type === 'path') return new GitForge(repository.path, scratchDir);
+    const problem = server.loginProblem();
+    if (problem?.code === 'no-token') return { noAccess: problem };
+    return new PullRequestForge(server.repository(repository), scratchDir, fork);
   };
+}
+
+export type TokenCheckResult =
+  | { readonly type: 'none' }
+  | { readonly type: 'valid'; readonly login: string }
+  | { readonly type: 'refused'; readonly error: ForgeError };
+
+/** Checks whether the forge accepts this PC's token, and whose token it is. */
+export async function checkToken(env: Environment): Promise<TokenCheckResult> {
+  const server = openForge(env);
+  try {
+    return (await server.hasLogin()) ? { type: 'valid', login: await server.fetchLoginName() } : { type: 'none' };
+  } catch (error) {
+    if (error instanceof ForgeError) return { type: 'refused', error };
+    throw error;
+  }
+}
+
+/** Checks the permissions of this PC's login in a repository. Returns null if there is no login. */
+export async function checkPermissions(env: Environment, repository: RepositoryName) {
+  const server = openForge(env, { retryDelaysMs: [] });
+  return (await server.hasLogin()) ? server.repository(repository).host.checkPermissions() : null;
 }

@@ -4,7 +4,7 @@
  *
  * These rules hold for every method of the four interfaces:
  * - A failed request throws ForgeError. Null means "there is none", never "the request failed".
- * - Times are by the server's clock. The login of a bot ends in `[bot]`, and no person's login does.
+ * - Times are by the server's clock. An author that is a plain string comes from `loginOf` in `tracker.ts`.
  * - Requests go only to this server, and the text of a write passes `secrets.redactDeep`.
  * - An optional member is a capability that not every forge has.
  */
@@ -21,8 +21,12 @@ export interface ForgeAddress {
   readonly name: string;
   /** The base URL of the website and of git remotes, without a trailing slash. */
   readonly url: string;
+  /** The environment variable that sets `url`. */
+  readonly urlVariable: string;
   /** Tells a user how to give this PC a login. */
   readonly loginAdvice: string;
+  /** Whether the login is the same in every shell, because it does not come from the environment. */
+  readonly isLoginShared?: boolean;
 }
 
 export interface ForgeOptions {
@@ -36,6 +40,8 @@ export interface ForgeOptions {
 }
 
 export interface ForgeServer extends ForgeAddress {
+  /** Tells a user what to do if the forge rejects the login. */
+  readonly renewalAdvice: string;
   /** Whether this PC has credentials, valid or not. Sends no request to the forge. */
   hasLogin(): Promise<boolean>;
   /** The last known reason why this PC cannot use the forge. All clients of one environment share this knowledge. */

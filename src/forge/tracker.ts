@@ -7,6 +7,12 @@ export interface Account {
   readonly isBot: boolean;
 }
 
+/** Returns a login that ends in `[bot]` if the account is a bot. GitHub omits that suffix for `Copilot`. */
+export function loginOf(account: Account | null): string {
+  const { login = 'ghost', isBot } = account ?? {};
+  return isBot && !login.endsWith('[bot]') ? `${login}[bot]` : login;
+}
+
 /** `repository` is where the issue is now, also after a rename or a transfer. */
 export interface Issue extends IssueName {
   readonly title: string;
@@ -52,6 +58,19 @@ export type IssueEvent = Activity & { readonly id: string } & (
       }
   );
 
+/**
+ * An edit has its own time only if the `previousBody` is known. Otherwise the event is dated at the comment's creation,
+ * so an edit starts no work if the issue has had a task since.
+ */
+export const toCommentEvent = ({ id, editedAt, ...comment }: Comment, previousBody: string | null): IssueEvent => ({
+  ...comment,
+  ...(previousBody !== null && { at: editedAt }),
+  type: 'comment',
+  id: `comment ${id} ${editedAt}`,
+  comment: id,
+  previousBody,
+});
+
 /** A pull request that closes an issue. */
 export interface ClosingPull extends IssueName {
   /** Null if the branch is in a fork. */
@@ -78,6 +97,11 @@ export interface Tracker {
    * Polled like `listEventsSince`. With `maxRequests`, the list may be incomplete.
    */
   listCommentsSince(since: WallMs, maxRequests?: number): Promise<readonly Comment[]>;
+  /**
+   * Identifies the last answers to both lists, with their older items. While it stays the same, the poller need not
+   * check that the repository's name still means the same repository.
+   */
+  listsVersion?(): string;
   /**
    * Returns who edited an issue's title or body at or after `since`, with null for a deleted account. Omit it unless
    * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/intake/approval.ts`.

@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Context } from '../../src/cli/context.ts';
 import { startProgressReporter } from '../../src/daemon/progress-reporter.ts';
-import { IssueClient } from '../../src/forge/github/api/issue-client.ts';
 import { progressMarker } from '../../src/forge/text/marker.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { WatchView } from '../../src/peer/core/step/io.ts';
@@ -10,7 +9,7 @@ import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
 import { findUnresolvedFailures } from '../../src/view/follow-ups.ts';
-import { name, Setup } from '../forge/github/setup.ts';
+import { Setup } from '../forge/github/setup.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -70,7 +69,7 @@ test('only the PC that polls a repository comments on an issue, and it keeps the
     });
     // A PC that was cut off has written what it knew.
     const [comment] = setup.github.comments(7);
-    await new IssueClient(setup.api().octokit, name).editComment(comment?.id ?? 0, `${progressMarker}\noutdated`);
+    await setup.repository().tracker.editComment(comment?.id ?? 0, `${progressMarker}\noutdated`);
     peer.emit({ type: 'peer-up', peer: 'w' as PeerId, name: 'laptop' });
     await waitFor('the comment is right again', says('The work on #12 was stopped.'));
   } finally {

@@ -1,9 +1,8 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { GitHub } from '../../src/forge/github/api/github.ts';
-import { gitHubSettings } from '../../src/forge/github/api/settings.ts';
-import { GitHubForge } from '../../src/forge/github/code-host.ts';
+import { openForge } from '../../src/forge/open.ts';
+import { PullRequestForge } from '../../src/forge/pull-request-forge.ts';
 import { resolveSubmoduleRemote } from '../../src/git/commit/submodules.ts';
 import type { GitRemote } from '../../src/git/git.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
@@ -105,7 +104,7 @@ describe('a submodule on the repository’s own server', () => {
     });
     const { apiUrl, serverUrl } = github;
     const env = { GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: 'good-token' };
-    const forge = new GitHubForge(new GitHub(gitHubSettings(env)), { owner: 'acme', name: 'widgets' });
+    const forge = new PullRequestForge(openForge(env).repository({ owner: 'acme', name: 'widgets' }));
     const workspace = await open(await forge.remote());
     for (const path of ['by-ssh', 'beside']) {
       expect(read(workspace, `${path}/lib.txt`)).toBe('1\n');

@@ -1,8 +1,9 @@
 import type { Environment } from '../../base/process-context.ts';
+import { forgeAddress } from '../../forge/address.ts';
+import type { RepositoryInfo } from '../../forge/code-host.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { readBranchCommit } from '../../forge/git/branches.ts';
-import type { GitHubRepositoryInfo } from '../../forge/github/api/github.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
+import { slugOf } from '../../forge/names.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { GitError, type GitRemote, git } from '../../git/git.ts';
 import { readDefaultBase } from '../../git/mirror.ts';
@@ -49,51 +50,56 @@ export async function checkTarget(
   const { repository } = target;
   const signal = AbortSignal.timeout(timeoutMs);
   try {
-    if (repository.type === 'github') return await checkGitHubTarget(env, repository, target, signal);
+    if (repository.type === 'github') return await checkForgeTarget(env, repository, target, signal);
     await checkGitTarget(repository, target, signal);
     return { type: 'there' };
   } catch (error) {
-    const result = classifyCheckError(error, env, target, formatError);
+    const result = classifyCheckError(error, target, formatError);
     if (!signal.aborted) return result;
-    return { type: 'unasked', reason: `${serverNameOf(repository)} did not answer in ${timeoutMs / 1_000} s` };
+    const serverName = repository.type === 'github' ? forgeAddress(env).name : formatRepository(repository);
+    return { type: 'unasked', reason: `${serverName} did not answer in ${timeoutMs / 1_000} s` };
   }
 }
 
-type GitHubRepository = Extract<Repository, { type: 'github' }>;
+type HostedRepository = Extract<Repository, { type: 'github' }>;
 
-async function checkGitHubTarget(
+async function checkForgeTarget(
   env: Environment,
-  repository: GitHubRepository,
+  repository: HostedRepository,
   { base, path }: TaskTarget,
   signal: AbortSignal,
 ): Promise<TargetCheckResult> {
-  const { GitHub } = await import('../../forge/github/api/github.ts');
   // The check is optional, so failed requests are not retried.
-  const github = new GitHub(gitHubSettings(env), { retryDelaysMs: [], signal });
-  const info = await github.fetchRepository(repository);
-  const currentName = { owner: info.owner.login, name: info.name };
-  if (base !== null && !(await github.hasBranch(currentName, base)))
-    throw noBranchError(`${repository.owner}/${repository.name}`, base);
-  if (path !== null) {
-    const entryType = await github.entryTypeAt(currentName, path, base);
-    if (entryType === null || entryType === 'file') throw noFolderError(`${repository.owner}/${repository.name}`, path);
-  }
-  const note = describeForkLimits(info, github.settings.login.type === 'app');
+  const server = (await import('../../forge/open.ts')).openForge(env, { retryDelaysMs: [], signal });
+  const info = await server
+    .repository(repository)
+    .host.fetchInfo()
+    .catch((error) => {
+      // Without a token, `not-found` proves nothing. The peer may have a token even if the user's shell has none.
+      if (error instanceof ForgeError && error.code === 'not-found' && server.loginProblem()?.code !== 'no-token')
+        return error;
+      throw error;
+    });
+  if (info instanceof ForgeError) return { type: 'hidden', reason: info.message };
+  const { host } = server.repository(info);
+  if (base !== null && (await host.findBranch(base))?.name !== base) throw noBranchError(slugOf(repository), base);
+  if (path !== null && ((await host.findEntryType(path, base)) ?? 'file') === 'file')
+    throw noFolderError(slugOf(repository), path);
+  const note = describeForkLimits(info);
   return { type: 'there', ...(note !== null && { note }) };
 }
 
 /** Tells a contributor what the mesh can do. It pushes to the task's repository, and opens the pull request there. */
-function describeForkLimits({ owner, name, parent, permissions }: GitHubRepositoryInfo, isApp: boolean): string | null {
-  const slug = `${owner.login}/${name}`;
-  // GitHub does not report an App's permissions in the repository metadata.
-  if (!isApp && permissions?.push === false)
+function describeForkLimits({ parent, mayPush, ...name }: RepositoryInfo): string | null {
+  const slug = slugOf(name);
+  if (!mayPush)
     return `this login may not push to ${slug}, and the mesh cannot publish through a fork. The task waits for a PC that may push. To work in your fork instead, give a prompt there`;
-  if (parent === undefined) return null;
-  return `${slug} is a fork, so the pull request opens there. The mesh cannot open one from it in ${parent.full_name}`;
+  if (parent === null) return null;
+  return `${slug} is a fork, so the pull request opens there. The mesh cannot open one from it in ${parent}`;
 }
 
 async function checkGitTarget(
-  repository: Exclude<Repository, GitHubRepository>,
+  repository: Exclude<Repository, HostedRepository>,
   { base, path }: TaskTarget,
   signal: AbortSignal,
 ): Promise<void> {
@@ -117,24 +123,16 @@ async function checkGitTarget(
  */
 function classifyCheckError(
   error: unknown,
-  env: Environment,
   { repository }: TaskTarget,
   formatError: (error: Error) => string,
 ): TargetCheckResult {
   if (error instanceof WorkspaceError) throw new RepositoryError('not-there', error.message);
   if (!(error instanceof GitError || error instanceof ForgeError)) throw error;
   const reason = formatError(error);
-  if (error.code !== 'not-found') return { type: 'unasked', reason };
-  if (repository.type === 'git') {
-    return { type: 'hidden', reason: `${repository.url} shows no repository: check its address` };
-  }
-  // Without a token, GitHub's `not-found` proves nothing. The peer may have a token even if the user's shell has none.
-  const isHidden = repository.type === 'github' && gitHubSettings(env).login.isAvailable;
-  return { type: isHidden ? 'hidden' : 'unasked', reason };
+  return error.code === 'not-found' && repository.type === 'git'
+    ? { type: 'hidden', reason: `${repository.url} shows no repository: check its address` }
+    : { type: 'unasked', reason };
 }
-
-const serverNameOf = (repository: Repository): string =>
-  repository.type === 'github' ? 'GitHub' : formatRepository(repository);
 
 const noBranchError = (repository: string, base: string): RepositoryError =>
   new RepositoryError(

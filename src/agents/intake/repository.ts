@@ -5,7 +5,7 @@ import { isFolder } from '../../base/files/inspect.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { run } from '../../base/run.ts';
 import { cleanPastedText, parseReference } from '../../base/user-input/reference.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
+import { forgeAddress } from '../../forge/address.ts';
 import { folderId } from '../../git/folder-id.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
@@ -140,7 +140,7 @@ async function resolveSshAlias(alias: string): Promise<string> {
 }
 
 function isGitHubHost(host: string, isHttp: boolean, env: Environment): boolean {
-  const { serverUrl } = gitHubSettings(env);
+  const { url: serverUrl } = forgeAddress(env);
   if (!URL.canParse(serverUrl)) return false;
   const server = new URL(serverUrl);
   const gitHubHosts = isHttp
@@ -183,8 +183,9 @@ export interface IssueReference {
 export function parseIssue(text: string, env: Environment): IssueReference {
   const { host = null, owner = null, name = null, number = null, isPull = false } = parseReference(text) ?? {};
   if (host !== null && !isGitHubHost(host, true, env)) {
-    const fix = `only ${gitHubSettings(env).serverUrl} is known here; set GITHUB_SERVER_URL for another`;
-    throw new RepositoryError('not-an-issue', `${host} is not the GitHub in use: ${fix}`);
+    const forge = forgeAddress(env);
+    const fix = `only ${forge.url} is known here; set ${forge.urlVariable} for another`;
+    throw new RepositoryError('not-an-issue', `${host} is not the ${forge.name} in use: ${fix}`);
   }
   if (number === null || (name !== null && owner === null)) return throwNotAnIssue(text.trim());
   if (isPull) {

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { parseList } from '../../base/user-input/list.ts';
+import { forgeAddress } from '../../forge/address.ts';
 import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
 import { createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { connectToMesh } from '../connection.ts';
@@ -132,6 +133,6 @@ async function resolveGitHubRepository(context: Context, repo: string | undefine
         )
       : resolved;
   if (repository.type === 'github') return `${repository.owner}/${repository.name}`;
-  const { serverUrl } = (await import('../../forge/github/api/settings.ts')).gitHubSettings(context.env);
+  const { url: serverUrl } = forgeAddress(context.env);
   throw usageError(`only repositories on ${serverUrl} can be watched: ${fix}`);
 }

@@ -3,11 +3,11 @@ import type { TargetCheckResult } from '../../agents/intake/check-target.ts';
 import type { Environment } from '../../base/process-context.ts';
 import type { SubmissionLookups } from '../../daemon/requests/draft.ts';
 import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
-import type { BranchPull, PullQuery } from '../../forge/github/api/pulls.ts';
+import type { BranchPull, PullQuery } from '../../forge/branch-pull.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { ControlErrorCode } from '../../peer/control/errors.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
-import type { IssueWithBlockers } from '../../watch/blocked/blockers.ts';
+import type { IssueSnapshot } from '../../watch/intake/read-issue.ts';
 
 export const issueSchema = z.object({
   repository: z.object({ owner: z.string(), name: z.string() }),
@@ -85,7 +85,7 @@ const createRequester =
 
 export const findPull = (client: ControlClient, env: Environment, query: PullQuery): Promise<BranchPull | null> =>
   createRequester(client, env)(gitHubRoutePaths.pull, branchPullSchema, query, async () =>
-    (await import('../../forge/github/api/pulls.ts')).findBranchPull(env, query),
+    (await import('../../forge/branch-pull.ts')).findBranchPull(await loadForge(env), query),
   );
 
 /** Creates the GitHub lookups that submitting a task needs. */
@@ -93,13 +93,13 @@ export function createSubmissionLookups(client: ControlClient, env: Environment)
   const requestWithFallback = createRequester(client, env);
   return {
     fetchIssue: ({ owner, name }, number, allComments) =>
-      requestWithFallback<IssueWithBlockers>(
+      requestWithFallback<IssueSnapshot>(
         gitHubRoutePaths.issue,
         issueSchema,
         { owner, name, number, allComments },
         async () => {
-          const { fetchIssueWithBlockers } = await import('../../watch/blocked/blockers.ts');
-          return fetchIssueWithBlockers(env, { owner, name }, number, { allComments });
+          const { fetchIssueWithBlockers } = await import('../../watch/intake/read-issue.ts');
+          return fetchIssueWithBlockers((await loadForge(env)).repository({ owner, name }), number, allComments);
         },
       ),
     checkTarget: async ({ repository, base, path }) => {
@@ -131,8 +131,9 @@ export function createSubmissionLookups(client: ControlClient, env: Environment)
 const hasCode = (error: unknown, code: ControlErrorCode): boolean =>
   error instanceof ControlError && error.code === code;
 
-const hasShellLogin = async (env: Environment): Promise<boolean> =>
-  (await import('../../forge/github/api/access.ts')).hasGitHubCredentials(env);
+const loadForge = async (env: Environment) => (await import('../../forge/open.ts')).openForge(env);
+
+const hasShellLogin = async (env: Environment): Promise<boolean> => (await loadForge(env)).hasLogin();
 
 /** Fetches the running peer's GitHub login. Returns null if the peer does not respond. */
 export async function fetchPeerLogin(client: ControlClient): Promise<GitHubLoginView | null> {

@@ -2,9 +2,8 @@ import { RepositoryError } from '../../agents/intake/errors.ts';
 import { readOriginRepository } from '../../agents/intake/repository.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
+import type { MissingPermission, PermissionReport } from '../../forge/code-host.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import type { MissingPermission, PermissionReport } from '../../forge/github/api/permissions.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { isWatched } from './is-watched.ts';
@@ -87,11 +86,7 @@ async function fetchPermissions(
     });
   } catch (error) {
     if (!(error instanceof ControlError) || error.code === 'forge') throw error;
-    const [{ hasGitHubCredentials }, { checkPermissions }] = await Promise.all([
-      import('../../forge/github/api/access.ts'),
-      import('../../forge/github/api/permissions.ts'),
-    ]);
-    return (await hasGitHubCredentials(env)) ? checkPermissions(gitHubSettings(env), repository) : null;
+    return (await import('../../forge/open.ts')).checkPermissions(env, repository);
   }
 }
 

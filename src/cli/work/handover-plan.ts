@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { messageOf, usageError } from '../../base/exit.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
-import type { BranchPull } from '../../forge/github/api/pulls.ts';
+import type { BranchPull } from '../../forge/branch-pull.ts';
 import { gitOutputOrNull, isAncestor } from '../../git/git-queries.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { findParentBranch, type LocalBranch, readCurrentBranch } from '../../git/local/target.ts';

@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { parseRepository } from '../../agents/intake/repository.ts';
+import { forgeAddress } from '../../forge/address.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
 import { GitError, type GitRemote, redactUrlCredentials } from '../../git/git.ts';
 import { findLocalClone, type LocalClone, listRemotes } from '../../git/local/clone.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
@@ -59,7 +59,7 @@ export async function withRemote<T>(
 ): Promise<T> {
   const url =
     repository.type === 'github'
-      ? `${gitHubSettings(env).serverUrl}/${formatRepository(repository)}.git`
+      ? `${forgeAddress(env).url}/${formatRepository(repository)}.git`
       : formatRepository(repository);
   try {
     return await operation({ url: cloneRemote?.url ?? url, authorization: null });

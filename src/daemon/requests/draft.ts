@@ -12,7 +12,7 @@ import { clip } from '../../base/lines.ts';
 import type { OptionText } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
+import { forgeAddress } from '../../forge/address.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
@@ -21,7 +21,6 @@ import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
-import type { IssueWithBlockers } from '../../watch/blocked/blockers.ts';
 import type { IssueSnapshot } from '../../watch/intake/read-issue.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
@@ -102,7 +101,7 @@ export async function createIssueRequest(
   const { number, repository: issueRepository } = parseIssue(text, context.env);
   if (issueRepository !== null && flags.repo === undefined)
     return { type: 'issue', number, repository: issueRepository };
-  const { serverUrl } = gitHubSettings(context.env);
+  const { url: serverUrl } = forgeAddress(context.env);
   const problemText = `issue ${number} needs a repository on ${serverUrl}`;
   const noCloneText: OptionText = (formatOption) =>
     `${problemText}: go to your clone, or add ${formatOption('repo')} OWNER/NAME`;
@@ -143,7 +142,7 @@ function parseTargetCandidates({ repo = '', base, path }: TaskOptions): Pick<Sub
 
 /** The GitHub and task queries that validate a submission. The CLI delegates them to the running peer. */
 export interface SubmissionLookups {
-  fetchIssue(repository: IssueSnapshot['repository'], number: number, allComments: boolean): Promise<IssueWithBlockers>;
+  fetchIssue(repository: IssueSnapshot['repository'], number: number, allComments: boolean): Promise<IssueSnapshot>;
   checkTarget(target: TaskTarget): Promise<TargetCheckResult>;
   /** Whether a task exists or existed for the issue, given as `acme/widgets#7`. */
   hasTaskFor(issue: string): Promise<boolean>;

@@ -3,14 +3,12 @@ import { z } from 'zod';
 import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import type { Environment } from '../../base/process-context.ts';
+import { findBranchPull } from '../../forge/branch-pull.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import { checkToken, hasGitHubCredentials } from '../../forge/github/api/access.ts';
-import { checkPermissions } from '../../forge/github/api/permissions.ts';
-import { findBranchPull } from '../../forge/github/api/pulls.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
+import { checkPermissions, checkToken, openForge } from '../../forge/open.ts';
 import { type ControlAppDeps, errorResponse } from '../../peer/control/app.ts';
 import { knownRepositorySchema } from '../../protocol/record.ts';
-import { fetchIssueWithBlockers } from '../../watch/blocked/blockers.ts';
+import { fetchIssueWithBlockers } from '../../watch/intake/read-issue.ts';
 import { gitHubRoutePaths } from './github-paths.ts';
 
 export const issueRequestSchema = z.strictObject({
@@ -41,14 +39,14 @@ export const gitHubRoutes =
     });
     app.post(gitHubRoutePaths.issue, (c) =>
       handleRequest(c, issueRequestSchema, ({ number, allComments, ...repository }) =>
-        fetchIssueWithBlockers(env, repository, number, { allComments }),
+        fetchIssueWithBlockers(openForge(env).repository(repository), number, allComments),
       ),
     );
-    app.post(gitHubRoutePaths.pull, (c) => handleRequest(c, pullRequestSchema, (query) => findBranchPull(env, query)));
+    app.post(gitHubRoutePaths.pull, (c) =>
+      handleRequest(c, pullRequestSchema, (query) => findBranchPull(openForge(env), query)),
+    );
     app.post(gitHubRoutePaths.rights, (c) =>
-      handleRequest(c, repositoryNameSchema, async (repository) =>
-        (await hasGitHubCredentials(env)) ? checkPermissions(gitHubSettings(env), repository) : null,
-      ),
+      handleRequest(c, repositoryNameSchema, (repository) => checkPermissions(env, repository)),
     );
     app.post(gitHubRoutePaths.checkLocation, (c) =>
       handleRequest(c, targetRequestSchema, (target) => checkTarget(env, target, { formatError })),

@@ -6,13 +6,14 @@ import { invalidFolderMessage, parseSubfolder } from '../../base/files/subfolder
 import { asField } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { ForgeError } from '../../forge/errors.ts';
+import { openForge } from '../../forge/open.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { findTask } from '../../peer/control/lookup.ts';
 import type { TaskRequest } from '../../peer/control/schemas.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { fetchIssueWithBlockers } from '../../watch/blocked/blockers.ts';
+import { fetchIssueWithBlockers } from '../../watch/intake/read-issue.ts';
 import {
   buildCheckedDraft,
   createIssueRequest,
@@ -48,7 +49,8 @@ export function createDraftBuilder(context: ProcessContext, service: PeerService
 }
 
 const createLookups = (service: PeerService, env: ProcessContext['env']): SubmissionLookups => ({
-  fetchIssue: (repository, number, allComments) => fetchIssueWithBlockers(env, repository, number, { allComments }),
+  fetchIssue: (repository, number, allComments) =>
+    fetchIssueWithBlockers(openForge(env).repository(repository), number, allComments),
   checkTarget: (target) => checkTarget(env, target),
   hasTaskFor: async (issue) => findTask(service.view(), issue).type !== 'none',
   isOnlyPeer: async () =>

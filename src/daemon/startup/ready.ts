@@ -1,7 +1,7 @@
 import { type ChosenAgents, type ExecutorChoiceFailure, formatExecutor } from '../../agents/executors/choose.ts';
 import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { wrap } from '../../base/width.ts';
-import type { TokenCheckResult } from '../../forge/github/api/access.ts';
+import type { TokenCheckResult } from '../../forge/open.ts';
 import type { PeerService } from '../../peer/service.ts';
 
 /** The URL of the HTTP API and the location of its token. */

@@ -1,9 +1,7 @@
 import { Runner } from '../../agents/attempt/runner.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
-import { findLoginProblem } from '../../forge/github/logins/login.ts';
-import { createForgeResolver } from '../../forge/open.ts';
+import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
 import { removeFolder } from '../../git/folders.ts';
 import { setTraceFolder } from '../../git/remote-failure.ts';
@@ -61,6 +59,7 @@ export async function startService(
   // A peer that runs from TypeScript source cannot install updates.
   const acceptsUpdates = options.takeUpdates && !options.isAlone && cliPath.endsWith('.js');
   const rollout = acceptsUpdates ? new Rollout({ home, identity, network, log }) : null;
+  const forge = openForge(env);
   const service = await startPeer({
     identity,
     mesh: {
@@ -80,7 +79,7 @@ export async function startService(
     executor: await toAdvertisedAgents(agentChoice),
     sandbox: options.sandboxes.name,
     startProblems: options.problems,
-    noGitHub: () => findLoginProblem(gitHubSettings(env).login),
+    noGitHub: () => forge.loginProblem(),
     network,
     ...(rollout && { programs: rollout }),
     store,

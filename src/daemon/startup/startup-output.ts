@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ChosenAgents, ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { spawnJob } from '../../base/supervisor.ts';
-import { checkToken, type TokenCheckResult } from '../../forge/github/api/access.ts';
+import { checkToken, type TokenCheckResult } from '../../forge/open.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { LogFormat } from '../../peer/home/choices.ts';
 import type { PeerService } from '../../peer/service.ts';

@@ -6,7 +6,7 @@ import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protoc
 
 /**
  * Caches the open pull requests that needed no action at the last poll, so that the poller can skip the unchanged ones
- * after a restart. Losing the cache only costs GitHub requests.
+ * after a restart. Losing the cache only costs forge requests.
  */
 export class IdlePullCache {
   readonly #path: string;

@@ -1,14 +1,9 @@
 import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
-import { ForgeError } from '../../forge/errors.ts';
-import { checkToken } from '../../forge/github/api/access.ts';
-import { createOctokit } from '../../forge/github/api/github-http.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
-import { BlockedIssueClient, formatBlockers } from '../../forge/github/issues/dependencies.ts';
-import type { WebhookDelivery } from '../../forge/github/issues/events.ts';
-import { findLoginProblem } from '../../forge/github/logins/login.ts';
-import { WatchClient } from '../../forge/github/tracker.ts';
+import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
+import { checkToken, openForge } from '../../forge/open.ts';
+import type { WebhookDelivery } from '../../forge/server.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { WatchJson } from '../../peer/control/watch-schemas.ts';
 import type { WatchService } from '../../peer/control/watches.ts';
@@ -18,13 +13,13 @@ import type { PeerService } from '../../peer/service.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
-import { fetchBacklog } from '../../watch/intake/backlog.ts';
+import { submitBacklog } from '../../watch/intake/backlog.ts';
 import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
 import { type Clock, Watcher } from '../../watch/intake/watcher.ts';
 import { reportBranchStates } from './folder-branches.ts';
 import type { IdlePullCache } from './idle-pull-cache.ts';
-import { reportUnwatchedPulls } from './unwatched-pulls.ts';
-import { type SubmitOutcome, WatchedIssues } from './watched-issues.ts';
+import { unwatchedPullsPoll } from './unwatched-pulls.ts';
+import { WatchedIssues } from './watched-issues.ts';
 
 /** Creates a clock whose timer callbacks run under the supervisor, which logs their errors under `name`. */
 export const supervisedClock = (name: string): Clock => ({
@@ -35,10 +30,7 @@ export const supervisedClock = (name: string): Clock => ({
   },
 });
 
-/**
- * How often to poll pull requests in unwatched repositories. Polling is cheap: GitHub does not count "not modified"
- * responses against the rate limit.
- */
+/** How often to poll pull requests in unwatched repositories. */
 const unwatchedPollIntervalMs = 2 * 60_000;
 /**
  * How often to check result branches in local folders. The interval is short because a check costs only two git
@@ -46,14 +38,14 @@ const unwatchedPollIntervalMs = 2 * 60_000;
  */
 const branchPollIntervalMs = 30_000;
 const cacheSaveIntervalMs = 10_000;
-/** How often to retry a token that GitHub has rejected. */
+/** How often to retry a token that the forge has rejected. */
 const loginRetryIntervalMs = 60_000;
 
 export interface RunningWatcher extends WatchService {
   /** Handles a webhook delivery. Must not throw, because no caller awaits it. */
   readonly handleWebhook: (delivery: WebhookDelivery) => void;
   readonly close: () => void;
-  /** Returns the earliest time for the next GitHub request: now, or when GitHub resets this PC's rate limit. */
+  /** Returns the earliest time for the next forge request: now, or when the forge resets this PC's rate limit. */
   readonly nextRequestAt: () => WallMs;
 }
 
@@ -65,14 +57,14 @@ export function startWatching(
   log: Log,
   idlePulls: IdlePullCache | null = null,
 ): RunningWatcher {
-  const settings = gitHubSettings(context.env);
+  // Failed polls are not retried: the next one follows soon.
+  const server = openForge(context.env, { isPolling: true, retryDelaysMs: [] });
+  const hasLogin = (): boolean => server.loginProblem()?.code !== 'no-token';
   const clock = supervisedClock('watching repositories');
   const watchedIssues = new WatchedIssues(context, service, catalogue, log, idlePulls);
-  const createClientIfLoggedIn = (): WatchClient | null =>
-    settings.login.isAvailable ? new WatchClient(settings, clock.now) : null;
-  const createWatcher = (watchClient: WatchClient | null): Watcher =>
+  const createWatcher = (): Watcher =>
     new Watcher({
-      client: watchClient,
+      server,
       mesh: watchedIssues,
       clock,
       onTrigger: ({ owner, name }, { issue, event, by }, refusal) => {
@@ -87,95 +79,60 @@ export function startWatching(
           reason: problem === null ? `this PC can poll ${repository}` : `this PC cannot poll ${repository}: ${problem}`,
         }),
     });
-  let client = createClientIfLoggedIn();
-  let watcher = createWatcher(client);
+  let watcher = hasLogin() ? createWatcher() : null;
   const unsubscribe = service.subscribe(({ type }) => {
-    if (type === 'watches') watcher.refresh();
+    if (type === 'watches') watcher?.refresh();
   });
-  const pollUnwatchedPulls = async (): Promise<void> => {
-    if (client === null) {
-      // Check again for a GitHub login. On macOS, `gh` stores its token in the keychain, which may still be locked when
-      // the service starts.
-      client = createClientIfLoggedIn();
-      if (client === null) return;
-      watcher.close();
-      watcher = createWatcher(client);
-    }
-    await reportUnwatchedPulls(service, watchedIssues, client.pulls, clock.now);
-  };
+  const pollUnwatchedPulls = unwatchedPullsPoll(service, watchedIssues, server, clock.now);
   const stopFunctions = [
     startPolling('looking at branches in folders', branchPollIntervalMs, () =>
       reportBranchStates(service, clock.now()),
     ),
-    startPolling('looking at pull requests', unwatchedPollIntervalMs, pollUnwatchedPulls),
+    startPolling('looking at pull requests', unwatchedPollIntervalMs, async () => {
+      // A login may appear later. On macOS, `gh` keeps its token in the keychain, which may be locked at first.
+      if (watcher === null && hasLogin()) watcher = createWatcher();
+      // The next poll retries soon.
+      if (watcher !== null) await nullIfFailed(pollUnwatchedPulls());
+    }),
     every('saving the state of pull requests', cacheSaveIntervalMs, () => watchedIssues.saveIdlePulls()),
-    every('checking the GitHub login', loginRetryIntervalMs, async () => {
-      // A rejected token blocks this PC's tasks until a GitHub request succeeds, so send a test request.
-      if (findLoginProblem(settings.login)?.code === 'token-rejected') await checkToken(context.env);
+    every('checking the login', loginRetryIntervalMs, async () => {
+      // A rejected token blocks this PC's tasks until a forge request succeeds, so send a test request.
+      if (server.loginProblem()?.code === 'token-rejected') await checkToken(context.env);
     }),
   ];
   return {
-    handleWebhook: (delivery) => spawnJob('handling a webhook', () => watcher.handleWebhook(delivery)),
+    handleWebhook: (delivery) => spawnJob('handling a webhook', async () => watcher?.handleWebhook(delivery)),
     close: () => {
       unsubscribe();
       for (const stop of stopFunctions) stop();
-      watcher.close();
+      watcher?.close();
     },
-    nextRequestAt: () => client?.nextRequestAt() ?? clock.now(),
-    localStatus: (key) => toLocalStatusJson(watcher.status(key)),
+    nextRequestAt: () => server.quota?.nextPollAt(clock.now()) ?? clock.now(),
+    localStatus: (key) => toLocalStatusJson(watcher?.status(key) ?? null),
     rateLimit: () => {
-      const { rateLimit } = watcher;
+      const rateLimit = watcher && (server.quota?.latestRateLimit ?? null);
       return rateLimit && { ...rateLimit, resetAt: toIsoString(rateLimit.resetAt) };
     },
     prepare: ({ repo, ...watchOptions }, existing) =>
       withControlErrors(async () => {
-        if (!settings.login.isAvailable) throw new ControlError('forge', noLoginMessage);
+        if (!hasLogin()) {
+          const fix = `${server.loginAdvice}, then run \`peer stop\` and \`peer start\``;
+          throw new ControlError('forge', `this PC has no ${server.name} login: ${fix}`);
+        }
         requireAgentInMesh(service);
         const [owner = '', name = ''] = repo.split('/');
-        return prepareWatch(createOctokit(settings), { owner, name, ...watchOptions }, existing);
+        return prepareWatch(openForge(context.env), { owner, name, ...watchOptions }, existing);
       }),
     submitBacklog: (watch) =>
-      withControlErrors(async () => {
-        const backlog = [];
-        const notes = [];
-        const octokit = createOctokit(settings);
-        const blockedClient = new BlockedIssueClient(octokit);
-        for (const { issue, trigger } of await fetchBacklog(octokit, watch)) {
-          const blockers =
-            'refused' in trigger
-              ? []
-              : await blockedClient.fetchBlockers(watch, issue, (key) => watchedIssues.rounds(key));
-          if (blockers.length > 0) {
-            await blockedClient.updateProgressComment(watch, issue, blockers);
-            notes.push(`#${issue} ${formatBlockers(blockers)}`);
-            continue;
-          }
-          const result: SubmitOutcome =
-            'refused' in trigger ? trigger : await watchedIssues.submit(watch, trigger).catch(toRefusal);
-          if ('task' in result) backlog.push({ issue, task: result.task });
-          else if (result.isFull) {
-            notes.push(`#${issue} and what comes after it: ${result.refused}; then run this command again`);
-            break;
-          } else notes.push(`#${issue}: ${result.refused}`);
-        }
-        return { backlog, notes };
-      }),
+      withControlErrors(() => submitBacklog(openForge(context.env).repository(watch), watch, watchedIssues)),
   };
 }
 
 /** Runs `poll` now and then at every interval. Returns a function that stops polling. */
 function startPolling(name: string, intervalMs: number, poll: () => Promise<void>): () => void {
-  const pollOnce = (): Promise<void> =>
-    poll().catch((error: unknown) => {
-      // Ignore GitHub errors: the next poll retries soon.
-      if (!(error instanceof ForgeError)) throw error;
-    });
-  spawnJob(name, pollOnce);
-  return every(name, intervalMs, pollOnce);
+  spawnJob(name, poll);
+  return every(name, intervalMs, poll);
 }
-
-const noLoginMessage =
-  'this PC has no GitHub login: set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
 
 /**
  * Updates the watch `key` with the repository's current name and id, for example after a rename. Returns false if the
@@ -188,7 +145,7 @@ async function updateWatchName(service: PeerService, key: WatchKey, { owner, nam
       .watches()
       .map((entry) => [entry.key, entry.watch]),
   );
-  // Reread the watch: a user may have changed or removed it while the caller was waiting for GitHub.
+  // Reread the watch: a user may have changed or removed it while the caller was waiting for the forge.
   const storedWatch = watches.get(key);
   if (storedWatch === undefined) return true;
   const updatedWatch = { ...storedWatch, owner, name, id };
@@ -214,13 +171,7 @@ function requireAgentInMesh(service: PeerService): void {
   throw new ControlError('conflict', 'no PC of the mesh can run an agent: `peer doctor` says what is missing');
 }
 
-/** Converts a GitHub error for one issue into a refusal, so the remaining issues are still submitted. */
-function toRefusal(error: unknown): { readonly refused: string } {
-  if (error instanceof ForgeError) return { refused: error.message };
-  throw error;
-}
-
-/** Rethrows GitHub errors as control API errors. */
+/** Rethrows forge errors as control API errors. */
 async function withControlErrors<T>(operation: () => Promise<T>): Promise<T> {
   try {
     return await operation();

@@ -2,8 +2,10 @@ import { formatOriginalTask } from '../../agents/attempt/prompt.ts';
 import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isTransient } from '../../base/retry.ts';
+import { forgeAddress } from '../../forge/address.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import type { RepositoryName } from '../../forge/github/api/github.ts';
+import type { RepositoryName } from '../../forge/names.ts';
+import { openForge } from '../../forge/open.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
@@ -25,18 +27,12 @@ import { extractPullKeyPrefix, issueKey, parseIssueKey, pullKeyPrefix } from '..
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
-import type { WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
+import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
 import { fetchIssue } from '../../watch/intake/read-issue.ts';
 import type { IssueRound, TriggerEvent } from '../../watch/intake/triggers.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
 import type { IdlePullCache } from './idle-pull-cache.ts';
 import { type TaskLookup, underCurrentNames } from './renamed-view.ts';
-
-/**
- * The submitted task, or the reason for the refusal. `isFull` is true if the task limit was reached, so a retry can
- * succeed once other tasks have ended.
- */
-export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
 
 /** Turns issues of watched repositories into tasks. */
 export class WatchedIssues implements WatcherMesh {
@@ -144,8 +140,7 @@ export class WatchedIssues implements WatcherMesh {
   ): Promise<SubmitOutcome> {
     const { issue: number, specialties } = triggerEvent;
     const trigger = toTriggerRecord(triggerEvent);
-    const repository = { owner, name };
-    const issue = await fetchIssue(this.#requestOrigin.env, repository, number, { trigger });
+    const issue = await fetchIssue(openForge(this.#requestOrigin.env).repository({ owner, name }), number, { trigger });
     if (issue.state === 'closed') return { refused: 'the issue is closed: reopen it first' };
     const flags = {
       priority: 'normal',
@@ -184,7 +179,7 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   /**
-   * Forwards a GitHub comment to running tasks as a note (a user's message to the agent). For an issue, `keyOrPrefix`
+   * Forwards a forge comment to running tasks as a note (a user's message to the agent). For an issue, `keyOrPrefix`
    * is the task key. For a pull request, it is the key prefix of the follow-up tasks.
    */
   async sendNote(keyOrPrefix: string, { by, at, comment, text }: TriggerEvent): Promise<void> {
@@ -202,7 +197,7 @@ export class WatchedIssues implements WatcherMesh {
     }
   }
 
-  /** Returns the numbers of the issues that have an unfinished task, whatever their state on GitHub. */
+  /** Returns the numbers of the issues that have an unfinished task, whatever their state on the forge. */
   listIssuesWithOpenTask(repository: RepositoryName): readonly number[] {
     const key = watchKeyOf(repository);
     const issues = this.#lookup()
@@ -216,8 +211,9 @@ export class WatchedIssues implements WatcherMesh {
 
   async cancelTasks(key: TaskKey, { event, by, at }: TriggerEvent): Promise<void> {
     const closedReason = `the issue was closed${by === null ? ', moved or deleted' : ` by ${by.login}`}`;
-    const reason = event === 'closed' ? closedReason : `stopped by ${by?.login} on GitHub`;
-    // This PC's clock may be behind GitHub's, so never date the dismissal before the event.
+    const reason =
+      event === 'closed' ? closedReason : `stopped by ${by?.login} on ${forgeAddress(this.#requestOrigin.env).name}`;
+    // This PC's clock may be behind the forge's, so never date the dismissal before the event.
     const now = wallMs(Math.max(at, Date.now()));
     const resolution = { state: 'dismissed', at: now, by: by?.login ?? null } as const;
     for (const { task, requestedAt, endedAt, needsPerson } of this.rounds(key)) {
@@ -270,9 +266,9 @@ export class WatchedIssues implements WatcherMesh {
     originalTaskId: TaskId | null,
     draft: FollowUpDraft,
     repository: FollowedRepository,
-  ): Promise<boolean> {
+  ): ReturnType<WatcherMesh['submitFollowUp']> {
     const originalTask = originalTaskId === null ? null : this.#lookup().task(originalTaskId);
-    if (originalTaskId !== null && originalTask === null) return true;
+    if (originalTaskId !== null && originalTask === null) return 'done';
     const baseDraft =
       originalTask === null ? await this.#draftForExternalPull(draft, repository) : draftOfTask(originalTask.task);
     const { budgetUsd } = baseDraft.limits;
@@ -285,7 +281,7 @@ export class WatchedIssues implements WatcherMesh {
     const unspentUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
     if (unspentUsd === 0) {
       this.warnFollowUpProblem(repository, draft.source.number, 'its budget is spent');
-      return true;
+      return 'budget-spent';
     }
     const limits = { ...baseDraft.limits, budgetUsd: unspentUsd };
     const source = originalTask === null ? draft.source : { ...draft.source, origin: formatOriginalTask(baseDraft) };
@@ -294,7 +290,7 @@ export class WatchedIssues implements WatcherMesh {
       draft: draftSchema.parse({ ...baseDraft, ...draft, source, limits }),
       again: false,
     });
-    return reply.type !== 'refused';
+    return reply.type === 'refused' ? 'later' : 'done';
   }
 
   /** Builds the default task draft for a follow-up on a pull request that the mesh did not open. */

@@ -5,7 +5,8 @@ import { usageError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isSameToken } from '../../base/secrets/values.ts';
-import { fromWebhook, type WebhookDelivery } from '../../forge/github/issues/events.ts';
+import { openForge } from '../../forge/open.ts';
+import type { ForgeServer, WebhookDelivery } from '../../forge/server.ts';
 import { type HttpListener, listenOn } from '../../peer/control/http/listen.ts';
 import type { HttpAddress } from '../../peer/home/address.ts';
 
@@ -32,7 +33,7 @@ export function requireWebhookSecret({ env }: Pick<ProcessContext, 'env'>): stri
 }
 
 /**
- * Starts a listener that serves only GitHub webhooks. Returns null if webhooks are disabled.
+ * Starts a listener that serves only forge webhooks. Returns null if webhooks are disabled.
  * @throws CliError, or ControlError `no-socket`
  */
 export async function startWebhookListener(
@@ -41,14 +42,18 @@ export async function startWebhookListener(
   onDelivery: (delivery: WebhookDelivery) => void,
 ): Promise<HttpListener | null> {
   if (address === null) return null;
-  const app = createWebhookApp(requireWebhookSecret(context), onDelivery);
+  const app = createWebhookApp(openForge(context.env), requireWebhookSecret(context), onDelivery);
   return listenOn(address, app.fetch, maxConnections, { label: 'the webhook', flag: '--webhook' });
 }
 
 /**
  * Creates the HTTP app that receives webhooks. The app responds without waiting for `onDelivery`, which must not throw.
  */
-export function createWebhookApp(secret: string, onDelivery: (delivery: WebhookDelivery) => void): Hono {
+export function createWebhookApp(
+  server: ForgeServer,
+  secret: string,
+  onDelivery: (delivery: WebhookDelivery) => void,
+): Hono {
   const app = new Hono();
   app.notFound((c) => c.text('Not Found', 404));
   app.use(bodyLimit({ maxSize: maxBodyBytes, onError: (c) => c.text('Payload Too Large', 413) }));
@@ -58,7 +63,7 @@ export function createWebhookApp(secret: string, onDelivery: (delivery: WebhookD
       return c.text('Wrong signature', 401);
     const payload = parsePayload(body, c.req.header('content-type') ?? '');
     if (payload === undefined) return c.text('The body is not JSON', 400);
-    const delivery = fromWebhook(payload);
+    const delivery = server.parseWebhook(payload);
     if (delivery !== null) onDelivery(delivery);
     return c.text('Accepted', 202);
   });

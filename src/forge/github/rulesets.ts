@@ -1,29 +1,69 @@
-import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { ForgeError } from '../errors.ts';
+import { ForgeError, nullIfInaccessible } from '../errors.ts';
+import { slugOf } from '../names.ts';
 import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } from '../patterns.ts';
-import { type BranchRule, fetchBranchRules, parseRuleParameters } from './api/branch-rules.ts';
-import { nullIfInaccessible, parseResponse } from './api/responses.ts';
-import type { RepositoryName } from './logins/login.ts';
+import type { MergeRules } from '../reviews.ts';
+import { pageSize, type RepositoryClient } from './client.ts';
+import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './schemas.ts';
+
+/**
+ * Fetches the repository, organization and enterprise rules for a branch. The branch need not exist, and read access is
+ * enough. Returns an empty list on older servers, and for private repositories whose plan has no rulesets.
+ */
+const fetchBranchRules = async (client: RepositoryClient, branch: string): Promise<readonly BranchRule[]> =>
+  (await nullIfInaccessible(
+    client.get(z.array(ruleSchema), '/rules/branches/{branch}', { branch, per_page: pageSize }),
+  )) ?? [];
+
+const parseRuleParameters = <T>(rules: readonly BranchRule[], type: string, schema: z.ZodType<T>): readonly T[] =>
+  rules.filter((rule) => rule.type === type).flatMap(({ parameters }) => schema.safeParse(parameters).data ?? []);
+
+const statusChecksRuleSchema = z.object({ required_status_checks: z.array(z.object({ context: z.string() })) });
+const pullRuleSchema = z.object({
+  required_review_thread_resolution: z.boolean().optional(),
+  allowed_merge_methods: z.array(z.string()).optional(),
+});
+
+/** Combines a branch's rulesets and its classic protection. */
+export async function fetchMergeRules(client: RepositoryClient, branch: string): Promise<MergeRules> {
+  const [rules, found] = await Promise.all([
+    fetchBranchRules(client, branch),
+    nullIfInaccessible(client.get(branchSchema.pick({ protection: true }), '/branches/{branch}', { branch })),
+  ]);
+  const rulesetChecks = parseRuleParameters(rules, 'required_status_checks', statusChecksRuleSchema).flatMap(
+    ({ required_status_checks: checks }) => checks.map(({ context }) => context),
+  );
+  const { enforcement_level: level, contexts = [] } = found?.protection?.required_status_checks ?? {};
+  const pullRules = parseRuleParameters(rules, 'pull_request', pullRuleSchema);
+  return {
+    requiredChecks: new Set([...rulesetChecks, ...(level === 'off' ? [] : contexts)]),
+    requiresResolvedThreads: pullRules.some((rule) => rule.required_review_thread_resolution),
+  };
+}
+
+/** Returns the first allowed method, in the order in which GitHub offers them. */
+export async function chooseMergeMethod(client: RepositoryClient, branch: string): Promise<string> {
+  const settings = await client.get(repositorySchema, '');
+  const rules = await fetchBranchRules(client, branch);
+  const pullRules = parseRuleParameters(rules, 'pull_request', pullRuleSchema);
+  const isEnabledByMethod = {
+    merge: settings.allow_merge_commit && rules.every(({ type }) => type !== 'required_linear_history'),
+    squash: settings.allow_squash_merge,
+    rebase: settings.allow_rebase_merge,
+  };
+  const isAllowed = ([method, isEnabled]: [string, boolean]): boolean =>
+    isEnabled && pullRules.every((rule) => rule.allowed_merge_methods?.includes(method) !== false);
+  return Object.entries(isEnabledByMethod).find(isAllowed)?.[0] ?? 'merge';
+}
 
 /** Branch name prefixes that repository rulesets commonly require. */
 const commonPrefixes = ['fix/', 'feature/', 'feat/', 'bugfix/', 'chore/', 'task/', 'issue/', 'users/peer/'];
 
-/**
- * Returns an alternative branch name for an issue if a repository rule forbids the default name. Returns null to use
- * the default name.
- *
- * @throws ForgeError if no candidate name is allowed. Failing early saves an agent from doing work that cannot be
- * pushed.
- */
-export async function findAlternativeBranch(
-  octokit: Octokit,
-  repository: RepositoryName,
-  issue: number,
-): Promise<string | null> {
+/** Fails if no name is allowed, which saves an agent from doing work that cannot be pushed. */
+export async function findAlternativeBranch(client: RepositoryClient, issue: number): Promise<string | null> {
   const unprefixedName = `issue-${issue}`;
   const defaultName = `peer/${unprefixedName}`;
-  const rules = await fetchBranchRules(octokit, repository, defaultName);
+  const rules = await fetchBranchRules(client, defaultName);
   if (canCreateBranch(rules, defaultName)) return null;
   const patterns = branchNamePatterns(rules);
   const prefixes = [
@@ -33,12 +73,12 @@ export async function findAlternativeBranch(
   for (const name of prefixes.map((prefix) => `${prefix}${unprefixedName}`)) {
     if (!patterns.every((pattern) => satisfiesPattern(pattern, name))) continue;
     // Different rules may apply to the candidate name.
-    if (canCreateBranch(await fetchBranchRules(octokit, repository, name), name)) return name;
+    if (canCreateBranch(await fetchBranchRules(client, name), name)) return name;
   }
   // The default name may satisfy all patterns and still be forbidden by a rule against creating branches. Use the name
   // anyway in that case: the listed rules do not say whether the token can bypass them.
   if (patterns.every((pattern) => satisfiesPattern(pattern, defaultName))) return null;
-  const message = `a rule of ${repository.owner}/${repository.name} forbids the branch ${defaultName}`;
+  const message = `a rule of ${slugOf(client.repository)} forbids the branch ${defaultName}`;
   throw new ForgeError('invalid', message, 'allow branches that begin with `peer/`', null);
 }
 
@@ -59,30 +99,16 @@ const fileRuleDescriptions: Readonly<Record<string, (value: unknown) => string>>
 
 const bypassSchema = z.object({ current_user_can_bypass: z.string().optional() });
 
-/**
- * Fetches the rules for pushing to `branch` and for merging it into `base`.
- *
- * @throws ForgeError
- */
-export async function fetchCommitRules(
-  octokit: Octokit,
-  repository: RepositoryName,
-  branch: string,
-  base: string,
-): Promise<CommitRules> {
-  const [pushRules, mergeRules] = await Promise.all([
-    fetchBranchRules(octokit, repository, branch),
-    fetchBranchRules(octokit, repository, base),
-  ]);
+export async function fetchCommitRules(client: RepositoryClient, branch: string, base: string): Promise<CommitRules> {
+  const [pushRules, mergeRules] = await Promise.all([fetchBranchRules(client, branch), fetchBranchRules(client, base)]);
   const allRules = [...pushRules, ...mergeRules];
   // A signature or email rule can fail a task before any work starts. Apply such a rule only if GitHub confirms that
   // the token cannot bypass it.
   const enforcedRules: BranchRule[] = [];
   for (const rule of pushRules.filter(({ type }) => /^required_signatures$|_email_pattern$/.test(type))) {
     if (rule.ruleset_id === undefined) continue;
-    const params = { owner: repository.owner, repo: repository.name, ruleset_id: rule.ruleset_id };
-    const ruleset = await nullIfInaccessible(octokit.rest.repos.getRepoRuleset(params));
-    if (parseResponse(bypassSchema, ruleset?.data ?? {}).current_user_can_bypass === 'never') enforcedRules.push(rule);
+    const ruleset = await nullIfInaccessible(client.get(bypassSchema, `/rulesets/${rule.ruleset_id}`));
+    if (ruleset?.current_user_can_bypass === 'never') enforcedRules.push(rule);
   }
   const needsSignature = ({ type }: BranchRule): boolean => type === 'required_signatures';
   const messagePatterns = parseRuleParameters(allRules, 'commit_message_pattern', patternSchema);

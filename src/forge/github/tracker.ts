@@ -1,202 +1,84 @@
-import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { formatLocalTime } from '../../base/console-text.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
-import type { Watch } from '../../protocol/watch.ts';
-import { fetchIssueEvents } from '../../watch/intake/backlog.ts';
-import { ForgeError } from '../errors.ts';
-import { answerMarker } from '../text/marker.ts';
-import { installEtagCache } from './api/etag-cache.ts';
-import type { RepositoryName } from './api/github.ts';
-import { createOctokit } from './api/github-http.ts';
-import { IssueClient } from './api/issue-client.ts';
-import { type Quota, quotasOf, type RateLimit } from './api/quota.ts';
-import { nullIfNotFound, parseResponse } from './api/responses.ts';
-import type { GitHubSettings } from './api/settings.ts';
-import { fetchPermission, type Permission, requireWriteAccess } from './api/writers.ts';
-import { BlockedIssueClient } from './issues/dependencies.ts';
-import {
-  commentSchema,
-  type IssueEvent,
-  type ListedEvent,
-  listedEventSchema,
-  type WatchedComment,
-} from './issues/events.ts';
-import type { FeedSource, Page } from './issues/feed.ts';
-import { findIssueRepository, wasClosedByMeshPull } from './issues/issue-status.ts';
-import { PullClient } from './reviews.ts';
+import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
+import type { Comment, Tracker } from '../tracker.ts';
+import { parseResponse } from './api/http.ts';
+import { pageSize, type RepositoryClient } from './client.ts';
+import { closerQuery, closingPullsQuery, editsQuery } from './queries.ts';
+import { accountSchema, commentSchema, eventSchema, issueSchema, toIssueEvents } from './schemas.ts';
 
-const pageSize = 100;
+/** GitHub reports the maintain role as `write` and the triage role as `read`. Custom roles map to these values too. */
+const permissionSchema = z.object({ permission: z.enum(['admin', 'write', 'read', 'none']) });
 
-const repositorySchema = z.object({ id: z.int(), name: z.string(), owner: z.object({ login: z.string() }) });
-
-/** A repository's id and current name. */
-export type ResolvedRepository = RepositoryName & { readonly id: number };
-
-/** GitHub client for watching repositories. All requests throw ForgeError on failure. */
-export class WatchClient {
-  readonly #octokit: Octokit;
-  readonly #quota: Quota;
-  readonly #now: () => WallMs;
-  /** Clients for pull requests and for blocked issues. Both share this client's rate limit. */
-  readonly pulls: PullClient;
-  readonly blockedIssues: BlockedIssueClient;
-
-  constructor(settings: GitHubSettings, now: () => WallMs, signal?: AbortSignal) {
-    this.#now = now;
-    this.#quota = quotasOf(settings.login).rest;
-    // Do not retry failed requests: the next poll follows soon.
-    this.#octokit = createOctokit(settings, { retryDelaysMs: [], signal, now });
-    this.pulls = new PullClient(this.#octokit, now, quotasOf(settings.login).graphql);
-    this.blockedIssues = new BlockedIssueClient(this.#octokit, now);
-    this.#octokit.hook.before('request', () => this.requireQuota());
-    installEtagCache(this.#octokit);
-  }
-
-  get rateLimit(): RateLimit | null {
-    return this.#quota.latestRateLimit;
-  }
-
-  /** @throws ForgeError if the rate limit is exhausted, or if the remaining requests are reserved for the user. */
-  requireQuota(): void {
-    const now = this.#now();
-    const nextPollAt = this.#quota.nextPollAt(now);
-    if (nextPollAt <= now) return;
-    const isExhausted = this.#quota.blockedUntil >= nextPollAt;
-    const message = isExhausted
-      ? "GitHub's rate limit is used up"
-      : 'the rest of the GitHub rate limit is reserved for you';
-    throw new ForgeError(
-      'rate-limited',
-      message,
-      `watching continues at ${formatLocalTime(new Date(nextPollAt).toISOString())}`,
-      null,
+export const createTracker = (client: RepositoryClient): Tracker => ({
+  fetchIssue: (number) => client.get(issueSchema, `/issues/${number}`),
+  async listLabelledIssues(labels) {
+    const issues = await client.list(issueSchema, '/issues', { labels, state: 'open', direction: 'asc' });
+    return issues.filter(({ isPull }) => !isPull);
+  },
+  async listEvents(number) {
+    const events = await client.list(eventSchema, `/issues/${number}/events`);
+    return events.flatMap((event) => toIssueEvents({ ...event, issue: { number } }));
+  },
+  // Neither list gets a `since` parameter: with the same address at every poll, GitHub answers 304, which costs nothing.
+  async listEventsSince(since) {
+    const events = await client.listRecent(eventSchema, '/issues/events', {}, (event) => event.created_at >= since);
+    return events.flatMap(toIssueEvents);
+  },
+  async listCommentsSince(since, maxPages) {
+    const order = { sort: 'updated', direction: 'desc' };
+    const isRecent = ({ editedAt }: Comment): boolean => editedAt >= since;
+    const comments = await client.listRecent(commentSchema, '/issues/comments', order, isRecent, maxPages);
+    // An edit during paging moves a comment to the first page, so another comment may be listed twice.
+    return [...new Map(comments.map((comment) => [comment.id, comment])).values()];
+  },
+  listsVersion: () => [...client.etags.values()].join(),
+  listComments: (issue, count = 0) =>
+    client.list(commentSchema, `/issues/${issue}/comments`, {
+      ...(count > 2 * pageSize && { page: Math.ceil(count / pageSize) - 1 }),
+    }),
+  async listEditorsSince(number, since) {
+    const edits = await client.query(editsQuery, { number, since: new Date(since).toISOString() });
+    return edits.filter(({ editedAt }) => editedAt >= since).map(({ editor }) => editor?.login ?? null);
+  },
+  // GitHub answers only if our own token has write access.
+  async hasWriteAccess(username) {
+    const found = await nullIfNotFound(
+      client.get(permissionSchema, '/collaborators/{username}/permission', { username }),
     );
-  }
-
-  /** Returns the earliest time at which the next request may be sent. */
-  nextRequestAt(): WallMs {
-    return this.#quota.nextPollAt(this.#now());
-  }
-
-  /**
-   * Looks up the repository, even after a rename. Also checks that this PC's GitHub login has write access, which
-   * GitHub requires for reading other users' permissions.
-   */
-  async resolveRepository({ id, ...watchedName }: Pick<Watch, 'owner' | 'name' | 'id'>): Promise<ResolvedRepository> {
-    const byName = await this.#fetchRepository(`GET /repos/${watchedName.owner}/${watchedName.name}`, watchedName);
-    const repository = id === undefined || byName.id === id ? byName : await this.#fetchById(watchedName, id);
-    await requireWriteAccess(this.#octokit, repository);
-    return repository;
-  }
-
-  /** Looks up the watched repository by id. Used when another repository has taken over its name. */
-  async #fetchById(watchedName: RepositoryName, id: number): Promise<ResolvedRepository> {
-    const repository = await nullIfNotFound(this.#fetchRepository(`GET /repositories/${id}`, watchedName));
-    if (repository !== null) return repository;
-    const slug = `${watchedName.owner}/${watchedName.name}`;
-    const message = `${slug} is another repository now, and the watched one is gone`;
-    throw new ForgeError('not-found', message, `to watch the new one, run \`peer watch --repo ${slug}\``, 404);
-  }
-
-  /**
-   * Fetches the repository at `route`. `repositoryName` selects the credentials, because the route may contain only an
-   * id.
-   */
-  async #fetchRepository(route: string, repositoryName: RepositoryName): Promise<ResolvedRepository> {
-    const repository = parseResponse(
-      repositorySchema,
-      (await this.#octokit.request(route, { request: { about: repositoryName } })).data,
-    );
-    return { owner: repository.owner.login, name: repository.name, id: repository.id };
-  }
-
-  fetchPermission(repository: RepositoryName, login: string): Promise<Permission> {
-    return fetchPermission(this.#octokit, repository, login);
-  }
-
-  issueEventSource({ owner, name }: RepositoryName): FeedSource<ListedEvent> {
-    const list = this.#octokit.rest.issues.listEventsForRepo;
-    return {
-      fetchPage: (page, etag) =>
-        parsePage(listedEventSchema, list({ owner, repo: name, page, per_page: pageSize, headers: ifNoneMatch(etag) })),
-      timeOf: (event) => event.created_at,
-      idOf: ({ id }) => `${id}`,
-    };
-  }
-
-  /** Fetches the events of a single issue, oldest first. */
-  fetchIssueEvents(repository: RepositoryName, issue: number): Promise<readonly IssueEvent[]> {
-    return fetchIssueEvents(this.#octokit, repository, issue);
-  }
-
-  commentSource({ owner, name }: RepositoryName): FeedSource<WatchedComment> {
-    const list = this.#octokit.rest.issues.listCommentsForRepo;
-    const order = { sort: 'updated', direction: 'desc', per_page: pageSize } as const;
-    return {
-      fetchPage: (page, etag) =>
-        parsePage(commentSchema, list({ owner, repo: name, ...order, page, headers: ifNoneMatch(etag) })),
-      timeOf: (comment) => comment.updated_at,
-      idOf: ({ id, updated_at }) => `${id} ${updated_at}`,
-    };
-  }
-
-  /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
-  isSolved(repository: RepositoryName, issue: number, pulls: readonly number[]): Promise<boolean> {
-    return wasClosedByMeshPull(this.#octokit, repository, issue, pulls);
-  }
-
-  findIssueRepository(repository: RepositoryName, issue: number): Promise<RepositoryName | null> {
-    return findIssueRepository(this.#octokit, repository, issue);
-  }
-
-  /** Replies to a comment, unless a PC of the mesh has already replied. */
-  async replyOnce(
-    repository: RepositoryName,
-    target: { readonly issue: number; readonly comment: number | null },
-    text: string,
-  ): Promise<void> {
-    const marker = answerMarker(target.comment ?? target.issue);
-    await new IssueClient(this.#octokit, repository).postMissingComments(target.issue, [
-      { marker, body: `${marker}\n${text}` },
-    ]);
-  }
-
-  /** Adds a reaction to the comment, or to the issue if `comment` is null. Idempotent per login. */
-  async react(
-    { owner, name }: RepositoryName,
-    target: { readonly issue: number; readonly comment: number | null },
-    content: 'eyes' | 'confused',
-  ): Promise<void> {
-    const { reactions } = this.#octokit.rest;
-    const params = { owner, repo: name, content };
-    if (target.comment === null) await reactions.createForIssue({ ...params, issue_number: target.issue });
-    else await reactions.createForIssueComment({ ...params, comment_id: target.comment });
-  }
-}
-
-const ifNoneMatch = (etag: string | null): Record<string, string> => (etag === null ? {} : { 'if-none-match': etag });
-
-interface ListResponse {
-  readonly data: unknown;
-  readonly headers: { readonly etag?: string | undefined; readonly link?: string | undefined };
-}
-
-/**
- * Awaits and parses a page. Returns null if the page is unchanged (304). Skips malformed items, so that they do not
- * hide the valid items.
- */
-async function parsePage<Item>(schema: z.ZodType<Item>, request: Promise<ListResponse>): Promise<Page<Item> | null> {
-  try {
-    const { data, headers } = await request;
-    const items = parseResponse(z.array(z.unknown()), data);
-    return {
-      items: items.flatMap((item) => schema.safeParse(item).data ?? []),
-      etag: headers.etag ?? null,
-      hasNext: headers.link?.includes('rel="next"') === true,
-    };
-  } catch (error) {
-    if (error instanceof ForgeError && error.status === 304) return null;
-    throw error;
-  }
-}
+    return found?.permission === 'admin' || found?.permission === 'write';
+  },
+  async findAccount(username) {
+    const params = { username, request: { about: client.repository } };
+    const response = await nullIfNotFound(client.octokit.request('GET /users/{username}', params));
+    return response && { ...parseResponse(accountSchema, response.data), isBot: response.data.type === 'Bot' };
+  },
+  // Older versions of GitHub Enterprise have neither list.
+  listBlockers: async (issue) =>
+    (await nullIfNotFound(client.list(issueSchema, `/issues/${issue}/dependencies/blocked_by`))) ?? [],
+  listSubIssues: async (issue) => (await nullIfNotFound(client.list(issueSchema, `/issues/${issue}/sub_issues`))) ?? [],
+  async listClosingPulls(number) {
+    // The GraphQL API needs a login.
+    if ((await client.settings.login.token(client.repository)) === null) return [];
+    const issue = await nullIfInaccessible(client.query(closingPullsQuery, { number }));
+    return issue?.closedByPullRequestsReferences.filter(({ state }) => state === 'OPEN') ?? [];
+  },
+  findCloser: async (number) => (await client.query(closerQuery, { number })).timelineItems.at(-1)?.closer ?? null,
+  postComment: async (issue, body) => (await client.post(commentSchema, `/issues/${issue}/comments`, { body })).id,
+  async editComment(id, body) {
+    await client.send('PATCH', `/issues/comments/${id}`, { body });
+  },
+  async deleteComment(id) {
+    await client.send('DELETE', `/issues/comments/${id}`);
+  },
+  async react(issue, comment, content) {
+    await client.send('POST', `/issues/${comment === null ? issue : `comments/${comment}`}/reactions`, { content });
+  },
+  async createLabel(name, description, color) {
+    if ((await nullIfNotFound(client.send('GET', '/labels/{name}', { name }))) !== null) return false;
+    await client.send('POST', '/labels', { name, description, color });
+    return true;
+  },
+  async addLabels(issue, labels) {
+    await client.send('POST', `/issues/${issue}/labels`, { labels });
+  },
+});

@@ -1,5 +1,5 @@
 /**
- * A marker is an HTML comment, which GitHub does not render. Every issue comment that the mesh posts starts with this
+ * A marker is an HTML comment, which a forge does not render. Every issue comment that the mesh posts starts with this
  * prefix.
  */
 const markerPrefix = '<!-- issue-mesh:';
@@ -12,6 +12,14 @@ export const blockedMarker = `${markerPrefix}blocked -->`;
 
 /** Identifies the reply to a comment, so that the mesh replies only once. */
 export const answerMarker = (commentId: number): string => `${markerPrefix}answer to ${commentId} -->`;
+
+/** Identifies a comment that the mesh posts once, on a pull request or an issue. */
+export const onceMarker = (id: string): string => `${markerPrefix} ${id} -->`;
+
+/** Identifies the quote of an issue whose text has this hash. */
+export const quoteMarker = (hash: string): string => `${markerPrefix}quote ${hash} -->`;
+
+export const isQuoteComment = (body: string): boolean => body.startsWith(`${markerPrefix}quote `);
 
 export const isProgressComment = (body: string | null | undefined): boolean =>
   body?.startsWith(progressMarker) ?? false;

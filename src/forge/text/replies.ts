@@ -2,6 +2,7 @@ import { limitList } from '../../base/console-text.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
 import type { TaskSource } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { onceMarker } from './marker.ts';
 import { sanitizeSummary } from './summary.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
@@ -80,7 +81,7 @@ export function buildReplies(
 ): readonly ReviewReply[] {
   const { threads, reviews = [], comments = [], onIssue, url } = source;
   const pageUrlOf = (id: number): string =>
-    onIssue?.comments.includes(id) ? url.replace(/pull\/\d+$/, `issues/${onIssue.number}`) : url;
+    onIssue?.comments.includes(id) ? url.replace(/pulls?\/\d+$/, `issues/${onIssue.number}`) : url;
   const replyTextFor = (id: number): string =>
     sanitizeSummary(clip(replies.get(id)?.trim() || summary || formatFallbackReply(changes), maxReplyLength));
   const threadReplies = threads.map((threadId) => {
@@ -100,7 +101,7 @@ export function buildReplies(
 }
 
 /** Returns a hidden HTML comment that identifies a comment as the mesh's own, regardless of which account posted it. */
-const eventMarker = (eventId: string): string => `<!-- issue-mesh: event ${eventId} -->`;
+const eventMarker = (eventId: string): string => onceMarker(`event ${eventId}`);
 /** Whether the comment has the hidden marker that the mesh puts in its comments on pull requests. */
 export const isMeshPullComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
 

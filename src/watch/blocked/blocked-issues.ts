@@ -1,17 +1,18 @@
-import type { RepositoryName } from '../../forge/github/api/github.ts';
-import type { BlockedIssueClient } from '../../forge/github/issues/dependencies.ts';
-import { fromPolledComment, type WatchedComment } from '../../forge/github/issues/events.ts';
-import { isBlockedComment, isProgressComment } from '../../forge/text/marker.ts';
-import type { TaskKey } from '../../protocol/values/ids.ts';
+import { type IssueName, isSameRepository, type RepositoryName, referenceTo } from '../../forge/names.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../../forge/text/marker.ts';
+import { type ClosingPull, type Comment, loginOf, type Tracker } from '../../forge/tracker.ts';
+import { isBranchForIssue } from '../../protocol/record.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import { canQuote } from '../comments.ts';
+import type { WatcherMesh } from '../intake/mesh.ts';
 import type { IssueRound } from '../intake/triggers.ts';
+import { Writers } from '../writers.ts';
 
-interface BlockedIssuesDeps {
-  readonly client: BlockedIssueClient;
-  /** Returns the issue's rounds: all tasks that the mesh has created for the issue. */
-  readonly roundsOf: (key: TaskKey) => readonly IssueRound[];
-}
+/** Asking for the pull requests that close an issue is expensive. */
+const closingPullsTtlMs = 10 * 60_000;
+const maxCachedIssues = 1_000;
 
 /**
  * Tracks the labelled issues that are blocked until other issues close. Nothing is persisted: the mesh posts a
@@ -19,15 +20,19 @@ interface BlockedIssuesDeps {
  * ForgeError.
  */
 export class BlockedIssues {
-  readonly #deps: BlockedIssuesDeps;
-  /**
-   * The numbers of the blocked issues. Null until the first `sync`, which scans all labelled issues for older "blocked"
-   * comments.
-   */
+  readonly #forge: ForgeRepository;
+  readonly #mesh: Pick<WatcherMesh, 'rounds'>;
+  readonly #now: () => number;
+  readonly #writers: Writers;
+  readonly #closingPulls = new Map<number, { readonly at: number; readonly pulls: readonly ClosingPull[] }>();
+  /** Null until the first `sync`, which scans all labelled issues for older "blocked" comments. */
   #blockedIssues: Set<number> | null = null;
 
-  constructor(deps: BlockedIssuesDeps) {
-    this.#deps = deps;
+  constructor(forge: ForgeRepository, mesh: Pick<WatcherMesh, 'rounds'>, now: () => number) {
+    this.#forge = forge;
+    this.#mesh = mesh;
+    this.#now = now;
+    this.#writers = new Writers(forge, now);
   }
 
   has(issue: number): boolean {
@@ -35,55 +40,121 @@ export class BlockedIssues {
   }
 
   /** Updates the set of blocked issues from the comments that have not been processed yet. */
-  async sync(repository: RepositoryName, { label }: Watch, newComments: readonly WatchedComment[]): Promise<void> {
-    const { client, roundsOf } = this.#deps;
+  async sync(label: string, newComments: readonly Comment[]): Promise<void> {
     const blockedIssues = this.#blockedIssues ?? new Set();
-    const trustByLogin = new Map<string, boolean>();
     const syncedIssues = new Set<number>();
-    for (const comment of newComments.filter(({ body }) => isProgressComment(body))) {
-      const { issue, by } = fromPolledComment(comment) ?? {};
-      if (issue === undefined || by == null) continue;
-      trustByLogin.set(by.login, trustByLogin.get(by.login) ?? (await client.isTrustedAuthor(repository, by.login)));
-      if (!trustByLogin.get(by.login)) continue;
-      syncedIssues.add(issue);
-      if (isBlockedComment(comment.body)) blockedIssues.add(issue);
-      else blockedIssues.delete(issue);
+    for (const comment of newComments) {
+      if (!(await this.#isOwnProgressComment(comment))) continue;
+      syncedIssues.add(comment.issue);
+      if (isBlockedComment(comment.body)) blockedIssues.add(comment.issue);
+      else blockedIssues.delete(comment.issue);
     }
-    for (const issue of this.#blockedIssues === null ? await client.listCommentedIssues(repository, label) : []) {
-      const hasNoOpenTask = roundsOf(issueKey(repository, issue)).every(({ endedAt }) => endedAt !== null);
-      if (!syncedIssues.has(issue) && hasNoOpenTask && (await client.hasBlockedComment(repository, issue)))
-        blockedIssues.add(issue);
+    const unscannedIssues = this.#blockedIssues === null ? await this.#forge.tracker.listLabelledIssues(label) : [];
+    for (const { number, commentCount } of unscannedIssues) {
+      if (commentCount === 0 || syncedIssues.has(number) || this.#hasOpenTask(number)) continue;
+      if (isBlockedComment((await this.#findProgressComment(number))?.body)) blockedIssues.add(number);
     }
     this.#blockedIssues = blockedIssues;
   }
 
-  /** Returns whether the issue is blocked. If so, posts or updates the comment that lists its blockers. */
-  async reportIfBlocked(repository: RepositoryName, issue: number): Promise<boolean> {
-    const blockers = await this.#deps.client.fetchBlockers(repository, issue, this.#deps.roundsOf);
-    if (blockers.length === 0) return false;
-    await this.#deps.client.updateProgressComment(repository, issue, blockers);
+  /** Returns what the issue waits for, such as `#5`. If it waits, posts or updates the comment that says so. */
+  async reportBlockers(issue: number): Promise<readonly string[]> {
+    const blockers = await this.#fetchBlockers(issue);
+    if (blockers.length === 0) return [];
+    const names = new Set<string>();
+    for (const blocker of blockers) {
+      const isQuotable = await canQuote(this.#forge, blocker.repository);
+      names.add(isQuotable ? referenceTo(blocker, this.#forge.name) : 'work in a private repository');
+    }
+    await this.#write(
+      issue,
+      `${blockedMarker}\n**issue-mesh** ${formatBlockers([...names])}.\n\nTo start now, comment \`/peer\`.`,
+    );
     this.#blockedIssues?.add(issue);
-    return true;
+    return toReferences(blockers, this.#forge.name);
   }
 
   /** Stops waiting for the issue's blockers to close. Called when a user stopped the work or the work cannot start. */
-  async stopWaiting(repository: RepositoryName, issue: number): Promise<void> {
+  async stopWaiting(issue: number): Promise<void> {
     if (!this.has(issue)) return;
-    await this.#deps.client.updateProgressComment(repository, issue, []);
+    await this.#write(
+      issue,
+      '**issue-mesh** is not working on this issue. To start, put the label on again or comment `/peer`.',
+    );
     this.#blockedIssues?.delete(issue);
   }
 
-  /**
-   * Rechecks all blocked issues and updates their comments. Returns the issues that are no longer blocked. Stops
-   * tracking any issue that has an unfinished task.
-   */
-  async recheckAll(repository: RepositoryName): Promise<readonly number[]> {
+  /** Rechecks all blocked issues, and returns those that are no longer blocked. Forgets those with an open task. */
+  async recheckAll(): Promise<readonly number[]> {
     const unblocked: number[] = [];
     for (const issue of this.#blockedIssues ?? []) {
-      const isRunning = this.#deps.roundsOf(issueKey(repository, issue)).some(({ endedAt }) => endedAt === null);
-      if (isRunning) this.#blockedIssues?.delete(issue);
-      else if (!(await this.reportIfBlocked(repository, issue))) unblocked.push(issue);
+      if (this.#hasOpenTask(issue)) this.#blockedIssues?.delete(issue);
+      else if ((await this.reportBlockers(issue)).length === 0) unblocked.push(issue);
     }
     return unblocked;
   }
+
+  #roundsOf(number: number, repository = this.#forge.name): readonly IssueRound[] {
+    return this.#mesh.rounds(issueKey(repository, number));
+  }
+
+  #hasOpenTask(issue: number): boolean {
+    return this.#roundsOf(issue).some(({ endedAt }) => endedAt === null);
+  }
+
+  /** Returns the open issues that block this one, and other users' pull requests that close it. */
+  async #fetchBlockers(issue: number): Promise<readonly IssueName[]> {
+    const { tracker, name } = this.#forge;
+    let cached = this.#closingPulls.get(issue);
+    if (cached === undefined || this.#now() - cached.at >= closingPullsTtlMs) {
+      cached = { at: this.#now(), pulls: await tracker.listClosingPulls(issue) };
+      setBounded(this.#closingPulls, issue, cached, maxCachedIssues);
+    }
+    const isOwnPull = (pull: ClosingPull): boolean =>
+      isMeshPullFor({ repository: name, number: issue }, this.#roundsOf(issue), pull);
+    // A forge leaves an issue open if its pull request was merged into another branch than the default one.
+    const isMerged = ({ number, repository }: IssueName): boolean =>
+      this.#roundsOf(number, repository)
+        .toSorted((a, b) => a.requestedAt - b.requestedAt)
+        .at(-1)?.merged === 'named-base';
+    const blockers = await listOpenBlockers(tracker, issue);
+    return [...blockers.filter((blocker) => !isMerged(blocker)), ...cached.pulls.filter((pull) => !isOwnPull(pull))];
+  }
+
+  async #write(issue: number, text: string): Promise<void> {
+    const body = `${progressMarker}\n${text}`;
+    const comment = await this.#findProgressComment(issue);
+    if (comment === null) await this.#forge.tracker.postComment(issue, body);
+    else if (comment.body !== body) await this.#forge.tracker.editComment(comment.id, body);
+  }
+
+  async #findProgressComment(issue: number): Promise<Comment | null> {
+    for (const comment of await this.#forge.tracker.listComments(issue))
+      if (await this.#isOwnProgressComment(comment)) return comment;
+    return null;
+  }
+
+  /** The mesh comments as a bot or as a user with write access. The hidden marker is no proof: anyone can copy it. */
+  async #isOwnProgressComment({ body, by }: Comment): Promise<boolean> {
+    return isProgressComment(body) && by !== null && (loginOf(by).endsWith('[bot]') || this.#writers.has(by.login));
+  }
 }
+
+/** Whether a mesh opened the pull request for the issue. `rounds` may lack a new one, so the branch counts too. */
+export const isMeshPullFor = (issue: IssueName, rounds: readonly IssueRound[], pull: ClosingPull): boolean =>
+  isSameRepository(pull.repository, issue.repository) &&
+  (rounds.some((round) => round.pull === pull.number) || isBranchForIssue(issue.number, pull.branch ?? ''));
+
+/** Returns the open issues that must be closed first: the issue's dependencies and sub-issues. */
+export async function listOpenBlockers(tracker: Tracker, issue: number): Promise<readonly IssueName[]> {
+  const lists = await Promise.all([tracker.listBlockers(issue), tracker.listSubIssues?.(issue) ?? []]);
+  return lists.flat().filter(({ state }) => state === 'open');
+}
+
+export const toReferences = (issues: readonly IssueName[], from: RepositoryName): readonly string[] => [
+  ...new Set(issues.map((issue) => referenceTo(issue, from))),
+];
+
+/** Formats blockers as `waits until #5 and #6 are closed`. */
+export const formatBlockers = (blockers: readonly string[]): string =>
+  `waits until ${blockers.join(', ').replace(/, ([^,]+)$/, ' and $1')} ${blockers.length === 1 ? 'is' : 'are'} closed`;

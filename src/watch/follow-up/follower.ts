@@ -1,17 +1,26 @@
 import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/errors.ts';
-import type { RepositoryName } from '../../forge/github/api/github.ts';
-import { type PullFingerprint, pullDigestOf } from '../../forge/github/pulls/overview.ts';
-import { isEndedPull, type PullClient, toPullStatus } from '../../forge/github/reviews.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
+import type { RepositoryInfo } from '../../forge/code-host.ts';
+import { ForgeError, nullIfInaccessible } from '../../forge/errors.ts';
+import type { LineComment, MergeRules, Pull, PullFingerprint } from '../../forge/reviews.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { onceMarker } from '../../forge/text/marker.ts';
+import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import type { PullRequestStatus } from '../../protocol/watch.ts';
-import { type LineComment, type OpenPull, repoParamsOf } from './open-pull.ts';
+import { postOnce } from '../comments.ts';
+import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { runPlan } from './plan/loop.ts';
-import { findMergeBlockers } from './plan/merge-blockers.ts';
+import { describeMergeBlockers } from './plan/merge-blockers.ts';
 import { isNextInLineToMerge } from './plan/plan.ts';
-import { type ActionResult, emptyPullCache, type PullAction, type PullCache, type PullSnapshot } from './plan/state.ts';
+import {
+  type ActionResult,
+  emptyPullCache,
+  type PullAction,
+  type PullCache,
+  type PullQuery,
+  type PullQueryResults,
+  type PullSnapshot,
+} from './plan/state.ts';
 import {
   type FollowedRepository,
   type FollowUpMesh,
@@ -19,9 +28,10 @@ import {
   stopResumeIssueOf,
   type TrackedPull,
 } from './pull-mesh.ts';
+import { type PullHandler, PullPoller } from './pull-poller.ts';
 
 export interface FollowerDeps {
-  readonly client: PullClient;
+  readonly forge: ForgeRepository;
   readonly mesh: FollowUpMesh;
   readonly now: () => WallMs;
   readonly canRequestWork: (login: string) => Promise<boolean>;
@@ -38,211 +48,109 @@ export interface FollowerDeps {
     isReply: boolean,
   ) => Promise<boolean>;
   /** Returns other users' pull requests that the mesh was asked to follow. */
-  readonly listAdoptedPulls: (repository: RepositoryName) => readonly TrackedPull[];
+  readonly listAdoptedPulls: () => readonly TrackedPull[];
   /** Whether a user has stopped the work on the issue since the work was requested. */
   readonly isStopped: (issue: NonNullable<TrackedPull['issue']>) => boolean;
   /** Returns when a user last resumed the work on the issue after a stop. */
   readonly lastResumedAt: (issue: number) => WallMs | null;
 }
 
-/**
- * How often to reread a closed pull request, which may be reopened. Also how long idle pull requests are skipped while
- * the fingerprint query fails.
- */
-const recheckIntervalMs = 5 * 60_000;
-/** How often to rebroadcast an unchanged state, for peers that have started since. */
-const rebroadcastIntervalMs = 5 * 60_000;
+const rulesTtlMs = 5 * 60_000;
+const autoMergeOffText = 'the repository does not allow auto-merge: switch it on in its settings, under Pull Requests';
 
-interface PullPollState {
+export const findAutoMergeProblem = ({ allowsAutoMerge }: RepositoryInfo): string | null =>
+  allowsAutoMerge ? null : autoMergeOffText;
+
+interface FollowState {
   cache: PullCache;
-  lastReadAt: number;
-  lastBroadcast: { readonly status: PullRequestStatus; readonly at: number } | null;
   /** The error message of the last poll. Null if that poll succeeded. */
   lastError: string | null;
-  /** Whether GitHub is expected to auto-merge this pull request as soon as its checks and reviews pass. */
+  /** Whether the forge is expected to merge this pull request as soon as its checks and reviews pass. */
   isNextInLine: boolean;
 }
 
-/** Follows the open pull requests of one repository: polls them and reacts to reviews, failed checks and conflicts. */
+/** Follows the open pull requests of one repository: reacts to reviews, failed checks and conflicts. */
 export class Follower {
   readonly #deps: FollowerDeps;
-  /** Keyed by pull request number. */
-  #pollStates = new Map<number, PullPollState>();
-  /**
-   * When the batch query for fingerprints started to fail, or null while it succeeds. A fingerprint shows whether a
-   * pull request has changed.
-   */
-  #batchQueryFailingSince: number | null = null;
+  readonly #poller: PullPoller;
+  readonly #states = new Map<number, FollowState>();
+  readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
 
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
+    this.#poller = new PullPoller(deps.forge, deps.mesh, deps.now);
   }
 
   /**
    * Polls all pull requests once. An error in one pull request does not stop the others.
    *
-   * @throws ForgeError if GitHub is unreachable or rate-limits us.
+   * @throws ForgeError if the forge is unreachable or rate-limits us.
    */
   async poll(repository: FollowedRepository): Promise<void> {
-    const { client, mesh, listAdoptedPulls, now } = this.#deps;
-    const isAutoMergeEnabled = repository.autoMerge === true;
-    const problem = isAutoMergeEnabled ? await client.autoMerge.findProblem(repository) : null;
+    const { forge, mesh, listAdoptedPulls } = this.#deps;
+    const problem = repository.autoMerge ? findAutoMergeProblem(await forge.host.fetchInfo()) : null;
     if (problem !== null && problem !== this.autoMergeProblem) mesh.warnAutoMergeProblem(repository, problem);
     this.autoMergeProblem = problem;
-    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls(repository)].map((trackedPull) => {
-      const initialState = {
-        cache: emptyPullCache,
-        lastReadAt: 0,
-        lastBroadcast: null,
-        lastError: null,
-        isNextInLine: false,
-      };
-      return { tracked: trackedPull, pollState: this.#pollStates.get(trackedPull.number) ?? initialState };
-    });
-    this.#pollStates = new Map(pulls.map(({ tracked: trackedPull, pollState }) => [trackedPull.number, pollState]));
-    const unmergedNumbers = pulls.flatMap(({ tracked: trackedPull, pollState }) =>
-      latestStatusOf(trackedPull, pollState)?.state === 'merged' ? [] : trackedPull.number,
-    );
-    const fingerprints = await client.fetchFingerprints(repository, unmergedNumbers, isAutoMergeEnabled);
-    this.#batchQueryFailingSince = fingerprints === null ? (this.#batchQueryFailingSince ?? now()) : null;
-    // While fingerprints are unavailable, skip idle pull requests (those with a `digest`) for a while. Otherwise one
-    // failed query could cause thousands of reads.
-    const shouldSkipIdle =
-      this.#batchQueryFailingSince !== null && now() - this.#batchQueryFailingSince < recheckIntervalMs;
-    const updates: PullRequestStatus[] = [];
-    try {
-      for (const { tracked: trackedPull, pollState } of pulls) {
-        if (shouldSkipIdle && latestStatusOf(trackedPull, pollState)?.digest !== undefined) continue;
-        const status = await this.#pollPull(
-          repository,
-          trackedPull,
-          pollState,
-          fingerprints?.get(trackedPull.number),
-        ).catch((error: unknown) => this.#handleError(repository, trackedPull, pollState, error));
-        if (status !== null && this.#recordStatus(pollState, status)) updates.push(status);
-      }
-    } finally {
-      if (updates.length > 0) await mesh.broadcastPulls(updates);
-    }
+    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()];
+    for (const number of this.#states.keys())
+      if (!pulls.some((pull) => pull.number === number)) this.#states.delete(number);
+    await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
   }
 
-  #handleError(repository: RepositoryName, { number }: TrackedPull, pollState: PullPollState, error: unknown): null {
-    if (isTransient(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0)) throw error;
-    if (pollState.lastError !== messageOf(error))
-      this.#deps.mesh.warnFollowUpProblem(repository, number, messageOf(error));
-    pollState.lastError = messageOf(error);
-    return null;
-  }
-
-  /**
-   * Records a successful poll. Returns true if the caller must broadcast the status, because it has changed or a
-   * rebroadcast is due.
-   */
-  #recordStatus(pollState: PullPollState, status: PullRequestStatus): boolean {
-    const { lastBroadcast } = pollState;
-    const now = this.#deps.now();
-    pollState.lastError = null;
-    const isUnchanged =
-      lastBroadcast !== null &&
-      JSON.stringify({ ...lastBroadcast.status, at: 0 }) === JSON.stringify({ ...status, at: 0 });
-    if (isUnchanged && now - lastBroadcast.at < rebroadcastIntervalMs) return false;
-    pollState.lastBroadcast = { status, at: now };
-    return true;
-  }
-
-  async #pollPull(
-    repository: FollowedRepository,
-    trackedPull: TrackedPull,
-    pollState: PullPollState,
-    fingerprint?: PullFingerprint,
-  ): Promise<PullRequestStatus> {
-    const { client, mesh, isWorkRequest, isStopped, lastResumedAt, now } = this.#deps;
-    const prefix = pullKeyPrefix(repository, trackedPull.number);
+  #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {
+    const { mesh, isStopped, lastResumedAt, now } = this.#deps;
+    const state = this.#states.get(tracked.number) ?? { cache: emptyPullCache, lastError: null, isNextInLine: false };
+    this.#states.set(tracked.number, state);
+    const { lastError } = state;
+    state.lastError = null;
+    const prefix = pullKeyPrefix(repository, tracked.number);
     const tasks = mesh.listFollowUps(prefix);
-    const lastStatus = latestStatusOf(trackedPull, pollState);
-    const computeDigest = (): string | undefined => {
-      const progress = tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort();
-      const commandState = [
-        isStopped(stopResumeIssueOf(trackedPull)),
-        lastResumedAt(stopResumeIssueOf(trackedPull).number),
-        trackedPull.askedAt,
-      ];
-      return (
-        fingerprint &&
-        pullDigestOf(
-          trackedPull.number,
-          fingerprint,
-          [progress, commandState, this.#canAutoMerge(repository, trackedPull)],
-          now(),
-        )
-      );
+    const issue = stopResumeIssueOf(tracked);
+    const canAutoMerge = repository.autoMerge === true && tracked.task !== null && this.autoMergeProblem === null;
+    return {
+      ownState: () => [
+        tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
+        [isStopped(issue), lastResumedAt(issue.number), tracked.askedAt],
+        canAutoMerge,
+      ],
+      onOpen: async (read, fingerprint) => {
+        const snapshot = { ...(await this.#readSnapshot(tracked, read, tasks, fingerprint)), canAutoMerge };
+        const { pull } = snapshot;
+        state.isNextInLine = isNextInLineToMerge(pull);
+        const isIdle = await runPlan(snapshot, state, now(), {
+          runQuery: (query) => this.#runQuery(pull, query),
+          perform: (action) => this.#perform(repository, snapshot, state, action),
+        });
+        const waitsFor = describeMergeBlockers({ ...snapshot, cache: state.cache, now: now() });
+        return { pull, isIdle, isStopped: snapshot.isStopped, ...(waitsFor !== '' && { waitsFor }) };
+      },
+      onEnded: async (end) => {
+        state.isNextInLine = false;
+        if (tasks.some(({ hasEnded }) => !hasEnded)) await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
+      },
+      onError: (error) => {
+        state.lastError = lastError;
+        if (isTransient(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0))
+          throw error;
+        state.lastError = messageOf(error);
+        if (state.lastError !== lastError) mesh.warnFollowUpProblem(repository, tracked.number, state.lastError);
+        return true;
+      },
     };
-    if (lastStatus?.digest !== undefined && lastStatus.digest === computeDigest()) return { ...lastStatus, at: now() };
-    const wasRecentlyClosed = lastStatus?.state === 'closed' && now() - pollState.lastReadAt < recheckIntervalMs;
-    const state =
-      lastStatus?.state === 'merged' ? 'merged' : (fingerprint?.state ?? (wasRecentlyClosed ? 'closed' : 'open'));
-    if (state === 'open') pollState.lastReadAt = now();
-    // The fingerprint lacks the end time, so read a merged or closed pull request once.
-    const isEndKnown = state !== 'open' && lastStatus?.state === state;
-    const pull = isEndKnown
-      ? { end: { state } }
-      : await client.fetchPull(repository, trackedPull.number, isWorkRequest, trackedPull.issue);
-    if (isEndedPull(pull)) {
-      pollState.isNextInLine = false;
-      if (tasks.some(({ hasEnded }) => !hasEnded))
-        await mesh.cancelFollowUps(prefix, `the pull request was ${pull.end.state}`);
-      return lastStatus?.state === pull.end.state
-        ? lastStatus
-        : toPullStatus(repository, trackedPull.number, pull, [], now());
-    }
-    const snapshot = await this.#buildSnapshot(
-      repository,
-      trackedPull,
-      await this.#applyAndStripCommands(pull, trackedPull),
-      tasks,
-      fingerprint,
-    );
-    pollState.isNextInLine = isNextInLineToMerge(pull);
-    const isIdle = await runPlan(snapshot, pollState, now(), {
-      runQuery: (query) => client.runQuery(pull, query),
-      perform: (action) => this.#perform(repository, snapshot, pollState, action),
-    });
-    const mergeBlockers = findMergeBlockers({ ...snapshot, cache: pollState.cache, now: now() });
-    const status = {
-      ...toPullStatus(repository, trackedPull.number, pull, mergeBlockers, now()),
-      isStopped: snapshot.isStopped,
-    };
-    // The digest hashes the fingerprint and the mesh's state. Later polls skip this pull request while the digest is
-    // unchanged. The REST API may lag, so store the digest only if the REST API and the fingerprint agree on the head
-    // commit.
-    return isIdle && fingerprint?.headRefOid === pull.head ? { ...status, digest: computeDigest() } : status;
   }
 
-  #canAutoMerge({ autoMerge }: FollowedRepository, { task }: TrackedPull): boolean {
-    return autoMerge === true && task !== null && this.autoMergeProblem === null;
-  }
-
-  async #applyAndStripCommands(pull: OpenPull, trackedPull: TrackedPull): Promise<OpenPull> {
-    const commandComments = new Set<unknown>();
-    for (const comment of [...pull.comments, ...pull.reviews]) {
-      const isReply = 'thread' in comment && comment.thread !== comment.id;
-      if (await this.#deps.handleCommand(stopResumeIssueOf(trackedPull).number, comment, isReply))
-        commandComments.add(comment);
-    }
-    const isNotCommand = (comment: unknown): boolean => !commandComments.has(comment);
-    return { ...pull, comments: pull.comments.filter(isNotCommand), reviews: pull.reviews.filter(isNotCommand) };
-  }
-
-  async #buildSnapshot(
-    repository: FollowedRepository,
+  async #readSnapshot(
     trackedPull: TrackedPull,
-    pull: OpenPull,
+    read: Pull,
     tasks: readonly FollowUpTask[],
-    fingerprint?: PullFingerprint,
-  ): Promise<PullSnapshot> {
-    const { client, mesh, canRequestWork, isStopped, lastResumedAt } = this.#deps;
+    fingerprint: PullFingerprint | undefined,
+  ): Promise<Omit<PullSnapshot, 'canAutoMerge'>> {
+    const { forge, mesh, now, canRequestWork, isWorkRequest, isStopped, lastResumedAt } = this.#deps;
+    const issue = stopResumeIssueOf(trackedPull);
+    const withCommands = await readOpenPull(forge, read, now(), isWorkRequest, trackedPull.issue);
+    const pull = await this.#applyAndStripCommands(withCommands, issue.number);
     const commenters = [...pull.comments, ...pull.reviews].map(({ by }) => by);
     const writers = new Set<string>();
     for (const login of new Set(pull.fork === null ? commenters : [...commenters, pull.author]))
@@ -252,60 +160,107 @@ export class Follower {
       trackedPull,
       tasks,
       writers,
-      mergeRules: await client.checks.fetchMergeRulesCached(repoParamsOf(pull), pull.base),
-      queueState: await client.queueStateOf(pull),
-      canReadAllChecks: client.checks.canReadAllChecks(repoParamsOf(pull)),
-      areChecksInFingerprint: fingerprint?.checks != null,
-      isStopped: isStopped(stopResumeIssueOf(trackedPull)),
-      resumedAt: lastResumedAt(stopResumeIssueOf(trackedPull).number),
+      mergeRules: await this.#mergeRulesOf(pull.base),
+      queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
+      areChecksInFingerprint: fingerprint?.coversChecks === true,
+      isStopped: isStopped(issue),
+      resumedAt: lastResumedAt(issue.number),
       isMeshFull: mesh.isFull(),
-      canAutoMerge: this.#canAutoMerge(repository, trackedPull),
-      isAnotherPullNext: [...this.#pollStates].some(
-        ([number, { isNextInLine }]) => isNextInLine && number !== trackedPull.number,
-      ),
+      isAnotherPullNext: [...this.#states].some(([number, { isNextInLine }]) => isNextInLine && number !== pull.number),
     };
+  }
+
+  async #applyAndStripCommands(pull: OpenPull, issue: number): Promise<OpenPull> {
+    const commands = new Set<unknown>();
+    for (const comment of [...pull.comments, ...pull.reviews]) {
+      const isReply = 'thread' in comment && comment.thread !== comment.id;
+      if (await this.#deps.handleCommand(issue, comment, isReply)) commands.add(comment);
+    }
+    const isNotCommand = (comment: unknown): boolean => !commands.has(comment);
+    return { ...pull, comments: pull.comments.filter(isNotCommand), reviews: pull.reviews.filter(isNotCommand) };
+  }
+
+  async #mergeRulesOf(base: string): Promise<MergeRules> {
+    const { forge, now } = this.#deps;
+    const cached = this.#rulesByBase.get(base);
+    if (cached !== undefined && now() - cached.at < rulesTtlMs) return cached.rules;
+    const rules = await forge.reviews.fetchMergeRules(base);
+    this.#rulesByBase.set(base, { at: now(), rules });
+    return rules;
+  }
+
+  async #runQuery(
+    { number, base }: OpenPull,
+    { topic, checks }: PullQuery,
+  ): Promise<PullQueryResults[keyof PullQueryResults]> {
+    const { host, reviews } = this.#deps.forge;
+    const checksOf = async (commit?: CommitId | null) =>
+      commit ? (await readChecks(reviews, commit, this.#deps.now())).checks : [];
+    switch (topic) {
+      case 'owners':
+        return reviews.listMissingCodeOwners?.(number) ?? [];
+      case 'conversations':
+        return nullIfInaccessible(reviews.fetchThreadStatus(number));
+      case 'baseChecks':
+        return checksOf((await nullIfInaccessible(host.findBranch(base)))?.commit);
+      case 'failures':
+        return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
+      case 'removal': {
+        const removal = await reviews.mergeQueue?.findRemoval(number);
+        return removal ? { ...removal, checks: await checksOf(removal.testedCommit) } : null;
+      }
+    }
   }
 
   async #perform(
     repository: FollowedRepository,
-    snapshot: PullSnapshot,
-    pollState: PullPollState,
+    { pull: { number, head }, trackedPull }: PullSnapshot,
+    state: FollowState,
     action: PullAction,
   ): Promise<ActionResult> {
-    const { client, mesh } = this.#deps;
-    const { pull, trackedPull, mergeRules } = snapshot;
-    switch (action.type) {
-      case 'submit':
-        return (await mesh.submitFollowUp(trackedPull.task, action.draft, repository)) ? 'changed' : 'later';
-      case 'cancel':
-        await mesh.cancelFollowUps(pullKeyPrefix(repository, trackedPull.number), action.reason);
-        // Retry at the next poll: a task that is being published cannot be cancelled.
-        return 'later';
-      case 'warn':
-        mesh.warnFollowUpProblem(repository, trackedPull.number, action.problem);
-        return 'done';
-    }
+    const { forge, mesh } = this.#deps;
+    const say = (id: string, text: string): Promise<void> =>
+      postOnce(forge.tracker, number, onceMarker(id), `${text}\n\n${onceMarker(id)}`);
     try {
-      const hasChanged = await client.performAction(pull, action, mergeRules);
-      pollState.isNextInLine ||= action.type === 'update-branch';
-      return hasChanged ? 'changed' : 'done';
+      switch (action.type) {
+        case 'submit': {
+          const outcome = await mesh.submitFollowUp(trackedPull.task, action.draft, repository);
+          if (outcome === 'budget-spent')
+            await say(
+              'budget spent',
+              '**issue-mesh** has spent the budget of this pull request, so a person must continue.',
+            );
+          return outcome === 'later' ? 'later' : 'changed';
+        }
+        case 'cancel':
+          await mesh.cancelFollowUps(pullKeyPrefix(repository, number), action.reason);
+          // Retry at the next poll: a task that is being published cannot be cancelled.
+          return 'later';
+        case 'warn':
+          mesh.warnFollowUpProblem(repository, number, action.problem);
+          return 'done';
+        case 'say':
+          await say(action.id, action.text);
+          return 'done';
+        case 'rerun':
+          return (await forge.reviews.rerunChecks?.(action.checks)) ? 'changed' : 'done';
+        case 'retitle':
+          await forge.reviews.retitle(number, action.title);
+          return 'changed';
+        case 'auto-merge':
+          return (await forge.reviews.enableAutoMerge(number, head, action.hasFixedChecks)) ? 'changed' : 'done';
+        case 'update-branch':
+          await forge.reviews.updateBranch(number, head);
+          state.isNextInLine = true;
+          return 'changed';
+      }
     } catch (error) {
       if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
       // Warn and continue with the other actions. A locked conversation is a typical cause.
       const isMergeAction = action.type === 'auto-merge' || action.type === 'update-branch';
-      if (isMergeAction) mesh.warnAutoMergeProblem(repository, `#${trackedPull.number}: ${error.message}`);
-      else mesh.warnFollowUpProblem(repository, trackedPull.number, error.message);
+      if (isMergeAction) mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
+      else mesh.warnFollowUpProblem(repository, number, error.message);
       return 'done';
     }
   }
-}
-
-/** Returns the newer of two statuses: the one that the mesh has stored, and the one that this poller last broadcast. */
-function latestStatusOf(
-  { lastStatus: meshStatus = null }: TrackedPull,
-  { lastBroadcast }: PullPollState,
-): PullRequestStatus | null {
-  return lastBroadcast === null || (meshStatus !== null && meshStatus.at > lastBroadcast.status.at)
-    ? meshStatus
-    : lastBroadcast.status;
 }

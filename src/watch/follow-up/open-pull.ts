@@ -1,106 +1,128 @@
-import type { RepositoryName } from '../../forge/github/api/github.ts';
+import type { RepositoryName } from '../../forge/names.ts';
+import type { FailureDetails, LineComment, Pull, PullCheck, Review, Reviews } from '../../forge/reviews.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { parseAnsweredThread } from '../../forge/text/replies.ts';
+import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
-
-/** A merge requirement that only a user can satisfy. */
-export interface MergeBlocker {
-  /** What the merge waits for, such as `license/cla` or `a review by @acme/web`. */
-  readonly waitsFor: string;
-  /** The comment to post on the pull request. Null if GitHub already notifies the users. */
-  readonly commentText: string | null;
-}
-
-export interface LineComment {
-  readonly id: number;
-  /** The id of the thread's first comment, which may be this comment. */
-  readonly thread: number;
-  /** The author's login. */
-  readonly by: string;
-  readonly body: string;
-  readonly at: WallMs;
-  readonly editedAt: WallMs;
-  readonly path: string;
-  /** The position in the file, such as `lines 3 to 5`. */
-  readonly position: string;
-  /** The diff hunk, which ends at the commented line. */
-  readonly hunk: string;
-}
+import type { TrackedPull } from './pull-mesh.ts';
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
-export interface PullFeedback {
-  /** Set for a conversation comment. */
+export interface PullFeedback extends Omit<Review, 'verdict'> {
   readonly isComment?: true;
-  /**
-   * The issue's number, if the comment was posted on the issue before the pull request was opened. Absent if the
-   * comment is on the pull request.
-   */
+  /** The issue's number, if the comment was posted on the issue before the pull request was opened. */
   readonly issue?: number;
-  readonly id: number;
-  /** The author's login. */
-  readonly by: string;
-  readonly body: string;
-  readonly at: WallMs;
 }
 
-/** The overall review decision. Null if there is none yet. */
-export type ReviewDecision = 'approved' | 'changes-requested' | null;
+export type FailedCheck = PullCheck & FailureDetails;
 
-/** A check on the head commit, from GitHub Actions or an external service. */
-export interface PullCheck {
-  readonly name: string;
-  /**
-   * `waiting`: the check needs a user's action to continue. `stopped`: the check ended without a result, because it was
-   * cancelled or needs approval.
-   */
-  readonly state: 'running' | 'waiting' | 'passed' | 'failed' | 'stopped';
-  readonly url: string | null;
-  /** The GitHub Actions job id. Null for an external check. */
-  readonly jobId: number | null;
-  /** The check run id. Null if the check has no annotations. */
-  readonly annotatedRunId: number | null;
-  /** The check's output text or status description. */
-  readonly outputText: string;
-}
+type PullFacts = 'number' | 'title' | 'url' | 'author' | 'head' | 'base' | 'pendingReviewerCount';
+type PullFlags = 'isDraft' | 'isAutoMergeEnabled' | 'isMergeable' | 'isBehind' | 'isEmpty';
 
-export interface FailedCheck extends PullCheck {
-  /** The name of the step that failed. Null if unknown. */
-  readonly step: string | null;
-  /** The tail of the failed step's log. Null if the log is unavailable. */
-  readonly log: string | null;
-  /** Annotations, such as `a.ts:3: unused variable`. */
-  readonly annotations: readonly string[];
-  /** True for a GitHub Actions job in which no step ran. */
-  readonly hasNoSteps?: boolean;
-}
-
-export const repoParamsOf = ({ repository: { owner, name } }: Pick<OpenPull, 'repository'>) => ({ owner, repo: name });
-
-export interface OpenPull {
+/** An open pull request with its feedback and checks. */
+export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
   readonly repository: RepositoryName;
-  readonly number: number;
-  readonly title: string;
-  readonly url: string;
-  readonly author: string;
-  readonly nodeId: string;
-  readonly isDraft: boolean;
-  readonly isAutoMergeEnabled: boolean;
   /** The head branch, or `pull/12/head` for a fork. */
   readonly branch: string;
-  /** The fork that holds the head branch. Null if the branch is in the repository itself. */
   readonly fork: (Fork & { readonly pushedAt: WallMs }) | null;
   /** Why the mesh cannot push to the branch. Absent or null if it can. */
   readonly pushObstacle?: string | null;
-  readonly head: CommitId;
-  readonly base: string;
-  /** Null while GitHub is still computing mergeability. */
-  readonly isMergeable: boolean | null;
-  /** Whether the branch is behind a base that requires up-to-date branches. */
-  readonly isBehind: boolean;
+  /** The comments of each thread are in the order of that thread. */
   readonly comments: readonly LineComment[];
   readonly reviews: readonly PullFeedback[];
   readonly checks: readonly PullCheck[];
-  readonly reviewDecision: ReviewDecision;
-  readonly pendingReviewerCount: number;
-  readonly pendingTeams?: readonly string[];
-  readonly isEmpty?: boolean;
+  readonly areChecksComplete: boolean;
+  readonly reviewDecision: 'approved' | 'changes-requested' | null;
+}
+
+/** A status that stays pending for this long is assumed to wait for a user, for example to sign a CLA. */
+const pendingTimeoutMs = 10 * 60_000;
+
+/**
+ * Reads the rest of an open pull request. `isWorkRequest` selects among its top-level comments, and among those that
+ * were posted on `issue` while the agent was working.
+ *
+ * @throws ForgeError
+ */
+export async function readOpenPull(
+  { name: repository, reviews, tracker }: ForgeRepository,
+  pull: Pull,
+  now: WallMs,
+  isWorkRequest: (body: string) => boolean = () => false,
+  issue: TrackedPull['issue'] = null,
+): Promise<OpenPull> {
+  const { number, fork } = pull;
+  const allReviews = await reviews.listReviews(number);
+  const issueComments = issue === null ? [] : await tracker.listComments(issue.number);
+  const duringWork = issueComments.filter(({ at }) => at > (issue?.askedAt ?? 0) && at <= pull.openedAt);
+  const conversation = await tracker.listComments(number);
+  const requests = [...duringWork, ...conversation]
+    .filter(({ body }) => isWorkRequest(body))
+    .map(
+      ({ id, by, body, at, issue }): PullFeedback => ({
+        id,
+        by: loginOf(by),
+        body,
+        at,
+        isComment: true,
+        ...(issue !== number && { issue }),
+      }),
+    );
+  const comments = conversation.reduce(insertThreadReply, await reviews.listLineComments(number));
+  const { checks, isComplete } = await readChecks(reviews, pull.head, now);
+  return {
+    ...pull,
+    repository,
+    // The repository may have an unrelated branch with the name of a fork's branch.
+    branch: fork === null ? pull.branch : `pull/${number}/head`,
+    fork: fork === 'deleted' ? null : fork,
+    pushObstacle: findPushObstacle(pull),
+    comments,
+    reviews: [...allReviews.filter(requestsWork), ...requests],
+    reviewDecision: reviewDecisionOf(allReviews),
+    checks,
+    areChecksComplete: isComplete,
+  };
+}
+
+/** Lists a commit's checks, and marks those that need a person. @throws ForgeError */
+export async function readChecks(reviews: Reviews, commit: CommitId, now: WallMs) {
+  const { checks, isComplete } = await reviews.listChecks(commit);
+  const stateOf = ({ name, state, pendingSince = now }: PullCheck): PullCheck['state'] => {
+    // Only a user can sign off a commit, so no agent may try to fix that check.
+    if (state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name)) return 'stopped';
+    return state === 'running' && now - pendingSince >= pendingTimeoutMs ? 'waiting' : state;
+  };
+  return { checks: checks.map((check) => ({ ...check, state: stateOf(check) })), isComplete };
+}
+
+export function findPushObstacle({ number, fork }: Pull): string | null {
+  if (fork === 'deleted') return `the fork of #${number} was deleted`;
+  if (fork === null || fork.isWritable) return null;
+  return `#${number} comes from a fork, and its author does not let maintainers push to it`;
+}
+
+/** Combines the latest decision of each reviewer. */
+function reviewDecisionOf(reviews: readonly Review[]): OpenPull['reviewDecision'] {
+  const decisions = reviews.filter(({ verdict }) => verdict !== 'commented');
+  const latest = [...new Map(decisions.map(({ by, verdict }) => [by, verdict])).values()];
+  return (['changes-requested', 'approved'] as const).find((verdict) => latest.includes(verdict)) ?? null;
+}
+
+/**
+ * A review requests work unless its author has approved since. A mere comment counts too: users cannot request changes
+ * on their own pull requests, and the mesh may have opened this one with the user's token.
+ */
+const requestsWork = ({ by, verdict }: Review, index: number, reviews: readonly Review[]): boolean =>
+  (verdict === 'changes-requested' || verdict === 'commented') &&
+  !reviews.slice(index + 1).some((later) => later.verdict === 'approved' && later.by === by);
+
+/** If a forge rejects a reply in a thread, the mesh posts it in the conversation. Puts such a reply into its thread. */
+function insertThreadReply(comments: readonly LineComment[], { id, by, body, at }: Comment): readonly LineComment[] {
+  const thread = parseAnsweredThread(body);
+  const index = comments.findLastIndex((comment) => comment.thread === thread && comment.at <= at);
+  const previous = comments[index];
+  return previous
+    ? comments.toSpliced(index + 1, 0, { ...previous, id, by: loginOf(by), body, at, editedAt: at })
+    : comments;
 }

@@ -64,7 +64,7 @@ function formatFailedCheck({ name, step, outputText, annotations, log }: FailedC
     ...(log === null ? [] : [`The end of its log:\n${log}`]),
   ];
   const headline = `The check \`${name}\` failed${step === null ? '' : ` in the step \`${step}\``}.`;
-  return [headline, ...(details.length === 0 ? ['(GitHub does not show why.)'] : details)].join('\n');
+  return [headline, ...(details.length === 0 ? ['(The server does not show why.)'] : details)].join('\n');
 }
 
 const titlePrefixes = {

@@ -1,13 +1,13 @@
-import type { RepositoryName } from '../../forge/github/api/github.ts';
-import type { PullClient } from '../../forge/github/reviews.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { EventContext } from '../intake/handle-events.ts';
 import type { TriggerHistory } from '../intake/history.ts';
 import { maxEventAgeMs } from '../intake/triggers.ts';
+import { findPushObstacle } from './open-pull.ts';
 import type { FollowUpMesh, TrackedPull } from './pull-mesh.ts';
 
 interface PullCommandsDeps {
-  readonly client: Pick<PullClient, 'findCommandObstacle'>;
+  readonly forge: ForgeRepository;
   readonly mesh: Pick<FollowUpMesh, 'listMeshPulls'>;
   readonly history: TriggerHistory;
   readonly now: () => WallMs;
@@ -30,10 +30,10 @@ export class PullCommands {
    * Adapts `context`, which handles events on issues, to events on pull requests. The adapted context validates each
    * command and records it in the history, but starts and stops no tasks. `Follower` does that at its next poll.
    */
-  eventContextFor(context: EventContext, repository: RepositoryName): EventContext {
-    const { client, mesh, history } = this.#deps;
+  eventContextFor(context: EventContext): EventContext {
+    const { forge, mesh, history } = this.#deps;
     const issueByPull = new Map(
-      mesh.listMeshPulls(repository).map(({ number, issue }) => [number, issue?.number ?? number]),
+      mesh.listMeshPulls(forge.name).map(({ number, issue }) => [number, issue?.number ?? number]),
     );
     const issueNumberOf = (pull: number): number => issueByPull.get(pull) ?? pull;
     return {
@@ -50,15 +50,19 @@ export class PullCommands {
       listRounds: (pull) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull }],
       reportIfBlocked: async () => false,
       isAtTaskLimit: () => false,
-      start: ({ issue, at }) => client.findCommandObstacle(repository, issue, at),
+      start: async ({ issue, at }) => {
+        const pull = await forge.reviews.fetchPull(issue);
+        if (pull.state === 'open') return findPushObstacle(pull);
+        return (pull.endedAt ?? at) < at ? `#${issue} was ${pull.state} before: ask for more on an issue` : null;
+      },
       stop: async () => {},
     };
   }
 
   /** Returns other users' pull requests that the mesh has adopted, including those that a user has since stopped. */
-  listAdoptedPulls(repository: RepositoryName): readonly TrackedPull[] {
-    const { mesh, history, now } = this.#deps;
-    const meshPullNumbers = new Set(mesh.listMeshPulls(repository).map(({ number }) => number));
+  listAdoptedPulls(): readonly TrackedPull[] {
+    const { forge, mesh, history, now } = this.#deps;
+    const meshPullNumbers = new Set(mesh.listMeshPulls(forge.name).map(({ number }) => number));
     return [...this.#adoptedPullNumbers].flatMap((number) => {
       const askedAt = history.startedAt(number);
       if (meshPullNumbers.has(number) || askedAt === null || askedAt < now() - maxEventAgeMs) return [];

@@ -1,4 +1,4 @@
-import type { RepositoryName } from '../../forge/github/api/github.ts';
+import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskSource } from '../../protocol/record.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
@@ -51,9 +51,13 @@ export interface FollowUpMesh {
   listFollowUps(prefix: string): readonly FollowUpTask[];
   /**
    * Submits a follow-up with the limits of `originalTask`. Uses the limits of `repository` if `originalTask` is null.
-   * Returns false if the caller must retry.
+   * After `later`, the caller must retry.
    */
-  submitFollowUp(originalTask: TaskId | null, draft: FollowUpDraft, repository: FollowedRepository): Promise<boolean>;
+  submitFollowUp(
+    originalTask: TaskId | null,
+    draft: FollowUpDraft,
+    repository: FollowedRepository,
+  ): Promise<'done' | 'later' | 'budget-spent'>;
   /** Cancels the open tasks whose key starts with the prefix. */
   cancelFollowUps(prefix: string, reason: string): Promise<void>;
   warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void;

@@ -1,9 +1,10 @@
+import type { LineComment, PullCheck } from '../../forge/reviews.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { TaskSource } from '../../protocol/record.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
-import type { LineComment, OpenPull, PullCheck, PullFeedback } from './open-pull.ts';
+import type { OpenPull, PullFeedback } from './open-pull.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
@@ -124,7 +125,7 @@ type AuthoredComment = Pick<LineComment, 'by' | 'body'>;
 const botSuffix = '[bot]';
 
 /**
- * Whether a comment is from an authorized user or from the mesh, which comments as a bot when it uses a GitHub App. The
+ * Whether a comment is from an authorized user or from the mesh, which comments as a bot when it uses an app. The
  * mesh's hidden marker counts only in a bot's comment, because anyone can copy the marker.
  */
 const isTrustedComment = ({ by, body }: AuthoredComment, { canRequestWork }: FollowUpContext): boolean =>
@@ -179,12 +180,11 @@ function groupIntoThreads(
 ): readonly ReviewThread[] {
   const threads = Map.groupBy(comments, ({ thread }) => thread);
   return [...threads].flatMap(([id, threadComments]) => {
-    const sorted = threadComments.toSorted((a, b) => a.id - b.id);
-    const lastTrusted = sorted.findLast(isTrusted);
+    const end = threadComments.findLastIndex(isTrusted);
+    const lastTrusted = threadComments[end];
     if (lastTrusted === undefined) return [];
-    const isVetted = (comment: LineComment): boolean =>
-      isTrusted(comment) || (comment.id < lastTrusted.id && comment.editedAt <= lastTrusted.at);
-    return [{ id, comments: sorted.filter(isVetted) }];
+    const isVetted = (comment: LineComment): boolean => isTrusted(comment) || comment.editedAt <= lastTrusted.at;
+    return [{ id, comments: threadComments.slice(0, end + 1).filter(isVetted) }];
   });
 }
 

@@ -1,9 +1,9 @@
 import { isTransient } from '../../base/retry.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import type { Permission } from '../../forge/github/api/writers.ts';
-import type { IssueEvent } from '../../forge/github/issues/events.ts';
+import type { IssueEvent } from '../../forge/tracker.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
+import type { Writers } from '../writers.ts';
 import { findRefusalReason } from './authorization.ts';
 import type { TriggerHistory } from './history.ts';
 import {
@@ -27,7 +27,7 @@ export interface EventContext {
   isSpecialty(name: string): boolean;
   /** Returns all tasks of the issue. Each task is one round of work. */
   listRounds(issue: number): readonly IssueRound[];
-  fetchPermission(login: string): Promise<Permission>;
+  readonly writers: Pick<Writers, 'has'>;
   /**
    * Returns whether the issue must wait until other issues are closed. If so, posts a comment on the issue that
    * explains the wait.
@@ -54,14 +54,14 @@ export interface EventContext {
   wasOpen(pull: number, at: WallMs): Promise<boolean>;
   /** Replies to the trigger's comment at most once. */
   reply(trigger: TriggerEvent, text: string): Promise<void>;
-  /** Adds a reaction on GitHub that shows whether the trigger was accepted. Never throws. */
+  /** Adds a reaction on the forge that shows whether the trigger was accepted. Never throws. */
   react(trigger: TriggerEvent, isAccepted: boolean): Promise<void>;
   /** Notifies the owner of the mesh. `refusal` is null if the trigger was accepted. */
   notify(trigger: TriggerEvent, refusal: string | null): void;
 }
 
 /**
- * Starts and stops work as the events request. Idempotent. Returns false on a transient GitHub error, in which case the
+ * Starts and stops work as the events request. Idempotent. Returns false on a transient forge error, in which case the
  * caller must retry all events.
  */
 export async function handleEvents(events: readonly IssueEvent[], context: EventContext): Promise<boolean> {
@@ -86,11 +86,7 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
       if (!(await context.isSolvedByMesh(issue))) authorizedTriggers.push(trigger);
       return;
     }
-    const refusal = findRefusalReason(
-      by,
-      by === null || by.isBot ? null : await context.fetchPermission(by.login),
-      watch,
-    );
+    const refusal = await findRefusalReason(by, watch, context.writers);
     if (refusal === null) authorizedTriggers.push(trigger);
     else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
   });
@@ -107,9 +103,7 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
   const recipientsOf = context.followUps ?? context.listRounds;
   const noteTriggers = triggers.filter((trigger) => isInstructionDuringWork(trigger, recipientsOf(trigger.issue)));
   const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
-    const { by } = trigger;
-    const permission = by === null || by.isBot ? null : await context.fetchPermission(by.login);
-    if (findRefusalReason(by, permission, watch) !== null) return;
+    if ((await findRefusalReason(trigger.by, watch, context.writers)) !== null) return;
     await context.sendNote(trigger);
     await context.react(trigger, true);
   });
@@ -160,7 +154,7 @@ async function refuse(context: EventContext, trigger: TriggerEvent, refusal: str
 }
 
 /**
- * Calls `handle` for each item in order, and continues after a transient GitHub error. Returns false if such an error
+ * Calls `handle` for each item in order, and continues after a transient forge error. Returns false if such an error
  * occurred.
  */
 async function tryEach<T>(items: readonly T[], handle: (item: T) => Promise<void>): Promise<boolean> {

@@ -8,7 +8,7 @@ const maxIssues = 5_000;
 
 /**
  * In-memory history of the authorized triggers (start and stop requests) of each issue. The history is not persisted:
- * GitHub keeps the events, and a PC refetches them when it starts polling.
+ * the forge keeps the events, and a PC refetches them when it starts polling.
  */
 export class TriggerHistory {
   /** Keyed by issue number, oldest first. */

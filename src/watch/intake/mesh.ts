@@ -1,10 +1,13 @@
-import type { RepositoryName } from '../../forge/github/api/github.ts';
-import type { TaskKey } from '../../protocol/values/ids.ts';
+import type { RepositoryName } from '../../forge/names.ts';
+import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import type { FollowUpMesh } from '../follow-up/pull-mesh.ts';
 import type { IssueRound, TriggerEvent } from './triggers.ts';
 
 export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'base'>;
+
+/** The submitted task, or the reason for the refusal. If `isFull`, a retry can succeed once other tasks have ended. */
+export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
 
 /** The mesh operations that the watcher depends on. */
 export interface WatcherMesh extends FollowUpMesh {

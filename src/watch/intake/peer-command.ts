@@ -29,7 +29,7 @@ const markdown = new MarkdownIt('commonmark');
  *
  * - `/peer stpo the last one`
  * - `/peer` in backticks
- * - `/peer` directly below a quote or list, which GitHub renders as part of the quote or list
+ * - `/peer` directly below a quote or list, which the forge renders as part of the quote or list
  */
 export function parsePeerCommand(comment: string, isSpecialty: (name: string) => boolean): PeerCommand | null {
   // Chat apps add invisible characters, and Chinese and Japanese keyboards type a full-width slash.

@@ -1,19 +1,20 @@
-import type { Octokit } from '@octokit/rest';
 import { pluralize } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
-import type { Environment } from '../../base/process-context.ts';
-import { ForgeError } from '../../forge/errors.ts';
-import type { GitHub } from '../../forge/github/api/github.ts';
-import type { Comment, Issue } from '../../forge/github/api/issue-client.ts';
-import { gitHubSettings } from '../../forge/github/api/settings.ts';
-import type { WriteAccessChecker } from '../../forge/github/api/writers.ts';
-import type { RepositoryName } from '../../forge/github/logins/login.ts';
+import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
+import { type RepositoryName, slugOf } from '../../forge/names.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
+import { formatIssueText, visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import { isMeshComment } from '../../forge/text/marker.ts';
+import type { Comment } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/record.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
+import { listOpenBlockers, toReferences } from '../blocked/blocked-issues.ts';
+import { Writers } from '../writers.ts';
+import { assertApproved } from './approval.ts';
+import { fetchLinkedIssueTexts } from './linked-issues.ts';
 
 /** An issue as it was when its task was submitted. All its text is untrusted. */
 export interface IssueSnapshot {
@@ -34,6 +35,10 @@ export interface IssueSnapshot {
   readonly state: 'open' | 'closed';
   /** The name of the branch to push the work to. Set only if the repository's rules forbid the default name. */
   readonly branch?: string;
+  /** The open issues that block this one. Only `fetchIssueWithBlockers` sets it, and only if the lookup succeeds. */
+  readonly blockedBy?: readonly string[];
+  /** The open pull requests that will close this issue when merged. Set in the same cases as `blockedBy`. */
+  readonly solvedBy?: readonly string[];
 }
 
 export interface IssueReadOptions {
@@ -52,202 +57,122 @@ export interface IssueReadOptions {
  * edited the issue after the trigger.
  */
 export async function fetchIssue(
-  env: Environment,
-  requestedRepository: RepositoryName,
+  requested: ForgeRepository,
   number: number,
   { trigger = null, allComments = false }: IssueReadOptions = {},
 ): Promise<IssueSnapshot> {
-  const [
-    { GitHub },
-    { IssueClient, repositoryOf },
-    { WriteAccessChecker },
-    { formatIssueText, visibleProse, visibleText, visibleTitle },
-    { fetchLinkedIssueTexts },
-    { findAlternativeBranch },
-  ] = await Promise.all([
-    import('../../forge/github/api/github.ts'),
-    import('../../forge/github/api/issue-client.ts'),
-    import('../../forge/github/api/writers.ts'),
-    import('../../forge/text/issue-text.ts'),
-    import('./linked-issues.ts'),
-    import('../../forge/github/rulesets.ts'),
-  ]);
-  const github = new GitHub(gitHubSettings(env));
-  const { octokit } = github;
-  const issue = await new IssueClient(octokit, requestedRepository)
-    .get(number)
-    .catch((error) => rethrowNotFound(error, github, requestedRepository, number));
-  const repository = repositoryOf(issue) ?? requestedRepository;
-  if (issue.pull_request !== undefined && issue.pull_request !== null) {
-    const problem = `${repository.owner}/${repository.name}#${number} is a pull request`;
-    throw new ForgeError('invalid', problem, 'give the number of an issue', null);
-  }
+  const issue = await requested.tracker.fetchIssue(number).catch((error) => rethrowNotFound(error, requested, number));
+  const { repository } = issue;
+  if (issue.isPull)
+    throw new ForgeError(
+      'invalid',
+      `${slugOf(repository)}#${number} is a pull request`,
+      'give the number of an issue',
+      null,
+    );
+  const forge = requested.server.repository(repository);
   // Start this request now, to run concurrently. Await it last, so that errors about the issue take precedence.
-  const branchPromise = findAlternativeBranch(octokit, repository, issue.number);
-  branchPromise.catch(() => {});
-  const issues = new IssueClient(octokit, repository);
-  const comments = issue.comments === 0 ? [] : await issues.listNewestComments(issue.number, issue.comments);
-  const writers = new WriteAccessChecker(octokit, repository);
-  // Check for edits after reading the text. Otherwise an edit could slip in between the check and the read.
-  if (trigger !== null) await assertNoUntrustedEdits({ octokit, repository, number: issue.number, trigger, writers });
-  const {
-    selectedComments,
-    notes,
-    strangers: untrustedCommentCount,
-  } = await selectComments(comments, {
-    issue,
-    trigger,
-    allComments,
-    writers,
-  });
-  const newestComments = selectNewestComments(selectedComments);
-  const body = visibleText(issue.body);
-  const commentTexts = newestComments.map((comment) => `${headingOf(comment)}\n${visibleText(comment.body)}`);
-  const prose = [issue, ...newestComments].map((item) => visibleProse(item.body));
+  const branchPromise = forge.host.findAlternativeBranch?.(issue.number);
+  branchPromise?.catch(() => {});
+  const comments = issue.commentCount === 0 ? [] : await forge.tracker.listComments(issue.number, issue.commentCount);
+  const writers = new Writers(forge);
+  if (trigger !== null) await assertApproved(forge, issue, trigger, writers);
+  // The mesh's own comments are not part of the request.
+  const userComments = comments.filter(({ body }) => !isMeshComment(body));
+  const earlyComments = userComments.filter((comment) => trigger === null || isBeforeTrigger(comment, trigger));
+  const trustedComments: Comment[] = [];
+  for (const comment of earlyComments) {
+    const author = comment.by?.login ?? null;
+    if (allComments || (author !== null && author === issue.author) || (await writers.hasKnown(author)))
+      trustedComments.push(comment);
+  }
+  const strangers = earlyComments.length - trustedComments.length;
+  const newestComments = selectNewestComments(trustedComments);
+  const prose = [issue.title, ...[issue, ...newestComments].map(({ body }) => visibleProse(body))].join('\n');
   const branch = await branchPromise;
   return {
     repository,
-    ...(branch !== null && { branch }),
+    ...(branch && { branch }),
     key: issueKey(repository, issue.number),
     number: issue.number,
     title: visibleTitle(issue.title, Limits.title) || `Issue ${issue.number}`,
     ...formatIssueText({
-      body,
-      comments: commentTexts,
-      linkedIssueTexts: await fetchLinkedIssueTexts(issue, [issue.title, ...prose].join('\n'), {
-        octokit,
-        repository,
-        writers,
-        serverUrl: github.settings.serverUrl,
-      }),
+      body: visibleText(issue.body),
+      comments: newestComments.map((comment) => `${headingOf(comment)}\n${visibleText(comment.body)}`),
+      linkedIssueTexts: await fetchLinkedIssueTexts(forge, writers, issue, prose),
       missingCommentCount:
-        Math.max(0, issue.comments - comments.length) + selectedComments.length - newestComments.length,
-      notes,
+        Math.max(0, issue.commentCount - comments.length) + trustedComments.length - newestComments.length,
+      notes: [
+        ...omissionNote(strangers, 'by people without write access left out.'),
+        ...omissionNote(
+          userComments.length - earlyComments.length,
+          'left out, written or edited after this work was requested.',
+        ),
+      ],
     }),
-    strangers: untrustedCommentCount,
+    strangers,
     labels: issue.labels
-      .map(labelName)
+      .map((label) => clip(stripInvisible(label), 100))
       .filter((name) => name !== '')
       .slice(0, 100),
-    url: issue.html_url,
-    author: authorOf(issue),
+    url: issue.url,
+    author: nameOf(issue.author),
     state: issue.state,
   };
 }
 
-/**
- * Throws a more specific error. GitHub returns the same 404 for a missing issue and for a missing or hidden repository.
- */
-async function rethrowNotFound(
-  error: unknown,
-  github: GitHub,
-  requestedRepository: RepositoryName,
+/** Fetches an issue that a user submits by hand. Its blockers only inform the user, so their lookup may fail. */
+export async function fetchIssueWithBlockers(
+  forge: ForgeRepository,
   number: number,
-): Promise<never> {
+  allComments: boolean,
+): Promise<IssueSnapshot> {
+  const [issue, blockers, pulls] = await Promise.all([
+    fetchIssue(forge, number, { allComments }),
+    nullIfFailed(listOpenBlockers(forge.tracker, number)),
+    nullIfFailed(forge.tracker.listClosingPulls(number)),
+  ]);
+  return {
+    ...issue,
+    ...(blockers && { blockedBy: toReferences(blockers, issue.repository) }),
+    ...(pulls && { solvedBy: toReferences(pulls, issue.repository) }),
+  };
+}
+
+/** Throws a more specific error. A forge answers alike for a missing issue and for a missing or hidden repository. */
+async function rethrowNotFound(error: unknown, { host, name }: ForgeRepository, number: number): Promise<never> {
   if (!(error instanceof ForgeError && error.code === 'not-found')) throw error;
-  const { owner, name } = requestedRepository;
   // Throws if the repository itself is not found.
-  const { parent } = await github.fetchRepository(requestedRepository);
-  const problem = `${owner}/${name} has no issue ${number}`;
+  const { parent } = await host.fetchInfo();
   const fix =
-    parent === undefined
+    parent === null
       ? 'check the number'
-      : `it is a fork of ${parent.full_name}. If you may push there, name ${parent.full_name}#${number}. Otherwise give a prompt, and the pull request opens in your fork`;
-  throw new ForgeError('not-found', problem, fix, error.status, { cause: error });
+      : `it is a fork of ${parent}. If you may push there, name ${parent}#${number}. Otherwise give a prompt, and the pull request opens in your fork`;
+  throw new ForgeError('not-found', `${slugOf(name)} has no issue ${number}`, fix, error.status, { cause: error });
 }
 
-interface EditCheckOptions {
-  readonly octokit: Octokit;
-  readonly repository: RepositoryName;
-  readonly number: number;
-  readonly trigger: Trigger;
-  readonly writers: WriteAccessChecker;
-}
+const omissionNote = (count: number, text: string): readonly string[] =>
+  count === 0 ? [] : [`${pluralize(count, 'comment')} ${text}`];
 
 /**
- * Throws if a user without write access edited the issue after the trigger. Such an edit could change the text that a
- * maintainer approved.
- */
-async function assertNoUntrustedEdits({
-  octokit,
-  repository,
-  number,
-  trigger,
-  writers,
-}: EditCheckOptions): Promise<void> {
-  const { fetchEditsSince } = await import('../../forge/github/issues/edits.ts');
-  for (const { by } of await fetchEditsSince(octokit, repository, number, trigger.at)) {
-    if (await writers.hasWriteAccess(by)) continue;
-    const problem = `${by ?? 'somebody'}, who has no write access, changed ${repository.owner}/${repository.name}#${number} after work on it was requested`;
-    const retriggerAdvice = trigger.event === 'label' ? 'label it again' : 'write `/peer` again';
-    throw new ForgeError('invalid', problem, `read it, then ${retriggerAdvice}`, null);
-  }
-}
-
-interface CommentFilter {
-  readonly issue: Issue;
-  readonly trigger: Trigger | null;
-  readonly allComments: boolean;
-  readonly writers: WriteAccessChecker;
-}
-
-/** Selects the comments that the agent may read, and returns notes on the omitted ones. */
-async function selectComments(
-  comments: readonly Comment[],
-  { issue, trigger, allComments, writers }: CommentFilter,
-): Promise<{
-  readonly selectedComments: readonly Comment[];
-  readonly notes: readonly string[];
-  readonly strangers: number;
-}> {
-  // Drop the mesh's own comments: they are not part of the request.
-  const userComments = comments.filter(({ body }) => !isMeshComment(body));
-  const commentsBeforeTrigger = userComments.filter((comment) => trigger === null || isBeforeTrigger(comment, trigger));
-  const selectedComments: Comment[] = [];
-  for (const comment of commentsBeforeTrigger) {
-    const author = comment.user?.login ?? null;
-    const isAuthor = author !== null && author === issue.user?.login;
-    if (allComments || isAuthor || (await writers.hasWriteAccess(author, comment.author_association)))
-      selectedComments.push(comment);
-  }
-  const untrustedCount = commentsBeforeTrigger.length - selectedComments.length;
-  const lateCount = userComments.length - commentsBeforeTrigger.length;
-  const notes = [
-    ...(untrustedCount === 0
-      ? []
-      : [`${pluralize(untrustedCount, 'comment')} by people without write access left out.`]),
-    ...(lateCount === 0
-      ? []
-      : [`${pluralize(lateCount, 'comment')} left out, written or edited after this work was requested.`]),
-  ];
-  return { selectedComments, notes, strangers: untrustedCount };
-}
-
-/**
- * Whether a comment was last changed before the trigger. GitHub's timestamps have one-second precision, so an edit in
+ * Whether a comment was last changed before the trigger. Timestamps have one-second precision, so an edit in
  * the same second counts as later. The triggering comment always qualifies: only its author and users with write access
  * can edit it.
  */
-function isBeforeTrigger({ id, created_at, updated_at }: Comment, { at, comment }: Trigger): boolean {
-  const createdMs = Date.parse(created_at);
-  const updatedMs = Date.parse(updated_at);
-  return id === comment || (createdMs <= at && (updatedMs === createdMs || updatedMs < at));
-}
+const isBeforeTrigger = ({ id, at, editedAt }: Comment, trigger: Trigger): boolean =>
+  id === trigger.comment || (at <= trigger.at && (editedAt === at || editedAt < trigger.at));
 
 /** Returns the newest comments up to a total size, to bound the time spent parsing untrusted text. */
 function selectNewestComments(comments: readonly Comment[]): readonly Comment[] {
   let remainingLength = 4 * Limits.prompt;
   const start = comments.findLastIndex(({ body }) => {
-    remainingLength -= body?.length ?? 0;
+    remainingLength -= body.length;
     return remainingLength < 0;
   });
   return comments.slice(start + 1);
 }
 
-const headingOf = (comment: Comment): string =>
-  `--- Comment by ${authorOf(comment)}, ${comment.created_at.slice(0, 10)} ---`;
+const headingOf = ({ by, at }: Comment): string =>
+  `--- Comment by ${nameOf(by?.login)}, ${new Date(at).toISOString().slice(0, 10)} ---`;
 
-const labelName = (label: Issue['labels'][number]): string =>
-  clip(stripInvisible(typeof label === 'string' ? label : (label.name ?? '')), 100);
-
-const authorOf = ({ user }: Pick<Issue, 'user'>): string => clip(user?.login ?? 'ghost', 100);
+const nameOf = (login: string | null | undefined): string => clip(login ?? 'ghost', 100);

@@ -1,34 +1,25 @@
-import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/errors.ts';
-import type { RepositoryName } from '../../forge/github/api/github.ts';
-import type { Permission } from '../../forge/github/api/writers.ts';
-import {
-  fromListedEvent,
-  fromPolledComment,
-  type IssueEvent,
-  type ListedEvent,
-  type WatchedComment,
-} from '../../forge/github/issues/events.ts';
-import { Feed } from '../../forge/github/issues/feed.ts';
-import type { WatchClient } from '../../forge/github/tracker.ts';
+import type { RepositoryInfo } from '../../forge/code-host.ts';
+import { ForgeError, nullIfFailed, nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
+import { type RepositoryName, slugOf } from '../../forge/names.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { answerMarker } from '../../forge/text/marker.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
+import { type Comment, type IssueEvent, toCommentEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
-import { BlockedIssues } from '../blocked/blocked-issues.ts';
+import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
+import { postOnce } from '../comments.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
-import { hasWriteAccess } from './authorization.ts';
+import { requireWriteAccess, Writers } from '../writers.ts';
+import { Feed } from './feed.ts';
 import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { type PeerCommand, parsePeerCommand } from './peer-command.ts';
-import { relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
+import { listLabelTriggers, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
 
-/** How long a user's permission is cached. */
-const permissionTtlMs = 5 * 60_000;
-const maxCachedPermissions = 1_000;
 const maxRejectedTriggers = 20;
 
 /** An event that was not allowed to start or stop work. */
@@ -46,11 +37,11 @@ export type TriggerListener = (repository: RepositoryName, trigger: TriggerEvent
 
 /** Polls the events of one repository, and starts or stops work accordingly. */
 export class RepositoryWatcher {
-  readonly #client: WatchClient;
+  readonly #forge: ForgeRepository;
   readonly #mesh: WatcherMesh;
   readonly #now: () => WallMs;
   readonly #onTrigger: TriggerListener;
-  readonly #permissionCache = new Map<string, { readonly permission: Permission; readonly expiresAt: number }>();
+  readonly #writers: Writers;
   readonly #pullRequestFollower: Follower;
   readonly #history = new TriggerHistory();
   readonly #blockedIssues: BlockedIssues;
@@ -59,26 +50,28 @@ export class RepositoryWatcher {
   /** Events of issues whose work was postponed because too many tasks are open. The next poll retries these events. */
   #postponedEvents: readonly IssueEvent[] = [];
   readonly #postponedIssues = new Set<number>();
-  readonly #issueEventFeed: Feed<ListedEvent>;
-  readonly #commentFeed: Feed<WatchedComment>;
+  readonly #issueEventFeed: Feed<IssueEvent>;
+  readonly #commentFeed: Feed<Comment>;
+  #listsVersion: string | undefined;
   watch: Watch;
   lastPollAt: WallMs | null = null;
 
-  constructor(watch: Watch, client: WatchClient, mesh: WatcherMesh, now: () => WallMs, onTrigger: TriggerListener) {
+  constructor(watch: Watch, forge: ForgeRepository, mesh: WatcherMesh, now: () => WallMs, onTrigger: TriggerListener) {
     this.watch = watch;
-    this.#client = client;
+    this.#forge = forge;
+    this.#writers = new Writers(forge, now);
     this.#mesh = mesh;
     this.#now = now;
     this.#onTrigger = onTrigger;
     const isAuthorized = async (login: string): Promise<boolean> =>
-      !login.endsWith('[bot]') && hasWriteAccess(await this.#permissionOf(login));
+      !login.endsWith('[bot]') && this.#writers.has(login);
     const parseUnambiguousCommand = (body: string): PeerCommand | null => {
       const command = isMeshPullComment(body) ? null : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
       return command?.isVague ? null : command;
     };
     const describesWork = ({ type, isBareCommand }: PeerCommand): boolean => type === 'start' && !isBareCommand;
     this.#pullRequestFollower = new Follower({
-      client: client.pulls,
+      forge,
       mesh,
       now,
       canRequestWork: isAuthorized,
@@ -93,14 +86,20 @@ export class RepositoryWatcher {
         if (isRecent && (await isAuthorized(by))) this.#history.add({ issue, type: command.type, at });
         return command.type === 'stop' || (!isReply && !body.trim().includes('\n'));
       },
-      listAdoptedPulls: (repository) => this.#pullCommands.listAdoptedPulls(repository),
+      listAdoptedPulls: () => this.#pullCommands.listAdoptedPulls(),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
       isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });
-    this.#pullCommands = new PullCommands({ client: client.pulls, mesh, history: this.#history, now });
-    this.#blockedIssues = new BlockedIssues({ client: client.blockedIssues, roundsOf: (key) => mesh.rounds(key) });
-    this.#issueEventFeed = new Feed(client.issueEventSource(watch));
-    this.#commentFeed = new Feed(client.commentSource(watch));
+    this.#pullCommands = new PullCommands({ forge, mesh, history: this.#history, now });
+    this.#blockedIssues = new BlockedIssues(forge, mesh, now);
+    this.#issueEventFeed = new Feed(
+      (since) => forge.tracker.listEventsSince(since),
+      ({ at }) => at,
+    );
+    this.#commentFeed = new Feed(
+      (since) => forge.tracker.listCommentsSince(since),
+      ({ editedAt }) => editedAt,
+    );
   }
 
   /** Recently rejected triggers, newest first. */
@@ -119,9 +118,30 @@ export class RepositoryWatcher {
    */
   async checkAccess(): Promise<Watch> {
     const { watch } = this;
-    const resolved = await this.#client.resolveRepository(watch);
-    const formerNameField = watchKeyOf(resolved) === watchKeyOf(watch) ? {} : { formerly: watchKeyOf(watch) };
-    return { ...watch, ...resolved, ...formerNameField };
+    const { owner, name, id, mayPush } = await this.#fetchInfo();
+    await requireWriteAccess(this.#forge.server.repository({ owner, name }), mayPush);
+    return {
+      ...watch,
+      owner,
+      name,
+      id,
+      ...(!this.#isWatchedRepository({ owner, name }) && { formerly: watchKeyOf(watch) }),
+    };
+  }
+
+  /** Looks up the watched repository, even if another one has taken over its name. */
+  async #fetchInfo(): Promise<RepositoryInfo> {
+    const { id } = this.watch;
+    const byName = await this.#forge.host.fetchInfo();
+    const info = id === undefined || byName.id === id ? byName : await nullIfNotFound(this.#forge.host.fetchInfo(id));
+    if (info !== null) return info;
+    const problem = `${slugOf(this.watch)} is another repository now, and the watched one is gone`;
+    throw new ForgeError(
+      'not-found',
+      problem,
+      `to watch the new one, run \`peer watch --repo ${slugOf(this.watch)}\``,
+      404,
+    );
   }
 
   /**
@@ -134,13 +154,19 @@ export class RepositoryWatcher {
     const since = relevantSince(this.watch, this.#now());
     const issueEvents = await this.#issueEventFeed.read(since);
     const comments = await this.#commentFeed.read(since);
-    // Verify the repository's id: the new events may come from another repository that has taken over the name.
-    const currentWatch = issueEvents.isUnchanged && comments.isUnchanged ? this.watch : await this.checkAccess();
+    // Before anything is done, verify that no other repository has taken over the name.
+    const version = this.#forge.tracker.listsVersion?.();
+    const hasNews = issueEvents.items.length + comments.items.length > 0 || version !== this.#listsVersion;
+    const needsCheck = hasNews || (version === undefined && !this.#isWatchedRepository(await this.#fetchInfo()));
+    const currentWatch = needsCheck ? await this.checkAccess() : this.watch;
     if (!this.#isWatchedRepository(currentWatch)) return currentWatch;
-    await this.#blockedIssues.sync(this.watch, this.watch, comments.items);
-    const newEvents = [...issueEvents.items.map(fromListedEvent), ...comments.items.map(fromPolledComment)];
-    // GitHub lists the newest first. Handle the oldest first, so that the later of two events in the same second wins.
-    const events = [...this.#postponedEvents, ...newEvents.filter((event) => event !== null).reverse()];
+    await this.#blockedIssues.sync(this.watch.label, comments.items);
+    // Of two events in the same second, the later one in this list wins.
+    const events = [
+      ...this.#postponedEvents,
+      ...comments.items.map((one) => toCommentEvent(one, null)),
+      ...issueEvents.items,
+    ];
     this.#postponedIssues.clear();
     const areAllHandled = await this.handleEvents(events);
     this.lastPollAt = this.#now();
@@ -148,10 +174,11 @@ export class RepositoryWatcher {
     this.#postponedEvents = events.filter(({ issue }) => this.#postponedIssues.has(issue));
     issueEvents.commit();
     comments.commit();
+    this.#listsVersion = version;
     if (!(await this.#stopWorkOnRemovedIssues())) return this.checkAccess();
     // Poll the pull requests first, because a merge may unblock an issue.
     await this.#pullRequestFollower.poll(this.watch);
-    const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.recheckAll(this.watch);
+    const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.recheckAll();
     for (const issue of unblockedIssues) await this.#startUnblocked(issue);
     return currentWatch;
   }
@@ -163,7 +190,7 @@ export class RepositoryWatcher {
   /** Stops work on issues that were deleted or transferred. Returns false if the whole repository was renamed. */
   async #stopWorkOnRemovedIssues(): Promise<boolean> {
     for (const issue of this.#mesh.listIssuesWithOpenTask(this.watch)) {
-      const issueRepository = await this.#client.findIssueRepository(this.watch, issue);
+      const issueRepository = (await nullIfNotFound(this.#forge.tracker.fetchIssue(issue)))?.repository ?? null;
       if (issueRepository !== null && this.#isWatchedRepository(issueRepository)) continue;
       if (issueRepository !== null && !this.#isWatchedRepository(await this.checkAccess())) return false;
       const at = this.#now();
@@ -179,10 +206,8 @@ export class RepositoryWatcher {
    * event is.
    */
   async #startUnblocked(issue: number): Promise<void> {
-    const events = await this.#client.fetchIssueEvents(this.watch, issue);
-    const lastTrigger = events.findLast(
-      (event) => toTrigger(event, { ...this.watch, since: wallMs(0) }, () => false) !== null,
-    );
+    const events = await this.#forge.tracker.listEvents(issue);
+    const lastTrigger = events.findLast((event) => listLabelTriggers([event], this.watch).length > 0);
     const context = this.#createEventContext();
     if (lastTrigger?.type === 'labeled') {
       const watch = { ...this.watch, since: lastTrigger.at };
@@ -193,7 +218,7 @@ export class RepositoryWatcher {
         return;
     }
     if (context.listRounds(issue).every(({ isBlocked, endedAt }) => isBlocked === true || endedAt !== null))
-      await this.#blockedIssues.stopWaiting(this.watch, issue);
+      await this.#blockedIssues.stopWaiting(issue);
   }
 
   /** Starts and stops work as the events request. Returns false if the events must be retried. @throws ForgeError */
@@ -211,7 +236,7 @@ export class RepositoryWatcher {
     const repository = this.watch;
     const mesh = this.#mesh;
     return {
-      ...this.#pullCommands.eventContextFor(context, repository),
+      ...this.#pullCommands.eventContextFor(context),
       followUps: (pull) => mesh.listFollowUps(pullKeyPrefix(repository, pull)).flatMap(({ key }) => mesh.rounds(key)),
       sendNote: (trigger) => mesh.sendNote(pullKeyPrefix(repository, trigger.issue), trigger),
     };
@@ -227,6 +252,7 @@ export class RepositoryWatcher {
   #createEventContext(): EventContext {
     const repository = this.watch;
     const mesh = this.#mesh;
+    const { tracker, reviews } = this.#forge;
     return {
       watch: this.watch,
       history: this.#history,
@@ -238,62 +264,34 @@ export class RepositoryWatcher {
           ? [{ requestedAt: wallMs(0), endedAt: null, pull: null, isBlocked: true }]
           : []),
       ],
-      reportIfBlocked: (issue) => this.#blockedIssues.reportIfBlocked(repository, issue),
-      fetchPermission: (login) => this.#permissionOf(login),
+      reportIfBlocked: async (issue) => (await this.#blockedIssues.reportBlockers(issue)).length > 0,
+      writers: this.#writers,
       isAtTaskLimit: () => mesh.isFull(),
       postpone: (issue) => this.#postponedIssues.add(issue),
       start: (trigger) => mesh.startTask(repository, trigger),
       sendNote: (trigger) => mesh.sendNote(issueKey(repository, trigger.issue), trigger),
       stop: async (trigger) => {
-        await this.#blockedIssues.stopWaiting(repository, trigger.issue);
+        await this.#blockedIssues.stopWaiting(trigger.issue);
         await mesh.cancelTasks(issueKey(repository, trigger.issue), trigger);
       },
       isSolvedByMesh: async (issue) => {
         const rounds = mesh.rounds(issueKey(repository, issue));
-        // Skip the GitHub query if every task of the issue is known to be merged. After a restart, this saves one query
-        // per recently solved issue.
-        if (rounds.length > 0 && rounds.every(({ merged }) => merged !== undefined)) return true;
-        const pulls = rounds.flatMap(({ pull }) => pull ?? []);
-        return rounds.length > 0 && (await this.#client.isSolved(repository, issue, pulls));
+        // After a restart, this saves one request per recently solved issue.
+        if (rounds.every(({ merged }) => merged !== undefined)) return rounds.length > 0;
+        const closer = await nullIfRefused(tracker.findCloser(issue));
+        return closer !== null && isMeshPullFor({ repository, number: issue }, rounds, closer);
       },
-      wasOpen: (pull, at) => this.#client.pulls.wasOpenAt(repository, pull, at),
-      reply: (trigger, text) => this.#reply(trigger, text),
-      react: (trigger, isAccepted) => this.#react(trigger, isAccepted),
+      wasOpen: async (pull, at) => ((await reviews.fetchPull(pull)).endedAt ?? Number.POSITIVE_INFINITY) > at,
+      // Both may be refused: the issue may be locked, or the token may be read-only.
+      reply: async ({ issue, comment }, text) => {
+        const marker = answerMarker(comment ?? issue);
+        await nullIfRefused(postOnce(tracker, issue, marker, `${marker}\n${text}`));
+      },
+      react: async ({ issue, comment }, isAccepted) => {
+        await nullIfFailed(tracker.react(issue, comment, isAccepted ? 'eyes' : 'confused'));
+      },
       notify: (trigger, reason) => this.#recordTrigger(trigger, reason),
     };
-  }
-
-  async #permissionOf(login: string): Promise<Permission> {
-    const cached = this.#permissionCache.get(login);
-    if (cached !== undefined && cached.expiresAt > this.#now()) return cached.permission;
-    const permission = await this.#client.fetchPermission(this.watch, login);
-    setBounded(
-      this.#permissionCache,
-      login,
-      { permission, expiresAt: this.#now() + permissionTtlMs },
-      maxCachedPermissions,
-    );
-    return permission;
-  }
-
-  /**
-   * Replies to the trigger's comment. Ignores permanent errors: the issue may be locked, or the token may be read-only.
-   */
-  async #reply(trigger: TriggerEvent, text: string): Promise<void> {
-    try {
-      await this.#client.replyOnce(this.watch, trigger, text);
-    } catch (error) {
-      if (!(error instanceof ForgeError) || isTransient(error)) throw error;
-    }
-  }
-
-  /** Adds a reaction to the trigger. Ignores GitHub errors: the issue may be locked, or the token may be read-only. */
-  async #react(trigger: TriggerEvent, isAccepted: boolean): Promise<void> {
-    try {
-      await this.#client.react(this.watch, trigger, isAccepted ? 'eyes' : 'confused');
-    } catch (error) {
-      if (!(error instanceof ForgeError)) throw error;
-    }
   }
 
   #recordTrigger(trigger: TriggerEvent, reason: string | null): void {

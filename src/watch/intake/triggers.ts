@@ -1,6 +1,6 @@
-import type { Account, IssueEvent } from '../../forge/github/issues/events.ts';
 import { isMeshComment } from '../../forge/text/marker.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
+import type { Account, IssueEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import type { CommandIntent } from './command-intent.ts';
@@ -9,7 +9,7 @@ import { parsePeerCommand } from './peer-command.ts';
 /** A request to start or stop work on an issue. Its author's permission has not been checked yet. */
 export interface TriggerEvent extends CommandIntent {
   readonly issue: number;
-  /** What happened on GitHub: the label was added or removed, a comment was written, or the issue was closed. */
+  /** What happened on the forge: the label was added or removed, a comment was written, or the issue was closed. */
   readonly event: 'label' | 'comment' | 'closed';
   readonly by: Account | null;
   readonly at: WallMs;
@@ -53,6 +53,10 @@ export function toTrigger(
     return null;
   return { ...common, ...command, event: 'comment', comment: event.comment, text: event.body };
 }
+
+/** Returns the triggers among the events of one issue, however old they are. */
+export const listLabelTriggers = (events: readonly IssueEvent[], watch: Watch): readonly TriggerEvent[] =>
+  events.flatMap((event) => toTrigger(event, { ...watch, since: wallMs(0) }, () => false) ?? []);
 
 /** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
 export interface IssueRound {

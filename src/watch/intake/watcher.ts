@@ -1,8 +1,6 @@
 import { messageOf } from '../../base/exit.ts';
 import { ForgeError } from '../../forge/errors.ts';
-import type { RateLimit } from '../../forge/github/api/quota.ts';
-import type { WebhookDelivery } from '../../forge/github/issues/events.ts';
-import type { WatchClient } from '../../forge/github/tracker.ts';
+import type { ForgeServer, WebhookDelivery } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import type { WatcherMesh } from './mesh.ts';
@@ -10,7 +8,7 @@ import { type RejectedTrigger, RepositoryWatcher, type TriggerListener } from '.
 
 export const pollIntervalMs = 30_000;
 const maxBackoffMs = 5 * 60_000;
-/** Delay between a webhook and the poll that it triggers, because GitHub often sends several webhooks for one event. */
+/** Delay between a webhook and the poll that it triggers, because the forge often sends several webhooks for one event. */
 const webhookDebounceMs = 2_000;
 /** How often a PC checks its access to a repository that another PC polls. */
 const accessCheckIntervalMs = 6 * 3_600_000;
@@ -22,8 +20,7 @@ export interface Clock {
 }
 
 export interface WatcherOptions {
-  /** Null if this PC has no GitHub login and therefore cannot watch anything. */
-  readonly client: WatchClient | null;
+  readonly server: ForgeServer;
   readonly mesh: WatcherMesh;
   readonly clock: Clock;
   readonly onTrigger: TriggerListener;
@@ -82,8 +79,8 @@ export class Watcher {
 
   /** Reloads the list of watches from the mesh. Call this whenever the watches or their pollers change. */
   refresh(): void {
-    const { client, mesh, clock, onTrigger } = this.#options;
-    if (client === null || this.#isClosed) return;
+    const { server, mesh, clock, onTrigger } = this.#options;
+    if (this.#isClosed) return;
     const watches = mesh.watches();
     for (const [key, state] of this.#states) {
       if (watches.some((entry) => entry.key === key)) continue;
@@ -93,8 +90,9 @@ export class Watcher {
     for (const { key, watch, isOurs } of watches) {
       const existingState = this.#states.get(key);
       if (existingState === undefined) {
-        const repositoryWatcher = new RepositoryWatcher(watch, client, mesh, () => clock.now(), onTrigger);
-        const initialState = {
+        const state: WatchState = {
+          repositoryWatcher: new RepositoryWatcher(watch, server.repository(watch), mesh, () => clock.now(), onTrigger),
+          isPoller: isOurs,
           canPoll: false,
           checkedAt: 0,
           problem: null,
@@ -103,7 +101,6 @@ export class Watcher {
           isPollRequested: false,
           cancelTimer: () => {},
         };
-        const state: WatchState = { ...initialState, repositoryWatcher, isPoller: isOurs };
         this.#states.set(key, state);
         this.#schedule(key, state, 0);
         continue;
@@ -120,10 +117,6 @@ export class Watcher {
     if (state === undefined) return null;
     const { lastPollAt, refusals, mergeProblem } = state.repositoryWatcher;
     return { lastPollAt, refusals, mergeProblem, problem: state.problem };
-  }
-
-  get rateLimit(): RateLimit | null {
-    return this.#options.client?.rateLimit ?? null;
   }
 
   /**
@@ -184,7 +177,7 @@ export class Watcher {
       await this.#updateWatch(key, state, latestWatch);
       // The last request may have exhausted the quota. In that case this call throws, which hands polling to another PC
       // and warns the user.
-      this.#options.client?.requireQuota();
+      this.#options.server.quota?.require(this.#options.clock.now());
       this.#recordSuccess(key, state);
     } catch (error) {
       this.#recordFailure(key, state, error);
@@ -231,10 +224,10 @@ export class Watcher {
   }
 
   #nextDelayMs({ failures, isPoller, canPoll }: WatchState): number {
-    const { client, clock } = this.#options;
+    const { server, clock } = this.#options;
     const backoffMs = Math.min(pollIntervalMs * 2 ** Math.max(0, failures - 1), maxBackoffMs);
     const delayMs = failures > 0 ? backoffMs : isPoller || !canPoll ? pollIntervalMs : accessCheckIntervalMs;
-    return Math.max(delayMs, (client?.nextRequestAt() ?? 0) - clock.now());
+    return Math.max(delayMs, (server.quota?.nextPollAt(clock.now()) ?? 0) - clock.now());
   }
 
   async #advertisePollable(): Promise<void> {

@@ -17,7 +17,7 @@ export interface ReportSnapshot {
   readonly pcNameOf: NonNullable<WorkerNameLookup>;
   /** Null until the repository has been fetched. `at` is the time of the fetch. */
   readonly repository: { readonly isPrivate: boolean; readonly defaultBranch: string; readonly at: number } | null;
-  /** True if the GitHub API quota is low. The mesh then leaves the remaining quota to the user. */
+  /** True if the forge API quota is low. The mesh then leaves the remaining quota to the user. */
   readonly isQuotaLow: boolean;
 }
 
@@ -27,11 +27,11 @@ export interface ReportCache {
    * them.
    */
   readonly comments: readonly PostedComment[] | null;
-  /** The comment that this PC just created. GitHub may not list it yet. */
+  /** The comment that this PC just created. The forge may not list it yet. */
   readonly createdComment: PostedComment | null;
   /** True once a comment has been seen. If `comments` is empty later, a user has deleted the comment. */
   readonly hadComment: boolean;
-  /** True if GitHub does not allow this PC to write the comment. */
+  /** True if the forge does not allow this PC to write the comment. */
   readonly isWriteDenied: boolean;
   readonly lastWriteAt: number;
 }

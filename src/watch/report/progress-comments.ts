@@ -1,15 +1,15 @@
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError } from '../../forge/errors.ts';
-import type { GitHub, RepositoryName } from '../../forge/github/api/github.ts';
-import { type Comment, IssueClient } from '../../forge/github/api/issue-client.ts';
-import { nullIfNotFound } from '../../forge/github/api/responses.ts';
-import { WriteAccessChecker } from '../../forge/github/api/writers.ts';
+import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
+import type { RepositoryName } from '../../forge/names.ts';
+import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { isProgressComment } from '../../forge/text/marker.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
+import type { Comment } from '../../forge/tracker.ts';
+import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { Clock } from '../intake/watcher.ts';
+import { Writers } from '../writers.ts';
 import {
   cacheAfterCreate,
   cacheAfterEdit,
@@ -40,7 +40,7 @@ const maxTrackedIssues = 5_000;
 const maxPerIssueRequests = 3;
 
 interface TrackedIssue {
-  readonly repository: RepositoryName;
+  readonly forge: ForgeRepository;
   readonly issue: number;
   /** The data that the comment should show. */
   content: Pick<ReportSnapshot, 'reportedTask' | 'pcNameOf'>;
@@ -60,22 +60,22 @@ type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
  * access.
  */
 export class ProgressComments {
-  readonly #github: GitHub;
+  readonly #server: ForgeServer;
   readonly #clock: Clock;
   readonly #quotaAvailableAt: () => WallMs;
   readonly #startedAt: WallMs;
   readonly #trackedIssues = new Map<string, TrackedIssue>();
   readonly #repositories = new Map<string, ReportSnapshot['repository']>();
   #isClosed = false;
-  /** The GitHub login that this PC comments as. Fetched lazily. */
+  /** The forge login that this PC comments as. Fetched lazily. */
   #login: string | null = null;
 
   /**
-   * `startedAt` is this peer's start time. `quotaAvailableAt` returns the time at which the mesh may use the GitHub API
+   * `startedAt` is this peer's start time. `quotaAvailableAt` returns the time at which the mesh may use the forge API
    * quota again. Until that time, the remaining quota is reserved for the user.
    */
-  constructor(github: GitHub, clock: Clock, startedAt: WallMs, quotaAvailableAt: () => WallMs) {
-    this.#github = github;
+  constructor(server: ForgeServer, clock: Clock, startedAt: WallMs, quotaAvailableAt: () => WallMs) {
+    this.#server = server;
     this.#clock = clock;
     this.#quotaAvailableAt = quotaAvailableAt;
     this.#startedAt = startedAt;
@@ -83,13 +83,14 @@ export class ProgressComments {
 
   /**
    * Updates the progress comments of a repository. The poller calls this after each poll and whenever a task changes.
-   * Tasks of other repositories are ignored. A GitHub error only delays a comment.
+   * Tasks of other repositories are ignored. A forge error only delays a comment.
    */
   async report(
     repository: WatchedRepository,
     tasks: readonly ReportedTask[],
     nameOf: (peer: string) => string,
   ): Promise<void> {
+    const forge = this.#server.repository(repository);
     const tasksByKey = Map.groupBy(tasks, ({ task }) => task.key);
     const latestTasks = latestRounds(tasks.filter((reportedTask) => this.#shouldReport(repository, reportedTask)));
     const trackedIssues = latestTasks.flatMap((reportedTask) => {
@@ -98,7 +99,7 @@ export class ProgressComments {
       if (issue === null || this.#mayBeStale(reportedTask)) return [];
       const content = { reportedTask, pcNameOf: nameOf };
       const newTrackedIssue = {
-        repository,
+        forge,
         issue: issue.number,
         content,
         cache: emptyReportCache,
@@ -121,9 +122,9 @@ export class ProgressComments {
     const uncachedIssues = trackedIssues.filter(
       (trackedIssue) => !trackedIssue.isUpdating && this.#plan(trackedIssue).type === 'read',
     );
-    if (uncachedIssues.length > maxPerIssueRequests && !(await this.#fetchCommentsInBulk(repository, uncachedIssues)))
+    if (uncachedIssues.length > maxPerIssueRequests && !(await this.#fetchCommentsInBulk(forge, uncachedIssues)))
       return;
-    // Update sequentially: GitHub throttles clients that write many comments at once.
+    // Update sequentially: the forge throttles clients that write many comments at once.
     for (const trackedIssue of trackedIssues) await this.#update(trackedIssue);
   }
 
@@ -158,9 +159,9 @@ export class ProgressComments {
     return Date.parse(task.createdAt) < this.#startedAt && this.#clock.now() < this.#startedAt + catchUpMs;
   }
 
-  #plan({ repository: name, content, cache }: TrackedIssue): ReportStep {
+  #plan({ forge, content, cache }: TrackedIssue): ReportStep {
     const now = this.#clock.now();
-    const repository = this.#repositories.get(watchKeyOf(name)) ?? null;
+    const repository = this.#repositories.get(watchKeyOf(forge.name)) ?? null;
     return planReportStep({ ...content, repository, isQuotaLow: this.#quotaAvailableAt() > now }, cache, now);
   }
 
@@ -193,24 +194,19 @@ export class ProgressComments {
   }
 
   async #perform(trackedIssue: TrackedIssue, action: ReportAction): Promise<void> {
-    const { repository, issue } = trackedIssue;
-    const issues = new IssueClient(this.#github.octokit, repository);
+    const { forge, issue } = trackedIssue;
+    const { tracker } = forge;
     switch (action.type) {
-      case 'read-repository': {
-        const { private: isPrivate, default_branch: defaultBranch } = await this.#github.fetchRepository(repository);
-        this.#repositories.set(watchKeyOf(repository), { isPrivate, defaultBranch, at: this.#clock.now() });
+      case 'read-repository':
+        this.#repositories.set(watchKeyOf(forge.name), { ...(await forge.host.fetchInfo()), at: this.#clock.now() });
         return;
-      }
       case 'read': {
-        const comments = await this.#filterProgressComments(
-          await issues.listComments(issue),
-          new WriteAccessChecker(this.#github.octokit, repository),
-        );
+        const comments = await this.#filterProgressComments(await tracker.listComments(issue), new Writers(forge));
         trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
         return;
       }
       case 'create': {
-        const id = await issues.postComment(issue, action.body);
+        const id = await tracker.postComment(issue, action.body);
         trackedIssue.cache = cacheAfterCreate(trackedIssue.cache, {
           id,
           body: action.body,
@@ -219,7 +215,7 @@ export class ProgressComments {
         return;
       }
       case 'edit':
-        await issues.editComment(action.id, action.body);
+        await tracker.editComment(action.id, action.body);
         trackedIssue.cache = cacheAfterEdit(trackedIssue.cache, {
           id: action.id,
           body: action.body,
@@ -227,29 +223,24 @@ export class ProgressComments {
         });
         return;
       case 'remove':
-        await nullIfNotFound(issues.deleteComment(action.id));
+        await nullIfNotFound(tracker.deleteComment(action.id));
         trackedIssue.cache = cacheAfterRemove(trackedIssue.cache, action.id);
     }
   }
 
   /**
    * Fetches the comments of many issues in bulk. An issue stays uncached if no progress comment is found for it.
-   * Returns false on a transient GitHub error.
+   * Returns false on a transient forge error.
    */
-  async #fetchCommentsInBulk(repository: RepositoryName, uncachedIssues: readonly TrackedIssue[]): Promise<boolean> {
+  async #fetchCommentsInBulk(forge: ForgeRepository, uncachedIssues: readonly TrackedIssue[]): Promise<boolean> {
     const since = Math.min(...uncachedIssues.map(({ content }) => Date.parse(content.reportedTask.task.createdAt)));
-    const accessChecker = new WriteAccessChecker(this.#github.octokit, repository);
+    const writers = new Writers(forge);
     for (const trackedIssue of uncachedIssues) trackedIssue.isUpdating = true;
     try {
-      const commentsByIssue = await new IssueClient(this.#github.octokit, repository).listCommentsSince(
-        since,
-        uncachedIssues.length,
-      );
+      const listed = await forge.tracker.listCommentsSince(wallMs(since), uncachedIssues.length);
+      const commentsByIssue = Map.groupBy(listed, ({ issue }) => issue);
       for (const trackedIssue of uncachedIssues) {
-        const comments = await this.#filterProgressComments(
-          commentsByIssue.get(trackedIssue.issue) ?? [],
-          accessChecker,
-        );
+        const comments = await this.#filterProgressComments(commentsByIssue.get(trackedIssue.issue) ?? [], writers);
         if (comments.length > 0) trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
       }
       return true;
@@ -262,17 +253,13 @@ export class ProgressComments {
   }
 
   /** Returns the mesh's own progress comments, oldest first. */
-  async #filterProgressComments(
-    comments: readonly Comment[],
-    accessChecker: WriteAccessChecker,
-  ): Promise<readonly PostedComment[]> {
+  async #filterProgressComments(comments: readonly Comment[], writers: Writers): Promise<readonly PostedComment[]> {
     const ownComments: PostedComment[] = [];
-    for (const { id, body, user, author_association, updated_at } of comments) {
+    for (const { id, body, by, editedAt } of comments) {
       if (!isProgressComment(body)) continue;
-      this.#login ??= await this.#github.fetchLoginName();
-      const isTrustedAuthor =
-        user?.login === this.#login || (await accessChecker.hasWriteAccess(user?.login ?? null, author_association));
-      if (isTrustedAuthor) ownComments.push({ id, body: body ?? '', editedAt: Date.parse(updated_at) });
+      this.#login ??= await this.#server.fetchLoginName();
+      if (by?.login === this.#login || (await writers.hasKnown(by?.login ?? null)))
+        ownComments.push({ id, body, editedAt });
     }
     return ownComments.sort((a, b) => a.id - b.id);
   }

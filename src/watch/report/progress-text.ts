@@ -38,7 +38,7 @@ export function formatProgress(reportedTask: ReportedTask, nameOf: WorkerNameLoo
 
 function formatIssueStaysOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
   if (pull?.state !== 'merged' || base === null || base === defaultBranch) return '';
-  return `\n\nIt is merged into \`${base.replaceAll('`', "'")}\`. GitHub closes an issue only for a merge into the default branch, so close this one when you are ready. Issues that it blocks do not wait for that.`;
+  return `\n\nIt is merged into \`${base.replaceAll('`', "'")}\`. Only a merge into the default branch closes an issue, so close this one when you are ready. Issues that it blocks do not wait for that.`;
 }
 
 function formatState({ task, pull }: ReportedTask, nameOf: WorkerNameLookup): string {

@@ -125,10 +125,18 @@ describe('a git server', () => {
 
 describe('one deadline covers all requests, and a late answer does not prevent the submission', () => {
   test('if GitHub takes long for each request', async () => {
-    const facts = { name: 'widgets', owner: { login: 'acme' }, default_branch: 'main', private: false };
+    const branch = { name: 'next', commit: { sha: 'a'.repeat(40) } };
+    const facts = {
+      id: 1,
+      html_url: '',
+      name: 'widgets',
+      owner: { login: 'acme' },
+      default_branch: 'main',
+      private: false,
+    };
     await using server = await listenLocally(async (request, response) => {
       await delay(200);
-      const answer = request.url?.includes('/git/') ? {} : request.url?.includes('/contents/') ? [] : facts;
+      const answer = request.url?.includes('/branches/') ? branch : request.url?.includes('/contents/') ? [] : facts;
       response.setHeader('content-type', 'application/json').end(JSON.stringify(answer));
     });
     const place = at({ type: 'github', owner: 'acme', name: 'widgets' }, 'next', 'packages');

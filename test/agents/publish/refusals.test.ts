@@ -1,9 +1,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { GitHub } from '../../../src/forge/github/api/github.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { GitHubForge } from '../../../src/forge/github/code-host.ts';
+import { openForge } from '../../../src/forge/open.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
 import type { FakeRepository, FakeToken } from '../../support/fake-github/given.ts';
@@ -34,13 +33,15 @@ async function onGitHub(repository: Partial<FakeRepository> = {}, token: Partial
   });
   onTestFinished(() => github.close());
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 't' };
-  const api = new GitHub(gitHubSettings(env), { retryDelaysMs: [] });
+  const api = openForge(env, { retryDelaysMs: [] });
   const prompts = join(pc.folder, 'prompts');
   const jobOf = (body: Partial<TaskBody> = {}): Job =>
     jobFor(pc.task({ repository: { type: 'github', ...name }, ...body }));
   /** One attempt, with every grant. `meanwhile` happens when the work is finished. */
   const attempt = async (agent: string, job = jobOf(), meanwhile = (): unknown => null) => {
-    const runner = pc.runner(`cat >> ${prompts}; ${agent}`, { forgeFor: () => new GitHubForge(api, name, pc.folder) });
+    const runner = pc.runner(`cat >> ${prompts}; ${agent}`, {
+      forgeFor: () => new PullRequestForge(api.repository(name), pc.folder),
+    });
     const reports = new Reports();
     runner.start(job, (report) => {
       reports.take(report);

@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../../src/protocol/watch.ts';
+import { isMeshPullFor } from '../../../src/watch/blocked/blocked-issues.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { World } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { accountOf } from '../../support/fake-github/shapes.ts';
 import { git } from '../../support/repository.ts';
@@ -68,7 +68,7 @@ function carryOut(command: Command): Reply {
 function watcher(bots: Watch['bots'] = []): RepositoryWatcher {
   const env = setup.env();
   const issues = new WatchedIssues(world.context(env), service, noSpecialists, () => {});
-  return new RepositoryWatcher({ ...watch, bots }, new WatchClient(gitHubSettings(env), now), issues, now, () => {});
+  return new RepositoryWatcher({ ...watch, bots }, pollingForge(env, now).repository(name), issues, now, () => {});
 }
 
 /** What each task answers, and its phase. */
@@ -129,7 +129,10 @@ test('failed checks wait while the pull request is in the merge queue, because a
 });
 
 test('an issue counts as solved if it was closed by merging its own pull request', async () => {
-  const isSolved = () => new WatchClient(gitHubSettings(setup.env()), now).isSolved(name, 7, []);
+  const isSolved = async () => {
+    const closer = await setup.repository().tracker.findCloser(7);
+    return closer !== null && isMeshPullFor({ repository: name, number: 7 }, [], closer);
+  };
   setup.github.change('closed', 7, 'Acme');
   expect(await isSolved()).toBe(false);
   setup.github.change('reopened', 7, 'Acme');

@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { World } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { git } from '../../support/repository.ts';
@@ -30,7 +29,7 @@ async function start(repository: Pick<FakeRepository, 'settings' | 'requiredChec
   const log = (_: string, __: string, facts: { readonly reason?: unknown }) => void logged.push(facts.reason);
   const issues = new WatchedIssues(world.context(setup.env()), service, noSpecialists, log);
   const watch = { ...name, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null, autoMerge };
-  const client = new WatchClient(gitHubSettings(setup.env()), () => wallMs(Date.now()));
+  const client = pollingForge(setup.env()).repository(name);
   const watcher = new RepositoryWatcher(
     watch,
     client,

@@ -4,11 +4,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { World } from '../../cli/world.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { LocalMesh, type LocalPeer } from '../../support/local-mesh.ts';
 import { makeBareRepository } from '../../support/repository.ts';
@@ -45,7 +44,7 @@ test('three webhooks, a poll and a backlog at the same moment start only one tas
   await mesh.alive(waitFor('the mesh is whole', isWhole));
 
   const issues = peers.map(({ service }) => new WatchedIssues(context, service, catalogue, () => {}));
-  const client = new WatchClient(gitHubSettings(context.env), now);
+  const client = pollingForge(context.env, now).repository(watch);
   const watchers = issues.map((one) => new RepositoryWatcher(watch, client, one, now, () => {}));
   const [first, second, third, poller] = watchers;
   const at = wallMs(Math.floor(Date.now() / 1_000) * 1_000);

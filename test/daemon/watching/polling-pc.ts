@@ -2,9 +2,7 @@ import { join } from 'node:path';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { IdlePullCache } from '../../../src/daemon/watching/idle-pull-cache.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { GitHub } from '../../../src/forge/github/api/github.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
+import { openForge } from '../../../src/forge/open.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
@@ -15,6 +13,7 @@ import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { World } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { FakeIssue } from '../../support/fake-github/given.ts';
 import { git } from '../../support/repository.ts';
@@ -71,12 +70,12 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
     const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, resting);
     const watcher = new RepositoryWatcher(
       watch,
-      new WatchClient(gitHubSettings(env), clock.now),
+      pollingForge(env, clock.now).repository(watch),
       mesh,
       clock.now,
       () => {},
     );
-    const comments = new ProgressComments(new GitHub(gitHubSettings(env)), clock, wallMs(0), clock.now);
+    const comments = new ProgressComments(openForge(env), clock, wallMs(0), clock.now);
     return async (): Promise<void> => {
       await watcher.poll();
       await mesh.saveIdlePulls();

@@ -54,7 +54,7 @@ test.each<[string, number | null, number | null]>([
 ])('a follow-up gets %s', async (_, budgetUsd, leftUsd) => {
   const first = firstWith(budgetUsd);
   const service = new FakeService(first, followUp);
-  expect(await issuesOf(service).submitFollowUp(first.task.id, next, watched)).toBe(true);
+  expect(await issuesOf(service).submitFollowUp(first.task.id, next, watched)).toBe('done');
   const submitted = service.commands.map((command) => ('draft' in command ? (command.draft as Draft) : null));
   expect(submitted).toMatchObject([{ key: next.key, source, limits: { budgetUsd: leftUsd } }]);
 });
@@ -62,7 +62,7 @@ test.each<[string, number | null, number | null]>([
 test('once the budget is spent, a follow-up is not submitted, and the reason is logged', async () => {
   const first = firstWith(1.3);
   const service = new FakeService(first, followUp);
-  expect(await issuesOf(service).submitFollowUp(first.task.id, next, watched)).toBe(true);
+  expect(await issuesOf(service).submitFollowUp(first.task.id, next, watched)).toBe('budget-spent');
   expect(service.commands).toEqual([]);
   expect(warnings).toEqual(['Acme/widgets#12 gets no follow-up: its budget is spent']);
 });
@@ -150,7 +150,7 @@ test('only the open follow-ups of a pull request are cancelled', async () => {
 
 test('a follow-up on somebody else’s pull request gets what is left of the budget of the watch', async () => {
   const service = new FakeService(followUp);
-  expect(await issuesOf(service).submitFollowUp(null, next, watched)).toBe(true);
+  expect(await issuesOf(service).submitFollowUp(null, next, watched)).toBe('done');
   expect(service.commands).toMatchObject([
     { type: 'submit', draft: { key: next.key, title: 'x', source, repository, limits: { budgetUsd: 1.8 } } },
   ]);

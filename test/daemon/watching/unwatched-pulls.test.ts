@@ -3,16 +3,15 @@ import { expect, onTestFinished, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { onFailure } from '../../../src/base/supervisor.ts';
 import { startWatching } from '../../../src/daemon/watching/start-watching.ts';
-import { reportUnwatchedPulls } from '../../../src/daemon/watching/unwatched-pulls.ts';
+import { unwatchedPullsPoll } from '../../../src/daemon/watching/unwatched-pulls.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { World } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/repository.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
@@ -73,14 +72,13 @@ test.each([
   await using world = new World();
   await using setup = await Setup.start({ name: 'gadgets' });
   const now = () => wallMs(Date.now());
-  const client = new WatchClient(gitHubSettings(setup.env()), now);
   const service = new FakeService(publishedBy(alpha, 1), publishedBy(alpha, 2), publishedBy(alpha, 3));
   if (watched !== null) {
     const watch = { owner: 'acme', label: 'peer', bots: [], budgetUsd: null, since: wallMs(0), ...watched };
     service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: false }];
   }
   const issues = new WatchedIssues(world.context(setup.env()), service, noSpecialists, () => {});
-  await reportUnwatchedPulls(service, issues, client.pulls, now);
+  await unwatchedPullsPoll(service, issues, pollingForge(setup.env()), now)();
   expect(setup.github.requests).toHaveLength(requests);
   expect(service.commands).toEqual([]);
 });

@@ -2,7 +2,8 @@ import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { createWebhookApp, startWebhookListener, webhookPath } from '../../../src/daemon/watching/webhooks.ts';
-import type { WebhookDelivery } from '../../../src/forge/github/issues/events.ts';
+import { openForge } from '../../../src/forge/open.ts';
+import type { WebhookDelivery } from '../../../src/forge/server.ts';
 import { World } from '../../cli/world.ts';
 
 /** GitHub's own examples. */
@@ -13,7 +14,7 @@ const sign = (body: string, key = secret): string => `sha256=${createHmac('sha25
 async function post(body: string, { path = webhookPath, signature = sign(body), type = 'application/json' } = {}) {
   const delivered: WebhookDelivery[] = [];
   const headers = { 'content-type': type, 'x-hub-signature-256': signature };
-  const app = createWebhookApp(secret, (delivery) => void delivered.push(delivery));
+  const app = createWebhookApp(openForge({}), secret, (delivery) => void delivered.push(delivery));
   const { status } = await app.request(path, { method: 'POST', headers, body });
   return { status, delivered };
 }

@@ -1,7 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
-import { GitHub } from '../../../src/forge/github/api/github.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { GitHubForge } from '../../../src/forge/github/code-host.ts';
+import { openForge } from '../../../src/forge/open.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { commitIdSchema } from '../../../src/protocol/values/ids.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
 import { branchesOf, git } from '../../support/repository.ts';
@@ -15,7 +14,7 @@ forgeContract('GitHub', async (gitDir) => {
   const github = await startFakeGitHub({ repositories: [{ ...name, gitDir }], tokens: ['good-token'] });
   const { apiUrl, serverUrl } = github;
   const env = { GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: 'good-token' };
-  return { forge: new GitHubForge(new GitHub(gitHubSettings(env)), name), close: () => github.close() };
+  return { forge: new PullRequestForge(openForge(env).repository(name)), close: () => github.close() };
 });
 
 describe('a pull request', () => {
@@ -360,7 +359,10 @@ describe('errors from GitHub', () => {
     const forge = setup.forge(null);
     expect(await forge.fetchTip(branch)).toBeNull();
     const pushing = forge.push({ gitDir: setup.publisher.gitDir, commit, branch, expectedTip: null });
-    await expect(pushing).rejects.toMatchObject({ code: 'unauthorized', fix: 'set GITHUB_TOKEN' });
+    await expect(pushing).rejects.toMatchObject({
+      code: 'unauthorized',
+      fix: 'set GITHUB_TOKEN or run `gh auth login`',
+    });
   });
 
   test('name the missing rights if the token is read-only', async () => {

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { createOctokit } from '../../../src/forge/github/api/github-http.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
+import { openForge } from '../../../src/forge/open.ts';
 import { prepareWatch } from '../../../src/watch/intake/prepare-watch.ts';
 import { listenLocally } from '../../support/git-server.ts';
 
@@ -9,7 +8,7 @@ it('a login page that answers in place of GitHub, as in a hotel, is named', asyn
     response.setHeader('content-type', 'text/html').end('<title>Welcome to Hotel Seeblick</title>');
   });
   const env = { GITHUB_TOKEN: 'ghp_test', GITHUB_API_URL: server.origin };
-  const octokit = createOctokit(gitHubSettings(env), { retryDelaysMs: [] });
+  const octokit = openForge(env, { retryDelaysMs: [] });
   const watched = prepareWatch(octokit, { owner: 'acme', name: 'widgets' }, null);
   await expect(watched).rejects.toThrow('something else answers in place of GitHub: check the network');
 });

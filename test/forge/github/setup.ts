@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Environment } from '../../../src/base/process-context.ts';
 import type { NewPullRequest } from '../../../src/forge/forge.ts';
-import { GitHub } from '../../../src/forge/github/api/github.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { GitHubForge } from '../../../src/forge/github/code-host.ts';
+import { openForge } from '../../../src/forge/open.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import type { FakeAppOptions } from '../../support/fake-github/app.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
@@ -59,16 +59,20 @@ export class Setup implements AsyncDisposable {
   }
 
   /** Retries after 1 ms, so that tests stay fast. */
-  api(token: string | null = 'good-token'): GitHub {
-    return new GitHub(gitHubSettings(this.env(token)), { retryDelaysMs: [1, 1] });
+  api(token: string | null = 'good-token'): ForgeServer {
+    return openForge(this.env(token), { retryDelaysMs: [1, 1] });
   }
 
-  forgeOf(env: Environment): GitHubForge {
-    return new GitHubForge(new GitHub(gitHubSettings(env)), name);
+  repository(token: string | null = 'good-token', asked = name): ForgeRepository {
+    return this.api(token).repository(asked);
   }
 
-  forge(token: string | null = 'good-token', asked = name): GitHubForge {
-    return new GitHubForge(this.api(token), asked);
+  forgeOf(env: Environment): PullRequestForge {
+    return new PullRequestForge(openForge(env).repository(name));
+  }
+
+  forge(token: string | null = 'good-token', asked = name): PullRequestForge {
+    return new PullRequestForge(this.repository(token, asked));
   }
 
   /** The pull request to open for a commit. */

@@ -176,7 +176,7 @@ const renamesSince = (issue: IssueState, since: string): unknown =>
     .filter(({ at }) => Date.parse(at) >= Date.parse(since))
     .map((rename) => ({ __typename: 'RenamedTitleEvent', createdAt: rename.at, actor: actor(rename) }));
 
-const closedEvents = ({ issueEvents }: RepositoryState, issue: number): unknown =>
+const closedEvents = ({ issueEvents, slug }: RepositoryState, issue: number): unknown =>
   issueEvents
     .filter((one) => one.issue === issue && one.event === 'closed')
     .map(({ closer }) => ({
@@ -186,6 +186,8 @@ const closedEvents = ({ issueEvents }: RepositoryState, issue: number): unknown 
         number: closer.number,
         headRefName: closer.head,
         isCrossRepository: false,
+        state: 'MERGED',
+        repository: { nameWithOwner: slug },
       },
     }));
 

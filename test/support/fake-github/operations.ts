@@ -189,7 +189,14 @@ function getBranch({ repository, params, shapes, url }: RepositoryCall): Answer 
     enabled: contexts.length > 0,
     required_status_checks: { enforcement_level: level, contexts, checks },
   };
-  return ok(fill(shapes.description, 'branch-with-protection', { name, protected: contexts.length > 0, protection }));
+  return ok(
+    fill(shapes.description, 'branch-with-protection', {
+      name,
+      commit: { sha },
+      protected: contexts.length > 0,
+      protection,
+    }),
+  );
 }
 
 function getContent({ repository, params, query, shapes }: RepositoryCall): Answer {

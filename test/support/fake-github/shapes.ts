@@ -159,7 +159,7 @@ export class Shapes {
         : null,
       node_id: nodeIdOf(pull),
       state: pull.state === 'open' ? 'open' : 'closed',
-      user: { login: pull.author },
+      user: accountOf(pull.author),
       head: side(pull.head, pull.commit, pull.fork),
       base: side(pull.base, repository.branch(pull.base) ?? ''),
       url: `${this.#api(repository)}/pulls/${pull.number}`,

@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
-import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
+import { reportBlocked } from './report-blocked.ts';
 
 test.each([
   [false, 'waits until #5, Acme/tools#6 and work in a private repository are closed'],
@@ -13,8 +11,11 @@ test.each([
     const issues = [{ number: 1, title: 'Door' }];
     const others = [{ name: 'tools' }, { name: 'secret', isPrivate: true }];
     await using setup = await Setup.start({ issues, isPrivate }, undefined, Date.now, others);
-    const { blockedIssues } = new WatchClient(gitHubSettings(setup.env()), () => wallMs(Date.now()));
-    await blockedIssues.updateProgressComment(name, 1, ['#5', 'Acme/tools#6', 'Acme/secret#7']);
+    const blockers = [name.name, 'tools', 'secret'].map((one, index) => ({
+      repository: { ...name, name: one },
+      number: 5 + index,
+    }));
+    await reportBlocked(setup, 1, blockers);
     expect(setup.github.comments(1).map(({ body }) => body)).toEqual([expect.stringContaining(text)]);
   },
 );

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { PullClient } from '../../../src/forge/github/reviews.ts';
-import { name, Setup } from '../../forge/github/setup.ts';
+import { Setup } from '../../forge/github/setup.ts';
 import { git } from '../../support/repository.ts';
 
 test('a comment tells which lines it is about', async () => {
@@ -11,7 +10,7 @@ test('a comment tells which lines it is about', async () => {
   for (const place of places) {
     setup.github.discussion().comment({ pull, path: 'a.txt', replyTo: null, author: 'ann', body: 'Why?', place });
   }
-  const read = await new PullClient(setup.api().octokit, Date.now).fetchPull(name, pull, () => false);
+  const read = { comments: await setup.repository().reviews.listLineComments(pull) };
   expect(read).toMatchObject({
     comments: [
       { position: 'lines 3 to 5' },
@@ -28,6 +27,6 @@ test('every bot has a name that ends like those of apps, also Copilot, whose com
   const pull = setup.github.openPull({ title: 'Work', head: 'work', base: 'main' });
   for (const author of ['Copilot', 'rabbit[bot]', 'ann'])
     setup.github.discussion().comment({ pull, path: 'a.txt', replyTo: null, author, body: 'Why?' });
-  const read = await new PullClient(setup.api().octokit, Date.now).fetchPull(name, pull, () => false);
+  const read = { comments: await setup.repository().reviews.listLineComments(pull) };
   expect(read).toMatchObject({ comments: [{ by: 'Copilot[bot]' }, { by: 'rabbit[bot]' }, { by: 'ann' }] });
 });

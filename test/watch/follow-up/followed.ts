@@ -1,12 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/pull-mesh.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
@@ -39,7 +38,7 @@ export class Followed implements AsyncDisposable {
     const now = (): WallMs => wallMs(clock.ms);
     const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
     this.#follower = new Follower({
-      client: new WatchClient(gitHubSettings(env), now).pulls,
+      forge: pollingForge(env, now).repository(name),
       now,
       canRequestWork: async (login) => login === 'anna' || login === 'mesh-bot',
       isWorkRequest: (body) => body.startsWith('/peer '),
@@ -51,8 +50,10 @@ export class Followed implements AsyncDisposable {
         isFull: () => false,
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
         listFollowUps: () => this.tasks,
-        submitFollowUp: async (_, draft) =>
-          this.tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] }) > 0,
+        submitFollowUp: async (_, draft) => {
+          this.tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] });
+          return 'done';
+        },
         cancelFollowUps: async () => {},
         warnFollowUpProblem: (_, __, problem) => void this.warnings.push(problem),
         warnAutoMergeProblem: (_, problem) => void this.warnings.push(problem),

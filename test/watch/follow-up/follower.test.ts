@@ -2,12 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import type { FollowUpDraft, FollowUpMesh, FollowUpTask, TrackedPull } from '../../../src/watch/follow-up/pull-mesh.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
 
@@ -56,8 +55,10 @@ beforeEach(async () => {
     listFollowUps: () => tasks,
     listMeshPulls: () =>
       [...others, pull].map((number) => ({ number, task: 'first' as TaskId, issue, acknowledgedCommentIds: heard })),
-    submitFollowUp: async (_, draft) =>
-      tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] }) > 0,
+    submitFollowUp: async (_, draft) => {
+      tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] });
+      return 'done';
+    },
     cancelFollowUps: async () => {
       tasks = tasks.map((task) => (task.hasEnded ? task : { ...task, hasEnded: true, cancelledAt: now() }));
     },
@@ -67,10 +68,11 @@ beforeEach(async () => {
       told = pulls;
     },
   };
-  const client = new WatchClient(gitHubSettings(env), now).pulls;
-  const read = client.fetchPull.bind(client);
+  const forge = pollingForge(env, now).repository({ owner: 'acme', name: 'widgets' });
+  // The checks are the last thing that is read of a pull request.
+  const read = forge.reviews.listChecks;
   meanwhile = () => {};
-  client.fetchPull = async (...which) => {
+  forge.reviews.listChecks = async (...which) => {
     const found = await read(...which);
     meanwhile();
     return found;
@@ -82,7 +84,7 @@ beforeEach(async () => {
     listAdoptedPulls: () => [],
     handleCommand: async () => false,
   };
-  follower = new Follower({ client, mesh, now, canRequestWork: async (login) => login === 'anna', ...asked });
+  follower = new Follower({ forge, mesh, now, canRequestWork: async (login) => login === 'anna', ...asked });
 });
 afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });

@@ -2,14 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { GitHub } from '../../../src/forge/github/api/github.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { GitHubForge } from '../../../src/forge/github/code-host.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { Mirrors } from '../../../src/git/mirror.ts';
 import { type CommitId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
+import { findPushObstacle } from '../../../src/watch/follow-up/open-pull.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/pull-mesh.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
 
@@ -21,7 +20,7 @@ let fork = '';
 let head = '' as CommitId;
 let github: FakeGitHub;
 let nowMs = Date.parse('2026-06-01T00:00:00Z');
-let settings: ReturnType<typeof gitHubSettings>;
+let env: Record<string, string>;
 const now = (): WallMs => wallMs(nowMs);
 
 /** A stranger's pull request from the branch `main` of a fork. Its checks fail. */
@@ -40,11 +39,11 @@ beforeEach(async () => {
   const pull = { title: 'Work', head: 'main', base: 'main', author: 'eve', fork: 'eve/gadgets' };
   github.openPull({ ...pull, allowsMaintainers: true });
   github.discussion().check(head, [{ name: 'test', step: 'test', log: 'no', conclusion: 'failure' }]);
-  settings = gitHubSettings({
+  env = {
     GITHUB_API_URL: github.apiUrl,
     GITHUB_SERVER_URL: github.serverUrl,
     GITHUB_TOKEN: 'writer',
-  });
+  };
 });
 afterEach(async () => {
   await github.close();
@@ -53,7 +52,7 @@ afterEach(async () => {
 
 test('an agent starts from the branch in the fork, and its commits go there', async () => {
   const where = { owner: 'eve', name: 'gadgets', branch: 'main' };
-  const forge = new GitHubForge(new GitHub(settings), name, folder, where);
+  const forge = new PullRequestForge(pollingForge(env, now).repository(name), folder, where);
   const mirror = await new Mirrors(folder).refresh(await forge.remote(), 'pull/1/head', signal);
   expect([mirror.base.commit, mirror.branches.has('main')]).toEqual([head, true]);
   expect(await forge.fetchTip('pull/1/head')).toMatchObject({ commit: head });
@@ -64,16 +63,16 @@ test('an agent starts from the branch in the fork, and its commits go there', as
 });
 
 test('a fork whose author does not let maintainers push is refused', async () => {
-  const { pulls } = new WatchClient(settings, now);
-  expect(await pulls.findCommandObstacle(name, 1, now())).toBeNull();
+  const { reviews } = pollingForge(env, now).repository(name);
+  expect(findPushObstacle(await reviews.fetchPull(1))).toBeNull();
   const number = github.openPull({ title: 'Mine', head: 'main', base: 'main', fork: 'eve/gadgets' });
-  expect(await pulls.findCommandObstacle(name, number, now())).toMatch(/does not let maintainers push to it$/);
+  expect(findPushObstacle(await reviews.fetchPull(number))).toMatch(/does not let maintainers push to it$/);
 });
 
 /** Somebody has asked the mesh to look after the pull request. */
 function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => WallMs): Follower {
   return new Follower({
-    client: new WatchClient(settings, now).pulls,
+    forge: pollingForge(env, now).repository(name),
     now,
     mesh: {
       isFull: () => false,
@@ -84,8 +83,10 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
       cancelFollowUps: async () => {},
       warnFollowUpProblem: () => {},
       warnAutoMergeProblem: () => {},
-      submitFollowUp: async (_, draft) =>
-        tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] }) > 0,
+      submitFollowUp: async (_, draft) => {
+        tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] });
+        return 'done';
+      },
     },
     canRequestWork: async (login) => login === 'anna',
     isWorkRequest: () => false,

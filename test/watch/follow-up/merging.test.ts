@@ -47,7 +47,7 @@ describe('a required check', () => {
     await followed.look();
     expect(followed.tasks).toEqual([]);
     expect(followed.said()).toEqual([
-      '`test` also fails on `main`, so this pull request cannot fix it. GitHub merges nothing until `main` is fixed, because this check is required.',
+      '`test` also fails on `main`, so this pull request cannot fix it. Nothing is merged until `main` is fixed, because this check is required.',
     ]);
   });
 });

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
-import { GitHub } from '../../../src/forge/github/api/github.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { GitHubForge } from '../../../src/forge/github/code-host.ts';
+import { openForge } from '../../../src/forge/open.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { buildReplies, splitReplies } from '../../../src/forge/text/replies.ts';
 import { Followed, minute } from './followed.ts';
 
@@ -12,7 +11,7 @@ test('while the reviewer has a pending review, the answer goes to the conversati
     github.discussion().comment({ pull, author: 'anna', body, path: 'a.txt', replyTo: null });
   const first = ask('Why?');
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_TOKEN: 'writer' };
-  const forge = new GitHubForge(new GitHub(gitHubSettings(env)), { owner: 'acme', name: 'widgets' });
+  const forge = new PullRequestForge(openForge(env).repository({ owner: 'acme', name: 'widgets' }));
   const changes = { commit: followed.head(), files: [] };
   const replies = buildReplies({ threads: [first.id], url: 'u' }, splitReplies('Because.'), 'e1', changes);
   const message = 'user_id can only have one pending review per pull request';

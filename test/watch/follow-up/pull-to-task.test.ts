@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import type { LineComment, PullCheck } from '../../../src/forge/reviews.ts';
 import { extractStepLog } from '../../../src/forge/text/step-log.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../src/watch/follow-up/open-pull.ts';
+import type { OpenPull, PullFeedback } from '../../../src/watch/follow-up/open-pull.ts';
 import { buildFollowUpPrompt } from '../../../src/watch/follow-up/prompt.ts';
 import {
   type FollowUpContext,
@@ -19,7 +20,8 @@ const pull: OpenPull = {
   number: 12,
   title: 'Add a file',
   author: 'mesh-bot',
-  nodeId: 'PR_12',
+  isEmpty: false,
+  areChecksComplete: true,
   isDraft: false,
   isAutoMergeEnabled: false,
   fork: null,

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
-import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { readChecks } from '../../../src/watch/follow-up/open-pull.ts';
 import { useFolder } from '../../agents/support.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
 
@@ -29,7 +29,7 @@ test.each([
   github.discussion().check(head, [{ name, log: null, conclusion: 'failure' }]);
   github.discussion().status(head, { context: name, state: 'failure', description: 'The sign-off is missing.' });
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
-  const { checks } = new WatchClient(gitHubSettings(env), () => wallMs(Date.now())).pulls;
-  const found = await checks.listForCommit({ owner: 'acme', repo: 'widgets' }, head);
+  const { reviews } = pollingForge(env).repository({ owner: 'acme', name: 'widgets' });
+  const { checks: found } = await readChecks(reviews, head as CommitId, wallMs(Date.now()));
   expect(found.map((check) => check.state)).toEqual([state, state]);
 });

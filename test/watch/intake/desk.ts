@@ -1,5 +1,4 @@
-import type { Permission } from '../../../src/forge/github/api/writers.ts';
-import type { Account, IssueEvent } from '../../../src/forge/github/issues/events.ts';
+import type { Account, IssueEvent } from '../../../src/forge/tracker.ts';
 import { type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Watch } from '../../../src/protocol/watch.ts';
 import { type EventContext, handleEvents } from '../../../src/watch/intake/handle-events.ts';
@@ -20,15 +19,7 @@ export const watch: Watch = {
 /** What became of the issue's events. */
 export type Outcome = { readonly type: 'nothing' | 'started' | 'stopped' } | { readonly refused: string };
 
-/** Accounts with the permission that GitHub reports for their role. */
-const permissions: Readonly<Record<string, Permission>> = {
-  owner: 'admin',
-  maintainer: 'write',
-  writer: 'write',
-  triager: 'read',
-  reader: 'read',
-  stranger: 'none',
-};
+const writers = ['owner', 'maintainer', 'writer'];
 
 export const person = (login: string): Account => ({ login, id: 1, isBot: false });
 
@@ -58,10 +49,12 @@ export class FakeDesk implements EventContext {
   now = () => day(20);
   isSpecialty = (name: string): boolean => name === 'backend';
   listRounds = (): readonly IssueRound[] => this.tasks;
-  async fetchPermission(login: string): Promise<Permission> {
-    this.asked.push(login);
-    return permissions[login] ?? 'none';
-  }
+  readonly writers = {
+    has: async (login: string): Promise<boolean> => {
+      this.asked.push(login);
+      return writers.includes(login);
+    },
+  };
   reportIfBlocked = async (): Promise<boolean> => false;
   isAtTaskLimit = (): boolean => false;
   postpone(): void {}

@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest';
-import { createOctokit } from '../../../src/forge/github/api/github-http.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
+import { openForge } from '../../../src/forge/open.ts';
 import { prepareWatch } from '../../../src/watch/intake/prepare-watch.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 
 test('issues that have the label already are counted, because they start nothing by themselves', async () => {
   await using setup = await Setup.start();
-  const octokit = createOctokit(gitHubSettings(setup.env()));
+  const octokit = openForge(setup.env());
   const notes = async (options = {}): Promise<readonly string[]> =>
     (await prepareWatch(octokit, { ...name, label: 'agent', ...options }, null)).notes;
   expect(await notes()).toEqual(['created the label agent']);

@@ -20,7 +20,7 @@ const people = { bob: 'write' } as const;
 describe('an issue', () => {
   test('is read with its comments, labels and author', async () => {
     await using setup = await Setup.start({ issues: [issue], people });
-    const snapshot = await fetchIssue(setup.env(), name, 7);
+    const snapshot = await fetchIssue(setup.repository(), 7);
     expect(snapshot).toEqual({
       repository: name,
       key: 'github:acme/widgets#7',
@@ -42,7 +42,7 @@ describe('an issue', () => {
 
   test('of a public repository is read without a token, also if it has no body', async () => {
     await using setup = await Setup.start({ issues: [{ number: 7, title: 'Only a title' }] });
-    expect(await fetchIssue(setup.env(null), name, 7)).toMatchObject({
+    expect(await fetchIssue(setup.repository(null), 7)).toMatchObject({
       title: 'Only a title',
       text: '',
       author: 'octocat',
@@ -51,13 +51,13 @@ describe('an issue', () => {
 
   test('has the same key and repository name, whatever upper and lower case was requested', async () => {
     await using setup = await Setup.start({ issues: [issue] });
-    const snapshot = await fetchIssue(setup.env(), { owner: 'ACME', name: 'widgets' }, 7);
+    const snapshot = await fetchIssue(setup.repository(undefined, { owner: 'ACME', name: 'widgets' }), 7);
     expect(snapshot).toMatchObject({ repository: name, key: 'github:acme/widgets#7' });
   });
 
   test('that is closed is reported as closed', async () => {
     await using setup = await Setup.start({ issues: [{ ...issue, state: 'closed' }] });
-    expect(await fetchIssue(setup.env(), name, 7)).toMatchObject({ state: 'closed' });
+    expect(await fetchIssue(setup.repository(), 7)).toMatchObject({ state: 'closed' });
   });
 
   test('that is a pull request is refused', async () => {
@@ -65,22 +65,22 @@ describe('an issue', () => {
     await setup.pushed(setup.publisher.commit());
     const number = setup.github.openPull({ title: 'Mend it', head: branch, base: 'main' });
     const message = 'Acme/Widgets#8 is a pull request: give the number of an issue';
-    await expect(fetchIssue(setup.env(), name, number)).rejects.toMatchObject({ code: 'invalid', message });
+    await expect(fetchIssue(setup.repository(), number)).rejects.toMatchObject({ code: 'invalid', message });
   });
 
   test('that does not exist is reported with what to check', async () => {
     await using setup = await Setup.start({ issues: [issue] });
     const message = 'Acme/Widgets has no issue 9: check the number';
-    await expect(fetchIssue(setup.env(), name, 9)).rejects.toMatchObject({ code: 'not-found', message });
+    await expect(fetchIssue(setup.repository(), 9)).rejects.toMatchObject({ code: 'not-found', message });
     const noRepository = 'GitHub shows no Acme/Gadgets (404): check its name, and that the token may read it';
-    const elsewhere = fetchIssue(setup.env(), { ...name, name: 'Gadgets' }, 9);
+    const elsewhere = fetchIssue(setup.repository(undefined, { ...name, name: 'Gadgets' }), 9);
     await expect(elsewhere).rejects.toMatchObject({ code: 'not-found', message: noRepository });
   });
 
   test('with 250 comments is read with the newest 150', async () => {
     const comments = Array.from({ length: 250 }, (_, i) => ({ author: 'ada', body: `Comment ${i + 1}.` }));
     await using setup = await Setup.start({ issues: [{ ...issue, comments }] });
-    const { text, truncated } = await fetchIssue(setup.env(), name, 7);
+    const { text, truncated } = await fetchIssue(setup.repository(), 7);
     expect(truncated).toBe(true);
     expect(text).toContain('[100 earlier comments were left out.]');
     expect([text.includes('Comment 100.'), text.includes('Comment 101.'), text.endsWith('Comment 250.')]).toEqual([

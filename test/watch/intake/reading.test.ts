@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Trigger } from '../../../src/protocol/record.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { fetchIssue, type IssueReadOptions } from '../../../src/watch/intake/read-issue.ts';
-import { name, Setup } from '../../forge/github/setup.ts';
+import { Setup } from '../../forge/github/setup.ts';
 import type { FakeIssue, FakeRepository } from '../../support/fake-github/given.ts';
 
 const at = (minute: number): string => `2026-01-01T12:${String(minute).padStart(2, '0')}:00Z`;
@@ -19,7 +19,7 @@ const issue = (changes: Partial<FakeIssue> = {}): FakeIssue => ({
 
 async function read(changes: Partial<FakeIssue>, reading?: IssueReadOptions, token?: string | null) {
   await using setup = await Setup.start({ issues: [issue(changes)], people });
-  const snapshot = await fetchIssue(setup.env(token), name, 7, reading);
+  const snapshot = await fetchIssue(setup.repository(token), 7, reading);
   return { ...snapshot, requests: setup.github.requests.map(({ operation }) => operation) };
 }
 
@@ -45,7 +45,7 @@ describe('comments', () => {
 
   test('are read if their author keeps the membership in the organization private', async () => {
     await using setup = await Setup.start({ issues: [issue({ comments })], people, privateMembers: ['admin'] });
-    const { text } = await fetchIssue(setup.env(), name, 7);
+    const { text } = await fetchIssue(setup.repository(), 7);
     expect(text).toContain('4 by admin');
   });
 
@@ -74,7 +74,7 @@ describe('what an issue refers to is read too:', () => {
   ];
   const textOf = async (changes: Partial<FakeIssue>) => {
     await using setup = await Setup.start({ issues: [issue(changes), ...others], people });
-    return (await fetchIssue(setup.env(), name, 7)).text;
+    return (await fetchIssue(setup.repository(), 7)).text;
   };
 
   test('its parent, its parts, and what it mentions, but no text of strangers', async () => {
@@ -106,7 +106,7 @@ describe('what an issue refers to is read too:', () => {
       const other = { name: 'api', issues: [about], people, ...there };
       const own = { issues: [issue({ body: 'Part of acme/api#5.', ...changes })], people, ...here };
       await using setup = await Setup.start(own, undefined, Date.now, [other]);
-      return (await fetchIssue(setup.env(), name, 7)).text;
+      return (await fetchIssue(setup.repository(), 7)).text;
     };
 
     test('if the login may read it there', async () => {
@@ -122,7 +122,7 @@ describe('what an issue refers to is read too:', () => {
       const { serverUrl } = setup.github;
       const body = `See ${serverUrl}/Acme/api/issues/5 and https://gitlab.example/Acme/api/issues/6`;
       setup.github.addIssue({ number: 8, title: 'Door', body, author: 'ada' });
-      expect((await fetchIssue(setup.env(), name, 8)).text.match(/^---.*$/gm)).toEqual([
+      expect((await fetchIssue(setup.repository(), 8)).text.match(/^---.*$/gm)).toEqual([
         '--- Linked issue Acme/api#5 (open): Hinges ---',
       ]);
     });
@@ -163,7 +163,7 @@ describe('what an issue refers to is read too:', () => {
 describe('the branch for an issue', () => {
   const branchIn = async (operator: string, pattern: string) => {
     await using setup = await Setup.start({ issues: [issue()], branchRule: { operator, pattern } });
-    return (await fetchIssue(setup.env(), name, 7)).branch;
+    return (await fetchIssue(setup.repository(), 7)).branch;
   };
 
   test.each([
@@ -181,12 +181,12 @@ describe('the branch for an issue', () => {
     ['release/', undefined],
   ])('has a name that people may create: %s', async (newBranches, branch) => {
     await using setup = await Setup.start({ issues: [issue()], newBranches });
-    expect((await fetchIssue(setup.env(), name, 7)).branch).toBe(branch);
+    expect((await fetchIssue(setup.repository(), 7)).branch).toBe(branch);
   });
 
   test('is the usual one in a private repository whose plan has no rules', async () => {
     await using setup = await Setup.start({ issues: [issue()], isPrivate: true, lacksRules: true });
-    expect((await fetchIssue(setup.env(), name, 7)).branch).toBeUndefined();
+    expect((await fetchIssue(setup.repository(), 7)).branch).toBeUndefined();
   });
 
   test('is asked for before an agent starts, if the repository allows none', async () => {
@@ -230,7 +230,7 @@ describe('an issue whose label or comment started the work', () => {
   ])('is read later if GitHub does not say now who has changed it (%s: %s)', async (code, message, kind) => {
     await using setup = await Setup.start({ issues: [issue({})], people });
     setup.github.plan('graphql', { type: 'answer', status: 200, message, ...kind });
-    await expect(fetchIssue(setup.env(), name, 7, { trigger })).rejects.toMatchObject({ code });
+    await expect(fetchIssue(setup.repository(), 7, { trigger })).rejects.toMatchObject({ code });
   });
 
   test('is read with the comments that existed when the work was requested', async () => {
@@ -250,7 +250,9 @@ describe('an issue whose label or comment started the work', () => {
     const comment = { author: 'maintainer', body: '/peer oil it', at: at(8), editedAt: at(10) };
     await using setup = await Setup.start({ issues: [issue({ comments: [comment] })], people });
     const [{ id } = { id: 0 }] = setup.github.comments(7);
-    const { text } = await fetchIssue(setup.env(), name, 7, { trigger: { ...trigger, event: 'comment', comment: id } });
+    const { text } = await fetchIssue(setup.repository(), 7, {
+      trigger: { ...trigger, event: 'comment', comment: id },
+    });
     expect(text).toContain('/peer oil it');
   });
 });
@@ -258,6 +260,6 @@ describe('an issue whose label or comment started the work', () => {
 test('an issue is read on a server that counts its sub-issues, but does not list them', async () => {
   await using setup = await Setup.start({ issues: [issue(), issue({ number: 8, parent: 7 })] });
   setup.github.plan('issues/list-sub-issues', { type: 'answer', status: 404 });
-  expect((await fetchIssue(setup.env(), name, 7)).text).toBe('It squeaks.');
+  expect((await fetchIssue(setup.repository(), 7)).text).toBe('It squeaks.');
   expect(setup.github.requests.map(({ operation }) => operation)).toContain('issues/list-sub-issues');
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Account, IssueEvent } from '../../../src/forge/github/issues/events.ts';
 import { progressMarker } from '../../../src/forge/text/marker.ts';
+import type { Account, IssueEvent } from '../../../src/forge/tracker.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { day, FakeDesk, person } from './desk.ts';
 
@@ -59,7 +59,7 @@ describe('only people with write access and allowed bots start work', () => {
     ['somebody with the triage role', person('triager'), noWrite('triager')],
     ['somebody with read access', person('reader'), noWrite('reader')],
     ['a stranger', person('stranger'), noWrite('stranger')],
-    ['a deleted account', null, { refused: 'GitHub does not say who did it' }],
+    ['a deleted account', null, { refused: 'the server does not say who did it' }],
     ['an allowed bot', bot('helper[bot]', 77), started],
     ['another bot', bot('other[bot]', 78), { refused: expect.stringMatching(/^other\[bot\] is a bot: .*--allow-bot/) }],
     ['a bot with the name of an allowed one', bot('helper[bot]', 79), { refused: expect.stringContaining('is a bot') }],

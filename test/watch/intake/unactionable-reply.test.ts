@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { IssueEvent } from '../../../src/forge/github/issues/events.ts';
 import { answerMarker } from '../../../src/forge/text/marker.ts';
+import type { IssueEvent } from '../../../src/forge/tracker.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import type { IssueRound } from '../../../src/watch/intake/triggers.ts';
 import { day, FakeDesk, person } from './desk.ts';

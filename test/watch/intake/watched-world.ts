@@ -1,14 +1,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
-import { WatchClient } from '../../../src/forge/github/tracker.ts';
+import type { ForgeServer } from '../../../src/forge/server.ts';
 import type { TaskKey, WallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, replaceKeyRepository } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
 import type { WatcherMesh } from '../../../src/watch/intake/mesh.ts';
 import type { IssueRound } from '../../../src/watch/intake/triggers.ts';
 import { Watcher } from '../../../src/watch/intake/watcher.ts';
+import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
@@ -29,6 +29,8 @@ export class WatchedWorld implements AsyncDisposable {
   isLeft = false;
   /** Whether too many tasks are open. */
   isFull = false;
+  /** The forge as the last watcher has opened it. */
+  server!: ForgeServer;
 
   private constructor(folder: string, clock: VirtualClock, github: FakeGitHub) {
     this.#folder = folder;
@@ -61,6 +63,7 @@ export class WatchedWorld implements AsyncDisposable {
   watcher(name: string, isOurs: () => boolean = () => true, token = 'writer'): Watcher {
     const { apiUrl, serverUrl } = this.github;
     const env = { GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: token };
+    this.server = pollingForge(env, this.clock.now);
     let refresh = (): void => {};
     const mesh: WatcherMesh = {
       watches: () =>
@@ -92,14 +95,14 @@ export class WatchedWorld implements AsyncDisposable {
       sendNote: async () => {},
       listMeshPulls: () => [],
       listFollowUps: () => [],
-      submitFollowUp: async () => true,
+      submitFollowUp: async () => 'done',
       broadcastPulls: async () => {},
       cancelFollowUps: async () => {},
       warnFollowUpProblem: () => {},
       warnAutoMergeProblem: () => {},
     };
     const watcher = new Watcher({
-      client: new WatchClient(gitHubSettings(env), this.clock.now),
+      server: this.server,
       mesh,
       clock: this.clock,
       updateWatch: async (key, present) => {

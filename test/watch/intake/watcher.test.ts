@@ -175,7 +175,7 @@ test('polling goes on if other tools have used the quota of GraphQL, which is a 
   world.github.label(2, 'peer', 'anna');
   await world.clock.pass(minute);
   expect(world.started).toEqual({ '#1': 1, '#2': 1 });
-  expect(watcher.rateLimit?.remaining).toBeGreaterThan(4_000);
+  expect(world.server.quota?.latestRateLimit?.remaining).toBeGreaterThan(4_000);
   watcher.close();
 });
 

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { BlockedIssueClient } from '../../../src/forge/github/issues/dependencies.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
@@ -9,6 +8,7 @@ import { ProgressComments } from '../../../src/watch/report/progress-comments.ts
 import type { ReportedTask } from '../../../src/watch/report/progress-text.ts';
 import { name as repository, Setup } from '../../forge/github/setup.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
+import { reportBlocked } from '../blocked/report-blocked.ts';
 
 const worker = 'w' as PeerId;
 const name = { ...repository, since: wallMs(0) };
@@ -161,7 +161,7 @@ test('while the next request waits for other issues, the result of the last one 
   await using _ = setup;
   const reporter = poller();
   await reporter.report(name, [done], nameOf);
-  await new BlockedIssueClient(setup.api().octokit).updateProgressComment(repository, 7, ['#5']);
+  await reportBlocked(setup, 7, [{ repository, number: 5 }]);
   expect(texts()).toEqual(['waits until #5 is closed.']);
   reporter.invalidateCache();
   await clock.pass(5_000);

@@ -19,7 +19,7 @@ const maxCacheEntries = 2_000;
 export function installEtagCache(octokit: Octokit): void {
   const cache = new Map<string, CacheEntry>();
   octokit.hook.wrap('request', async (request, options) => {
-    if (options.method !== 'GET' || options.headers['if-none-match'] !== undefined) return request(options);
+    if (options.method !== 'GET') return request(options);
     const { url } = octokit.request.endpoint.parse(options);
     const cacheEntry = cache.get(url);
     if (cacheEntry !== undefined) options.headers['if-none-match'] = cacheEntry.etag;

@@ -1,16 +1,12 @@
 import { z } from 'zod';
+import { formatLocalTime } from '../../../base/console-text.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { ForgeError } from '../../errors.ts';
+import type { Quota, RateLimit } from '../../server.ts';
 import type { GitHubLogin } from '../logins/login.ts';
 
 /** The fraction of the GitHub rate limit that polling never uses. Polling pauses when only this fraction remains. */
 const reservedFraction = 0.4;
-
-/** The rate limit status that GitHub reported for this PC's token. */
-export interface RateLimit {
-  readonly limit: number;
-  readonly remaining: number;
-  readonly resetAt: WallMs;
-}
 
 const headersSchema = z.object({
   'x-ratelimit-limit': z.coerce.number().int().positive(),
@@ -19,7 +15,7 @@ const headersSchema = z.object({
 });
 
 /** Tracks one GitHub rate limit (REST or GraphQL) of a token or App. */
-export class Quota {
+class GitHubQuota implements Quota {
   latestRateLimit: RateLimit | null = null;
   /** Send no request before this time, or GitHub may ban the client. */
   blockedUntil = 0;
@@ -34,14 +30,18 @@ export class Quota {
     };
   }
 
-  canPoll(now: number): boolean {
-    return this.nextPollAt(now) <= now;
+  require(now: number): void {
+    const at = this.nextPollAt(now);
+    if (at <= now) return;
+    const problem =
+      this.blockedUntil >= at
+        ? "GitHub's rate limit is used up"
+        : 'the rest of the GitHub rate limit is reserved for you';
+    const fix = `watching continues at ${formatLocalTime(new Date(at).toISOString())}`;
+    throw new ForgeError('rate-limited', problem, fix, null);
   }
 
-  /**
-   * Returns the earliest time at which polling is allowed. Polling waits for `blockedUntil` and, if the quota is low,
-   * for its reset.
-   */
+  /** Polling waits for `blockedUntil` and, if the quota is low, for its reset. */
   nextPollAt(now: number): WallMs {
     const { limit = 1, remaining = 1, resetAt = now } = this.latestRateLimit ?? {};
     const isLow = remaining <= limit * reservedFraction && resetAt > now;
@@ -49,7 +49,7 @@ export class Quota {
   }
 }
 
-export type Quotas = Readonly<Record<'rest' | 'graphql', Quota>>;
+type Quotas = Readonly<Record<'rest' | 'graphql', GitHubQuota>>;
 
 const quotasByLogin = new WeakMap<GitHubLogin, Quotas>();
 
@@ -58,7 +58,7 @@ const quotasByLogin = new WeakMap<GitHubLogin, Quotas>();
  * every client.
  */
 export function quotasOf(login: GitHubLogin): Quotas {
-  const quotas = quotasByLogin.get(login) ?? { rest: new Quota(), graphql: new Quota() };
+  const quotas = quotasByLogin.get(login) ?? { rest: new GitHubQuota(), graphql: new GitHubQuota() };
   quotasByLogin.set(login, quotas);
   return quotas;
 }

@@ -1,5 +1,6 @@
 import type { Environment } from '../../../base/process-context.ts';
 import { createProxyAwareFetch, type Fetch } from '../../http.ts';
+import type { ForgeAddress } from '../../server.ts';
 import { AppLogin } from '../logins/app-login.ts';
 import { GhLogin } from '../logins/gh-login.ts';
 import { type GitHubLogin, TokenLogin } from '../logins/login.ts';
@@ -27,6 +28,12 @@ export function gitHubSettings(env: Environment): GitHubSettings {
   const settings = settingsCache.get(env) ?? readSettings(env);
   settingsCache.set(env, settings);
   return settings;
+}
+
+export function gitHubAddress(env: Environment): ForgeAddress {
+  const { serverUrl: url, login } = gitHubSettings(env);
+  const loginAdvice = 'set GITHUB_TOKEN or run `gh auth login`';
+  return { name: 'GitHub', url, urlVariable: 'GITHUB_SERVER_URL', loginAdvice, isLoginShared: login.type === 'gh' };
 }
 
 /** In order of precedence, as in `gh`. */

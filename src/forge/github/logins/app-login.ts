@@ -6,7 +6,8 @@ import { secrets } from '../../../base/secrets/secrets.ts';
 import { readText } from '../../../base/user-input/text-file.ts';
 import { ForgeError } from '../../errors.ts';
 import type { Fetch } from '../../http.ts';
-import type { GitHubLogin, RepositoryName } from './login.ts';
+import type { RepositoryName } from '../../names.ts';
+import type { GitHubLogin } from './login.ts';
 
 export interface AppSettings {
   readonly apiUrl: string;
@@ -92,7 +93,7 @@ export class AppLogin implements GitHubLogin {
     const privateKey = await readPrivateKey(appId, keyFile);
     const [{ createAppAuth }, { createOctokit }] = await Promise.all([
       import('@octokit/auth-app'),
-      import('../api/github-http.ts'),
+      import('../api/http.ts'),
     ]);
     // Token requests authenticate with the App's JWT rather than an installation token.
     const jwtLogin: GitHubLogin = {

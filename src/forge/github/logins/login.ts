@@ -1,10 +1,6 @@
 import type { AccessCause } from '../../../protocol/causes.ts';
 import { ForgeError } from '../../errors.ts';
-
-export interface RepositoryName {
-  readonly owner: string;
-  readonly name: string;
-}
+import type { RepositoryName } from '../../names.ts';
 
 /**
  * This PC's GitHub credentials. A token may expire or change, so call `token` before each use and never store the

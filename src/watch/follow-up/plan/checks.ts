@@ -1,5 +1,6 @@
+import type { PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
-import type { FailedCheck, PullCheck } from '../open-pull.ts';
+import type { FailedCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findQueueChecksNeed } from '../pull-to-task.ts';
 import { findMissingChecks } from './merge-blockers.ts';
 import {
@@ -13,7 +14,7 @@ import {
   waitStep,
 } from './state.ts';
 
-/** How long GitHub may take to show that a check has restarted. */
+/** How long the forge may take to show that a check has restarted. */
 const restartGraceMs = 60_000;
 /**
  * How long the details of a removal from the merge queue are cached. They can change, because more checks may fail
@@ -64,7 +65,7 @@ export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep
 
 /**
  * Plans an action that restarts checks. Returns `action` until it has been performed. Then returns a wait step until
- * GitHub has had time to show the restart. After that, returns null.
+ * the forge has had time to show the restart. After that, returns null.
  */
 function performThenWait({ cache, now }: PlanInput, action: PullAction): PullStep | null {
   const performedAction = cache.performedActions.find(({ id }) => id === action.id);
@@ -115,7 +116,7 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
       : null;
   const explanation =
     cause === 'start'
-      ? `never started, so no commit can fix it. ${annotations.length > 0 ? `GitHub says: ${formatCodeSpans(annotations.slice(0, 1))}.` : 'Its page says why.'} Solve that, and run it again`
+      ? `never started, so no commit can fix it. ${annotations.length > 0 ? `It says: ${formatCodeSpans(annotations.slice(0, 1))}.` : 'Its page says why.'} Solve that, and run it again`
       : `is about the ${cause} of this pull request, so no commit can fix it. Its page says what to change`;
   // Post one comment per cause: if the account is out of Actions minutes, a hundred jobs may fail alike.
   return (
@@ -126,7 +127,7 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
 function baseFailureText({ pull: { base }, mergeRules }: PlanInput, names: readonly string[]): string {
   const isBlocking = names.some((name) => mergeRules.requiredChecks.has(name));
   const requiredNotice = isBlocking
-    ? ` GitHub merges nothing until \`${base}\` is fixed, because this check is required.`
+    ? ` Nothing is merged until \`${base}\` is fixed, because this check is required.`
     : '';
   const verb = names.length === 1 ? 'fails' : 'fail';
   return `${formatCodeSpans(names)} also ${verb} on \`${base}\`, so this pull request cannot fix it.${requiredNotice}`;
@@ -137,19 +138,19 @@ function baseFailureText({ pull: { base }, mergeRules }: PlanInput, names: reado
  * only in the queue get one fix attempt per head commit.
  */
 export function planAfterQueueRemoval(input: PlanInput, context: FollowUpContext): PullStep | ChecksNeed | null {
-  const { pull, queueState, cache, canReadAllChecks } = input;
+  const { pull, queueState, cache } = input;
   if (queueState.type !== 'removed') return null;
   const query = queryIfStale(input, 'removal', `${queueState.eventId} ${pull.head}`, removalTtlMs);
   const removal = cache.queryResults.removal?.value ?? null;
   if (query !== null || removal === null) return query;
   const { reason, testedCommit, checks } = removal;
   const isConflict = /conflict/i.test(reason);
-  // Once GitHub reports the conflict on the pull request itself, the normal conflict handling applies.
+  // Once the forge reports the conflict on the pull request itself, the normal conflict handling applies.
   if (isConflict && pull.isMergeable !== true) return null;
   const failedChecks = checks.filter(({ state }) => state === 'failed');
   const need = failedChecks.length === 0 ? null : findQueueChecksNeed(pull, failedChecks, context);
   if (need !== null) return { ...need, isFromQueue: true };
-  const missingChecks = canReadAllChecks ? findMissingChecks(checks, input) : [];
+  const missingChecks = pull.areChecksComplete ? findMissingChecks(checks, input) : [];
   const cause = isConflict
     ? 'it conflicts with one that was ahead of it'
     : failedChecks.length > 0

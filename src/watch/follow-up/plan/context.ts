@@ -1,7 +1,8 @@
+import type { LineComment } from '../../../forge/reviews.ts';
 import { isMeshPullComment } from '../../../forge/text/replies.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
 import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
-import type { LineComment, OpenPull } from '../open-pull.ts';
+import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { FollowUpContext } from '../pull-to-task.ts';
 import type { PlanInput } from './state.ts';
@@ -66,18 +67,15 @@ export function withoutHandledComments(input: PlanInput): OpenPull {
  * Each task key contains the id of the newest comment that the agent read.
  */
 function moveReplyBeforeUnread({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
-  const sorted = comments.toSorted((a, b) => a.id - b.id);
   const lastReadTimes = tasks
     .filter(({ threadIds, cancelledAt }) => cancelledAt === null && threadIds?.includes(thread))
     .map(({ key }) => Number(parsePullKey(key)?.event.id))
     .map(
       (id) => [...pull.comments, ...pull.reviews].find((comment) => comment.id === id)?.at ?? Number.POSITIVE_INFINITY,
     );
-  const reply = sorted.findLast(({ body }) => isMeshPullComment(body));
-  const firstUnread = sorted.find(({ at, body }) => at > Math.max(...lastReadTimes) && !isMeshPullComment(body));
-  if (lastReadTimes.length === 0 || reply === undefined || firstUnread === undefined || reply.id < firstUnread.id)
-    return sorted;
-  return sorted
-    .map((comment) => (comment === reply ? { ...comment, id: firstUnread.id - 0.25 } : comment))
-    .sort((a, b) => a.id - b.id);
+  const reply = comments.findLast(({ body }) => isMeshPullComment(body));
+  const firstUnread = comments.findIndex(({ at, body }) => at > Math.max(...lastReadTimes) && !isMeshPullComment(body));
+  if (lastReadTimes.length === 0 || reply === undefined || firstUnread < 0 || comments.indexOf(reply) < firstUnread)
+    return comments;
+  return comments.filter((comment) => comment !== reply).toSpliced(firstUnread, 0, reply);
 }

@@ -13,7 +13,7 @@ import {
 } from './state.ts';
 
 /**
- * Runs the planner's queries and actions against GitHub and the mesh. A step that throws is planned again at the next
+ * Runs the planner's queries and actions against the forge and the mesh. A step that throws is planned again at the next
  * poll.
  */
 export interface PlanRunner {

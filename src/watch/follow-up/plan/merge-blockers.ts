@@ -1,13 +1,22 @@
 import { clip } from '../../../base/lines.ts';
+import type { PullCheck } from '../../../forge/reviews.ts';
 import { sanitizeSummary } from '../../../forge/text/summary.ts';
-import type { MergeBlocker, PullCheck } from '../open-pull.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
 import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
+
+/** A merge requirement that only a user can satisfy. */
+interface MergeBlocker {
+  /** What the merge waits for, such as `license/cla` or `a review by @acme/web`. */
+  readonly waitsFor: string;
+  /** The comment to post on the pull request. Null if the forge already notifies the users. */
+  readonly commentText: string | null;
+}
 
 /** A required check that has not reported within this time is assumed never to report. */
 const checkReportTimeoutMs = 10 * 60_000;
 /**
  * Poll intervals for review threads. The `open` interval applies while an open thread blocks the merge, and the `none`
- * interval while no thread does. GitHub sends no event when a thread is resolved, and each query counts against the
+ * interval while no thread does. The forge sends no event when a thread is resolved, and each query counts against the
  * rate limit.
  */
 const threadPollIntervalMs = { open: 60_000, none: 5 * 60_000 };
@@ -33,7 +42,7 @@ export const planThreadQuery = (input: PlanInput, maxAgeMs: number): PullQuery |
     ? null
     : queryIfStale(input, 'conversations', `${input.pull.comments.length}`, maxAgeMs);
 
-/** Whether a review by a code owner may be missing. GitHub requests these reviews automatically, except on a draft. */
+/** Whether a review by a code owner may be missing. The forge requests these reviews automatically, except on a draft. */
 const mayNeedCodeOwnerReview = ({ pull }: PlanInput): boolean => pull.pendingReviewerCount > 0 && !pull.isDraft;
 
 /** Counts the unresolved threads that block the merge. Returns 0 if the base does not require resolved threads. */
@@ -44,7 +53,7 @@ export function countBlockingThreads({ pull, mergeRules, cache }: PlanInput): nu
 
 /** Lists the actions that users must take before the pull request can be merged. */
 export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
-  const { pull, mergeRules, cache, canReadAllChecks } = input;
+  const { pull, mergeRules, cache } = input;
   if (pull.isEmpty) return [{ waitsFor: 'somebody to close it', commentText: emptyPullText(pull.base) }];
   const missingCodeOwners = (mayNeedCodeOwnerReview(input) && cache.queryResults.owners?.value) || [];
   const openCount = countBlockingThreads(input);
@@ -53,7 +62,7 @@ export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
     ({ name, state }) => mergeRules.requiredChecks.has(name) && needsUserAction(state),
   );
   const mayStillReport = isHeadNew(input) || pull.checks.some(({ state }) => state === 'running');
-  const missingChecks = mayStillReport || !canReadAllChecks ? [] : findMissingChecks(pull.checks, input);
+  const missingChecks = mayStillReport || !pull.areChecksComplete ? [] : findMissingChecks(pull.checks, input);
   return [
     ...waitingChecks.map((check) => ({ waitsFor: check.name, commentText: waitingCheckText(check) })),
     ...missingChecks.map((name) => ({ waitsFor: name, commentText: missingCheckText(name) })),
@@ -62,6 +71,14 @@ export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
       : [{ waitsFor: `a review by ${missingCodeOwners.join(' or ')}`, commentText: null }]),
     ...(openCount === 0 ? [] : [{ waitsFor: `${threadCountText} to be resolved`, commentText: null }]),
   ];
+}
+
+/** The text must be short, because older releases drop long values of fields that they do not know. */
+export function describeMergeBlockers(input: PlanInput): string {
+  const text = findMergeBlockers(input)
+    .map(({ waitsFor }) => waitsFor)
+    .join(', ');
+  return clip(text, Limits.mergeBlockerText / (Buffer.byteLength(text) > Limits.mergeBlockerText ? 3 : 1));
 }
 
 /** Whether the head commit is so new that more checks may still appear. */

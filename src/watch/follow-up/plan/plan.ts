@@ -52,7 +52,7 @@ export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: Wall
 function planCancel(input: PlanInput): PullAction | null {
   // A person may ask for more with `peer answer` after they have stopped the follow-ups.
   const openTasks = input.tasks.filter(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
-  const reason = `the work on #${stopResumeIssueOf(input.trackedPull).number} was stopped on GitHub`;
+  const reason = `the work on #${stopResumeIssueOf(input.trackedPull).number} was stopped by a label or a comment`;
   return openTasks.length === 0 ? null : { type: 'cancel', id: 'cancel', reason };
 }
 
@@ -63,12 +63,12 @@ const planBlockerComment = (input: PlanInput): PullAction | null =>
     )
     .find((action) => action !== null) ?? null;
 
-/** Whether GitHub will merge the pull request as soon as its checks and reviews pass. */
+/** Whether the forge will merge the pull request as soon as its checks and reviews pass. */
 export const isNextInLineToMerge = ({ isAutoMergeEnabled, isDraft, isBehind, checks }: OpenPull): boolean =>
   isAutoMergeEnabled && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
 
 /**
- * Whether the mesh must merge the base into the branch. If the base requires up-to-date branches, GitHub's auto-merge
+ * Whether the mesh must merge the base into the branch. If the base requires up-to-date branches, the forge's auto-merge
  * waits but does not update the branch itself.
  */
 const needsBranchUpdate = ({ canAutoMerge, pull: { isAutoMergeEnabled, isBehind, checks } }: PlanInput): boolean =>
@@ -173,7 +173,7 @@ function planSubmit(
 }
 
 /**
- * Whether the next step can change although the pull request's fingerprint (see overview.ts) stays the same. If so, the
+ * Whether the next step can change although the pull request's fingerprint stays the same. If so, the
  * pull request must be read at every poll.
  */
 function canStepChangeUndetected(input: PlanInput): boolean {

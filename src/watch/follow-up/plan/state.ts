@@ -1,11 +1,9 @@
-import type { MergeRules } from '../../../forge/github/api/branch-rules.ts';
-import type { MergeQueueRemoval, QueueState } from '../../../forge/github/pulls/merge-queue.ts';
-import type { ReviewThreadStatus } from '../../../forge/github/pulls/resolved-threads.ts';
+import type { MergeRules, PullCheck, QueueRemoval, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
-import type { FailedCheck, OpenPull, PullCheck } from '../open-pull.ts';
+import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
 
-/** The state of an open pull request on GitHub and in the mesh, at one poll. */
+/** The state of an open pull request on the forge and in the mesh, at one poll. */
 export interface PullSnapshot {
   readonly pull: OpenPull;
   readonly trackedPull: TrackedPull;
@@ -18,7 +16,6 @@ export interface PullSnapshot {
   readonly queueState: QueueState;
   /** The logins of the participants who have write access. */
   readonly writers: ReadonlySet<string>;
-  readonly canReadAllChecks: boolean;
   /** Whether the pull request's fingerprint, which is used to detect changes, covers its checks. */
   readonly areChecksInFingerprint: boolean;
   /** Whether a user has stopped the work on this pull request. */
@@ -37,9 +34,9 @@ export interface PullQueryResults {
   /** The code owners whose review is missing. */
   readonly owners: readonly string[];
   /** The state of the review threads. Null if the token cannot read them. */
-  readonly conversations: ReviewThreadStatus | null;
+  readonly conversations: ThreadStatus | null;
   /** The last removal from the merge queue, with the checks of the commit that the queue tested. */
-  readonly removal: (MergeQueueRemoval & { readonly checks: readonly PullCheck[] }) | null;
+  readonly removal: (QueueRemoval & { readonly checks: readonly PullCheck[] }) | null;
   readonly baseChecks: readonly PullCheck[];
   /** Failure details for the checks in `PullQuery.checks`. */
   readonly failures: readonly FailedCheck[];
@@ -55,7 +52,7 @@ export interface PullQuery {
 }
 
 /**
- * A side effect on GitHub or the mesh. Actions are deduplicated by `id`. `say` posts a comment. `hasFixedChecks` is
+ * A side effect on the forge or the mesh. Actions are deduplicated by `id`. `say` posts a comment. `hasFixedChecks` is
  * true if the mesh has fixed failing checks of the pull request.
  */
 export type PullAction = { readonly id: string } & (
@@ -76,7 +73,7 @@ export type ActionResult = 'done' | 'changed' | 'later';
 
 /**
  * The planner's next step. `wait` and `rest` both end the poll. `wait`: plan again at the next poll. `rest`: the pull
- * request is idle until something changes on GitHub or in the mesh.
+ * request is idle until something changes on the forge or in the mesh.
  */
 export type PullStep = PullAction | PullQuery | { readonly type: 'wait' } | { readonly type: 'rest' };
 

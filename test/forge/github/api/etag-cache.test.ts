@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { installEtagCache } from '../../../../src/forge/github/api/etag-cache.ts';
-import { createOctokit } from '../../../../src/forge/github/api/github-http.ts';
+import { createOctokit } from '../../../../src/forge/github/api/http.ts';
 import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
 import { listenLocally } from '../../../support/git-server.ts';
 

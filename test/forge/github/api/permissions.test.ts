@@ -3,14 +3,16 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatPermissionReport } from '../../../../src/cli/github/permissions.ts';
-import { checkPermissions } from '../../../../src/forge/github/api/permissions.ts';
-import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
+import { openForge } from '../../../../src/forge/open.ts';
 import { useFolder } from '../../../agents/support.ts';
 import { name, Setup } from '../setup.ts';
 
 const folder = useFolder();
 const textFor = async (setup: Setup, env = setup.env()) =>
-  formatPermissionReport('acme/widgets', await checkPermissions(gitHubSettings(env), name));
+  formatPermissionReport(
+    'acme/widgets',
+    await openForge(env, { retryDelaysMs: [] }).repository(name).host.checkPermissions(),
+  );
 
 describe('the missing rights of a login are found without writing anything', () => {
   test('for a classic token, from its scopes', async () => {

@@ -2,11 +2,9 @@ import { generateKeyPairSync } from 'node:crypto';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { checkToken } from '../../../../src/forge/github/api/access.ts';
-import { createOctokit } from '../../../../src/forge/github/api/github-http.ts';
-import { IssueClient } from '../../../../src/forge/github/api/issue-client.ts';
 import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
 import { GhLogin } from '../../../../src/forge/github/logins/gh-login.ts';
+import { checkToken, openForge } from '../../../../src/forge/open.ts';
 import { prepareWatch } from '../../../../src/watch/intake/prepare-watch.ts';
 import { fetchIssue } from '../../../../src/watch/intake/read-issue.ts';
 import { useFolder } from '../../../agents/support.ts';
@@ -53,7 +51,7 @@ describe('a GitHub App', () => {
     const { setup, env } = await start();
     await using _ = setup;
     expect(await checkToken(env)).toEqual({ type: 'valid', login: 'my-mesh[bot]' });
-    await expect(fetchIssue(env, name, 7)).resolves.toMatchObject({ title: 'Fix it' });
+    await expect(fetchIssue(openForge(env).repository(name), 7)).resolves.toMatchObject({ title: 'Fix it' });
     const forge = setup.forgeOf(env);
     const commit = setup.publisher.commit();
     const { gitDir } = setup.publisher;
@@ -69,13 +67,13 @@ describe('a GitHub App', () => {
     const { setup, env } = await start(undefined, undefined, undefined, () => Date.now() + minutes * 60_000);
     await using _ = setup;
     expect(await checkToken(env)).toEqual({ type: 'valid', login: 'my-mesh[bot]' });
-    await expect(fetchIssue(env, name, 7)).resolves.toMatchObject({ title: 'Fix it' });
+    await expect(fetchIssue(openForge(env).repository(name), 7)).resolves.toMatchObject({ title: 'Fix it' });
   });
 
   test('finds the bots that may start work', async () => {
     const { setup, env } = await start();
     await using _ = setup;
-    const { watch } = await prepareWatch(createOctokit(gitHubSettings(env)), { ...name, bots: ['renovate'] }, null);
+    const { watch } = await prepareWatch(openForge(env), { ...name, bots: ['renovate'] }, null);
     expect(watch.bots).toMatchObject([{ login: 'renovate[bot]' }]);
   });
 
@@ -83,14 +81,14 @@ describe('a GitHub App', () => {
     const comments = Array.from({ length: 250 }, (_, index) => `${index}`);
     const { setup, env } = await start(privateKey, undefined, comments);
     await using _ = setup;
-    const issues = new IssueClient(createOctokit(gitHubSettings(env)), name);
+    const issues = openForge(env).repository(name).tracker;
     expect(await issues.listComments(7)).toHaveLength(250);
   });
 
   test('that is not installed on a repository is reported with the page to install it on', async () => {
     const { setup, env } = await start(privateKey, []);
     await using _ = setup;
-    await expect(fetchIssue(env, name, 7)).rejects.toMatchObject({
+    await expect(fetchIssue(openForge(env).repository(name), 7)).rejects.toMatchObject({
       code: 'forbidden',
       message:
         'the GitHub App is not installed on Acme/Widgets: add the repository at https://github.test/apps/my-mesh/installations/new',

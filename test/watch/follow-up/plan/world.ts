@@ -1,5 +1,6 @@
+import type { LineComment, PullCheck } from '../../../../src/forge/reviews.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { LineComment, OpenPull, PullCheck, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
+import type { OpenPull, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
 import { runPlan } from '../../../../src/watch/follow-up/plan/loop.ts';
 import {
   type ActionResult,
@@ -42,7 +43,8 @@ export class PullWorld {
     title: 'Work',
     url: 'https://github.test/acme/widgets/pull/12',
     author: 'mesh',
-    nodeId: 'PR_12',
+    isEmpty: false,
+    areChecksComplete: true,
     isDraft: false,
     isAutoMergeEnabled: false,
     branch: 'peer/issue-7',
@@ -127,7 +129,6 @@ export class PullWorld {
       mergeRules: { requiredChecks: new Set(['test']), requiresResolvedThreads: false },
       queueState: { type: 'none' },
       writers: new Set(['anna', 'mesh']),
-      canReadAllChecks: true,
       areChecksInFingerprint: true,
       isStopped: false,
       resumedAt: null,

@@ -4,9 +4,10 @@ import { z } from 'zod';
 import { clip, oneLine } from '../../../base/lines.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { ForgeError } from '../../errors.ts';
-import { type GitHubLogin, type RepositoryName, recordAuthResult } from '../logins/login.ts';
+import type { RepositoryName } from '../../names.ts';
+import type { ForgeOptions } from '../../server.ts';
+import { type GitHubLogin, recordAuthResult } from '../logins/login.ts';
 import { quotasOf } from './quota.ts';
-import { invalidResponseError, urlVariableNames } from './responses.ts';
 import type { GitHubSettings } from './settings.ts';
 
 const requestTimeoutMs = 15_000;
@@ -19,16 +20,11 @@ const maxRateLimitWaitMs = 10_000;
  */
 const defaultRateLimitWaitMs = 60_000;
 
-export interface GitHubRetryOptions {
-  /** The delay before each retry of a failed read. An empty list disables retries. */
-  readonly retryDelaysMs?: readonly number[] | undefined;
-  /** Aborts every request. */
-  readonly signal?: AbortSignal | undefined;
-  readonly now?: () => number;
-}
+/** Error messages name these variables without their values, because a user may have put a secret there by mistake. */
+const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
 
 /** Creates an Octokit whose requests time out, are retried when that is safe, and fail only with a ForgeError. */
-export function createOctokit(settings: GitHubSettings, retryOptions: GitHubRetryOptions = {}): Octokit {
+export function createOctokit(settings: GitHubSettings, retryOptions: ForgeOptions = {}): Octokit {
   const { retryDelaysMs = defaultRetryDelaysMs, signal, now = Date.now } = retryOptions;
   const quotas = quotasOf(settings.login);
   const octokit = new Octokit({
@@ -80,6 +76,19 @@ export function createOctokit(settings: GitHubSettings, retryOptions: GitHubRetr
     throw error;
   });
   return octokit;
+}
+
+/** @throws ForgeError if the body of a response does not match the schema. */
+export function parseResponse<T>(schema: z.ZodType<T>, data: unknown): T {
+  const result = schema.safeParse(data);
+  if (result.success) return result.data;
+  throw invalidResponseError(result.error);
+}
+
+/** Typical causes of a malformed response are a captive portal and a truncated body. */
+function invalidResponseError(cause?: unknown): ForgeError {
+  const fix = `check the network, and ${urlVariableNames} if it is set`;
+  return new ForgeError('network', 'something else answers in place of GitHub', fix, null, { cause });
 }
 
 const noop = (): void => {};
@@ -195,14 +204,10 @@ function findTargetRepository({
 const parseRepositoryId = (links: string): string => /\/repositories\/(\d+)\//.exec(links)?.[1] ?? '';
 
 /** Describes a request's target for error messages: `owner/name#7`, or else the path, such as `/user`. */
-function describeTarget(
-  options: Readonly<Record<string, unknown>>,
-  repository: RepositoryName | null,
-  apiUrl: string,
-): string {
-  if (repository === null) return String(options.url).replace(apiUrl, '');
-  const number = options.issue_number ?? options.pull_number;
-  return `${repository.owner}/${repository.name}${typeof number === 'number' ? `#${number}` : ''}`;
+function describeTarget(url: string, repository: RepositoryName | null, apiUrl: string): string {
+  if (repository === null) return url.replace(apiUrl, '');
+  const [, number] = /\/repos\/[^/]+\/[^/]+\/(?:issues|pulls)\/(\d+)/.exec(url) ?? [];
+  return `${repository.owner}/${repository.name}${number === undefined ? '' : `#${number}`}`;
 }
 
 function toForgeError(
@@ -213,7 +218,7 @@ function toForgeError(
 ): unknown {
   if (!isHttpFailure(error)) return error;
   const repository = findTargetRepository({ ...options });
-  const target = describeTarget({ ...options }, repository, settings.apiUrl);
+  const target = describeTarget(options.url, repository, settings.apiUrl);
   const isWriting = isWrite(options);
   const { status } = error;
   const createError = (code: ForgeError['code'], problem: string, fix: string): ForgeError =>

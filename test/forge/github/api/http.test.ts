@@ -5,12 +5,9 @@ import type { Duplex } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { isTransient } from '../../../../src/base/retry.ts';
 import { secrets } from '../../../../src/base/secrets/secrets.ts';
-import { checkToken } from '../../../../src/forge/github/api/access.ts';
-import { GitHub } from '../../../../src/forge/github/api/github.ts';
-import { createOctokit } from '../../../../src/forge/github/api/github-http.ts';
 import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
 import { findLoginProblem } from '../../../../src/forge/github/logins/login.ts';
-import { createForgeResolver } from '../../../../src/forge/open.ts';
+import { checkToken, createForgeResolver, openForge } from '../../../../src/forge/open.ts';
 import type { HostId } from '../../../../src/protocol/values/ids.ts';
 import { listenLocally } from '../../../support/git-server.ts';
 import { taskOf } from '../../commits.ts';
@@ -27,21 +24,23 @@ describe('a read request', () => {
   ] as const)('is retried %s', async (_, incident) => {
     await using setup = await Setup.start();
     setup.github.plan('repos/get', incident);
-    expect(await setup.api().fetchRepository(name)).toMatchObject({ default_branch: 'main' });
+    expect(await setup.api().repository(name).host.fetchInfo()).toMatchObject({ defaultBranch: 'main' });
     expect(count(setup, 'repos/get')).toBe(2);
   });
 
   test('is sent three times at most', async () => {
     await using setup = await Setup.start();
     for (let i = 0; i < 9; i += 1) setup.github.plan('repos/get', { type: 'answer', status: 500 });
-    const reading = setup.api().fetchRepository(name);
+    const reading = setup.api().repository(name).host.fetchInfo();
     await expect(reading).rejects.toMatchObject({ code: 'network', message: 'GitHub failed (500): try again later' });
     expect(count(setup, 'repos/get')).toBe(3);
   });
 
   test('is not retried if GitHub rejects the token', async () => {
     await using setup = await Setup.start();
-    await expect(setup.api('bad-token').fetchRepository(name)).rejects.toMatchObject({ code: 'unauthorized' });
+    await expect(setup.api('bad-token').repository(name).host.fetchInfo()).rejects.toMatchObject({
+      code: 'unauthorized',
+    });
     expect(count(setup, 'repos/get')).toBe(1);
   });
 });
@@ -58,11 +57,7 @@ test('a write request is not retried, because it may have succeeded', async () =
 test('a secret in a write request is masked, whoever has written the text', async () => {
   await using setup = await Setup.start({ issues: [{ number: 7, title: 'Fix it' }] });
   secrets.register('DEPLOY_TOKEN', 'harvest-1981');
-  const comment = { owner: 'acme', repo: 'widgets', issue_number: 7, body: 'It failed with harvest-1981.' };
-  await createOctokit(gitHubSettings(setup.env())).request(
-    'POST /repos/{owner}/{repo}/issues/{issue_number}/comments',
-    comment,
-  );
+  await setup.repository().tracker.postComment(7, 'It failed with harvest-1981.');
   expect(setup.github.comments(7)).toMatchObject([{ body: 'It failed with ***.' }]);
 });
 
@@ -91,7 +86,8 @@ describe('a rate limit', () => {
     setup.github.plan('repos/get', { type: 'answer', status, headers, message });
     const error = await setup
       .api()
-      .fetchRepository(name)
+      .repository(name)
+      .host.fetchInfo()
       .catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'rate-limited', status, fix: expect.stringMatching(fix) });
     expect(isTransient(error)).toBe(true);
@@ -100,23 +96,28 @@ describe('a rate limit', () => {
 
   test('keeps every client of the login from asking before it ends', async () => {
     await using setup = await Setup.start();
-    const settings = gitHubSettings(setup.env());
+    const env = setup.env();
     let nowMs = 0;
-    const read = () => new GitHub(settings, { now: () => nowMs }).fetchRepository(name);
+    const read = () =>
+      openForge(env, { now: () => nowMs })
+        .repository(name)
+        .host.fetchInfo();
     setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'retry-after': '60' } });
     await expect(read()).rejects.toMatchObject({ code: 'rate-limited', waitMs: 60_000 });
     nowMs = 59_000;
     await expect(read()).rejects.toMatchObject({ code: 'rate-limited', waitMs: 1_000 });
     expect(count(setup, 'repos/get')).toBe(1);
     nowMs = 60_000;
-    expect(await read()).toMatchObject({ default_branch: 'main' });
+    expect(await read()).toMatchObject({ defaultBranch: 'main' });
   });
 
   test('without a token suggests to set one, which allows more requests', async () => {
     await using setup = await Setup.start();
     const headers = { 'x-ratelimit-remaining': '0' };
     setup.github.plan('repos/get', { type: 'answer', status: 403, headers });
-    await expect(setup.api(null).fetchRepository(name)).rejects.toThrow(/: set GITHUB_TOKEN, which allows many more/);
+    await expect(setup.api(null).repository(name).host.fetchInfo()).rejects.toThrow(
+      /: set GITHUB_TOKEN, which allows many more/,
+    );
   });
 });
 
@@ -124,7 +125,9 @@ test('a token that single sign-on has not authorized is reported with the link t
   await using setup = await Setup.start();
   const url = 'https://github.test/orgs/acme/sso?authorization_request=A1';
   setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'x-github-sso': `required; url=${url}` } });
-  await expect(setup.api().fetchRepository(name)).rejects.toThrow(`authorize the token for the organization at ${url}`);
+  await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(
+    `authorize the token for the organization at ${url}`,
+  );
 });
 
 test('requests go through the proxy of the environment, except to hosts in NO_PROXY', async () => {
@@ -139,17 +142,19 @@ test('requests go through the proxy of the environment, except to hosts in NO_PR
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const env = { ...setup.env(), HTTP_PROXY: `127.0.0.1:${(proxy.address() as AddressInfo).port}` };
-  await new GitHub(gitHubSettings({ ...env, NO_PROXY: '127.0.0.1' })).fetchRepository(name);
+  await openForge({ ...env, NO_PROXY: '127.0.0.1' })
+    .repository(name)
+    .host.fetchInfo();
   const direct = tunnels.length;
-  await new GitHub(gitHubSettings(env)).fetchRepository(name);
+  await openForge(env).repository(name).host.fetchInfo();
   for (const socket of tunnels) socket.destroy();
   expect([direct, tunnels.length]).toEqual([0, 2]);
 });
 
 describe('with a wrong GITHUB_API_URL', () => {
   test('a refused connection is reported with the setting to check', async () => {
-    const settings = gitHubSettings({ GITHUB_API_URL: 'http://127.0.0.1:9' });
-    const reading = new GitHub(settings, { retryDelaysMs: [] }).fetchRepository(name);
+    const env = { GITHUB_API_URL: 'http://127.0.0.1:9' };
+    const reading = openForge(env, { retryDelaysMs: [] }).repository(name).host.fetchInfo();
     await expect(reading).rejects.toMatchObject({ name: 'ForgeError', code: 'network', status: null });
     await expect(reading).rejects.toThrow(
       /http:\/\/127\.0\.0\.1:9 .*: check the network, and GITHUB_SERVER_URL or GITHUB_API_URL/,
@@ -165,7 +170,7 @@ describe('with a wrong GITHUB_API_URL', () => {
     await using server = await listenLocally(async (_request, response) => {
       response.writeHead(200, { 'content-type': type }).end(body);
     });
-    const reading = new GitHub(gitHubSettings({ GITHUB_API_URL: server.origin })).fetchRepository(name);
+    const reading = openForge({ GITHUB_API_URL: server.origin }).repository(name).host.fetchInfo();
     await expect(reading).rejects.toMatchObject({ code: 'network' });
   });
 });
@@ -233,7 +238,7 @@ describe('the forge of a repository', () => {
 test('a private repository without a token is reported as not found, with a hint to set GITHUB_TOKEN', async () => {
   await using setup = await Setup.start({ isPrivate: true });
   const message = 'GitHub shows no Acme/Widgets (404): check its name, or set GITHUB_TOKEN if it is private';
-  await expect(new GitHub(gitHubSettings(setup.env(null))).fetchRepository(name)).rejects.toMatchObject({
+  await expect(openForge(setup.env(null)).repository(name).host.fetchInfo()).rejects.toMatchObject({
     code: 'not-found',
     message,
   });

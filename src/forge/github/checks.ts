@@ -1,0 +1,157 @@
+import { z } from 'zod';
+import { stripControlCharacters } from '../../base/lines.ts';
+import { nullIfInaccessible, nullOn } from '../errors.ts';
+import type { FailureDetails, PullCheck } from '../reviews.ts';
+import { visibleText } from '../text/issue-text.ts';
+import { extractStepLog } from '../text/step-log.ts';
+import { pageSize, type RepositoryClient } from './client.ts';
+import {
+  annotationSchema,
+  type CheckRun,
+  checkRunSchema,
+  jobSchema,
+  statusSchema,
+  workflowRunSchema,
+} from './schemas.ts';
+
+/** How long to wait before retrying a request that GitHub denied. The user may grant the permission in the meantime. */
+const forbiddenRetryMs = 3_600_000;
+const maxOutputLength = 4_000;
+const maxAnnotations = 30;
+
+const passingConclusions = new Set(['success', 'neutral', 'skipped']);
+/**
+ * Conclusions that are neither a pass nor a fixable failure. `startup_failure` means a broken workflow file. That
+ * failure has no log, and an agent needs the user's permission to change the file.
+ */
+const inconclusiveConclusions = new Set(['cancelled', 'stale', 'action_required', 'startup_failure']);
+
+function stateOfCheckRun({ status, conclusion }: CheckRun): PullCheck['state'] {
+  if (status === 'waiting') return 'waiting';
+  if (status !== 'completed') return 'running';
+  if (passingConclusions.has(conclusion)) return 'passed';
+  return inconclusiveConclusions.has(conclusion) ? 'stopped' : 'failed';
+}
+
+const actionsAppSlug = 'github-actions';
+
+const fromCheckRun = (run: CheckRun): PullCheck => ({
+  name: run.name,
+  url: run.html_url ?? null,
+  state: stateOfCheckRun(run),
+  jobId: (run.app?.slug ?? actionsAppSlug) === actionsAppSlug ? run.id : null,
+  annotatedRunId: run.output?.annotations_count ? run.id : null,
+  outputText: [run.output?.title, run.output?.summary, run.output?.text]
+    .map(visibleText)
+    .filter(Boolean)
+    .join('\n')
+    .slice(0, maxOutputLength),
+});
+
+const fromStatus = (status: z.infer<typeof statusSchema>): PullCheck => ({
+  name: status.context,
+  url: status.target_url ?? null,
+  ...(status.state === 'pending'
+    ? { state: 'running', pendingSince: status.updated_at }
+    : { state: status.state === 'success' ? 'passed' : 'failed' }),
+  jobId: null,
+  annotatedRunId: null,
+  outputText: status.description,
+});
+
+type Endpoint = 'runs' | 'jobs' | 'statuses';
+
+/** Reads a commit's checks and the reasons for their failures. */
+export class Checks {
+  readonly #client: RepositoryClient;
+  /** The next retry time of each endpoint that GitHub has denied. Denied requests also count against the rate limit. */
+  readonly #forbiddenUntil = new Map<Endpoint, number>();
+
+  constructor(client: RepositoryClient) {
+    this.#client = client;
+  }
+
+  /** Lists check runs and statuses. Falls back to GitHub Actions jobs if the token may not read check runs. */
+  async list(ref: string): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }> {
+    const runs = await this.#ifAllowed('runs', () => this.#client.list(checkRunSchema, `/commits/${ref}/check-runs`));
+    const runsOrJobs = runs ?? (await this.#ifAllowed('jobs', () => this.#listJobs(ref))) ?? [];
+    const statuses = await this.#ifAllowed('statuses', () => this.#listStatuses(ref));
+    const checks = [...(await this.#keepLatest(ref, runsOrJobs)).map(fromCheckRun), ...(statuses ?? [])];
+    return { checks, isComplete: runs !== null && statuses !== null };
+  }
+
+  async fetchFailureDetails({ jobId, annotatedRunId }: PullCheck): Promise<FailureDetails> {
+    const annotations = annotatedRunId === null ? [] : await this.#listAnnotations(annotatedRunId);
+    const job = await this.#findJob(jobId);
+    if (job === null) return { step: null, log: null, annotations };
+    if (job.steps?.length === 0) return { step: null, log: null, annotations, hasNoSteps: true };
+    const step = job.steps?.find(({ conclusion }) => conclusion === 'failure') ?? null;
+    // The log may have expired.
+    const log = await nullIfInaccessible(this.#client.send('GET', `/actions/jobs/${jobId}/logs`));
+    return { step: step?.name ?? null, log: log && extractStepLog(String(log.data), step), annotations };
+  }
+
+  async rerun(checks: readonly PullCheck[]): Promise<boolean> {
+    const jobs = await Promise.all(checks.map(({ jobId }) => this.#findJob(jobId)));
+    const runIds = new Set(jobs.flatMap((job) => (job?.run_attempt === 1 ? (job.run_id ?? []) : [])));
+    const rerun = (id: number) =>
+      nullIfInaccessible(this.#client.send('POST', `/actions/runs/${id}/rerun-failed-jobs`));
+    return (await Promise.all([...runIds].map(rerun))).some((response) => response !== null);
+  }
+
+  async #ifAllowed<T>(endpoint: Endpoint, send: () => Promise<T>): Promise<T | null> {
+    if ((this.#forbiddenUntil.get(endpoint) ?? 0) > this.#client.now()) return null;
+    const response = await nullOn(['forbidden'], send());
+    if (response === null) this.#forbiddenUntil.set(endpoint, this.#client.now() + forbiddenRetryMs);
+    return response;
+  }
+
+  /** Octokit's `paginate` does not support this response. */
+  async #listStatuses(ref: string, page = 1): Promise<readonly PullCheck[]> {
+    const schema = z.object({ statuses: z.array(statusSchema) });
+    const { statuses } = await this.#client.get(schema, `/commits/${ref}/status`, { per_page: pageSize, page });
+    return [
+      ...statuses.map(fromStatus),
+      ...(statuses.length < pageSize ? [] : await this.#listStatuses(ref, page + 1)),
+    ];
+  }
+
+  #listWorkflowRuns(ref: string) {
+    return this.#client.list(workflowRunSchema, '/actions/runs', { head_sha: ref });
+  }
+
+  async #listJobs(ref: string): Promise<readonly CheckRun[]> {
+    const jobsOfRuns = (await this.#listWorkflowRuns(ref)).map(async ({ id, check_suite_id: suiteId }) => {
+      const jobs = await this.#client.list(checkRunSchema, `/actions/runs/${id}/jobs`);
+      return jobs.map((job) => ({ ...job, check_suite: { id: suiteId } }));
+    });
+    return (await Promise.all(jobsOfRuns)).flat();
+  }
+
+  /** Keeps only the checks of each workflow's latest run, as GitHub's website does. The API lists those of all runs. */
+  async #keepLatest(ref: string, runs: readonly CheckRun[]): Promise<readonly CheckRun[]> {
+    const nameOf = ({ name, app }: CheckRun): string => `${app?.slug} ${name}`;
+    const suiteOf = ({ check_suite }: CheckRun): number | undefined => check_suite?.id;
+    if ([...Map.groupBy(runs, nameOf).values()].every((group) => new Set(group.map(suiteOf)).size === 1)) return runs;
+    const workflowRuns = await this.#ifAllowed('jobs', () => this.#listWorkflowRuns(ref));
+    const workflows = new Map(workflowRuns?.map((run) => [run.check_suite_id, `${run.workflow_id} ${run.event}`]));
+    const groups = Map.groupBy(runs, (run) => `${workflows.get(suiteOf(run))} ${nameOf(run)}`);
+    return [...groups.values()].flatMap((group) => {
+      const latest = group.reduce((a, b) => (b.started_at > a.started_at ? b : a));
+      return group.filter((run) => suiteOf(run) === suiteOf(latest));
+    });
+  }
+
+  async #findJob(id: number | null): Promise<z.infer<typeof jobSchema> | null> {
+    return id === null ? null : nullIfInaccessible(this.#client.get(jobSchema, `/actions/jobs/${id}`));
+  }
+
+  async #listAnnotations(run: number): Promise<readonly string[]> {
+    const request = this.#client.get(z.array(annotationSchema), `/check-runs/${run}/annotations`, {
+      per_page: maxAnnotations,
+    });
+    return ((await nullIfInaccessible(request)) ?? []).map(({ path, start_line: line, message }) =>
+      stripControlCharacters(`${path}:${line}: ${message}`.replaceAll('\n', ' ')),
+    );
+  }
+}

@@ -1,0 +1,248 @@
+/** What the REST API cannot do. Unlike a conditional REST request, every query counts against a rate limit. */
+import { z } from 'zod';
+import { commitIdSchema } from '../../protocol/values/ids.ts';
+import type { PullFingerprint } from '../reviews.ts';
+import { loginSchema, timeSchema } from './schemas.ts';
+
+export interface GraphqlQuery<T> {
+  readonly text: string;
+  readonly schema: z.ZodType<T>;
+  /** The two halves of the error message if GitHub rejects the query. */
+  readonly problem: string;
+  readonly fix: string;
+  /** Whether to accept a response in which the fields that GitHub denied are null. */
+  readonly isPartial?: boolean;
+}
+
+const nodes = <T>(node: z.ZodType<T>): z.ZodType<readonly T[]> =>
+  z
+    .object({ nodes: z.array(node.nullable()).nullable() })
+    .nullish()
+    .transform((list) => list?.nodes?.filter((item) => item !== null) ?? []);
+
+/** Builds a query for `fields` of the issue or pull request `$number`. `variables` declares the other variables. */
+function queryAbout<T>(
+  kind: 'issue' | 'pullRequest',
+  { name, variables = '', fields, problem }: { name: string; variables?: string; fields: string; problem: string },
+  schema: z.ZodType<T>,
+): GraphqlQuery<T> {
+  return {
+    text: `query ${name}($owner: String!, $name: String!, $number: Int!${variables}) {
+      repository(owner: $owner, name: $name) { ${kind}(number: $number) { ${fields} } }
+    }`,
+    schema: z.object({ repository: z.record(z.literal(kind), schema) }).transform(({ repository }) => repository[kind]),
+    problem: `GitHub does not say ${problem}`,
+    fix: `let the token read ${kind === 'issue' ? 'issues and pull requests' : 'pull requests'}`,
+  };
+}
+
+export const editsQuery = queryAbout(
+  'issue',
+  {
+    name: 'Edits',
+    variables: ', $since: DateTime!',
+    fields: `lastEditedAt editor { login }
+      userContentEdits(first: 100) { nodes { editedAt editor { login } } }
+      timelineItems(itemTypes: [RENAMED_TITLE_EVENT], since: $since, first: 100) {
+        nodes { ... on RenamedTitleEvent { createdAt actor { login } } }
+      }`,
+    problem: 'who edited the issue',
+  },
+  z
+    .object({
+      lastEditedAt: timeSchema.nullable(),
+      editor: loginSchema.nullable(),
+      userContentEdits: nodes(z.object({ editedAt: timeSchema, editor: loginSchema.nullable() })),
+      timelineItems: nodes(z.object({ createdAt: timeSchema, actor: loginSchema.nullable() })),
+    })
+    .transform(({ lastEditedAt, editor, userContentEdits, timelineItems }) => [
+      ...(lastEditedAt === null ? [] : [{ editedAt: lastEditedAt, editor }]),
+      ...userContentEdits,
+      ...timelineItems.map(({ createdAt, actor }) => ({ editedAt: createdAt, editor: actor })),
+    ]),
+);
+
+const linkedPullFields = 'number state headRefName isCrossRepository repository { nameWithOwner }';
+const linkedPullSchema = z
+  .object({
+    number: z.int(),
+    state: z.string(),
+    headRefName: z.string(),
+    isCrossRepository: z.boolean(),
+    repository: z.object({ nameWithOwner: z.string() }),
+  })
+  .transform(({ number, state, headRefName, isCrossRepository, repository }) => {
+    const [owner = '', name = ''] = repository.nameWithOwner.split('/');
+    return { repository: { owner, name }, number, state, branch: isCrossRepository ? null : headRefName };
+  });
+
+export const closingPullsQuery = queryAbout(
+  'issue',
+  {
+    name: 'Solutions',
+    fields: `closedByPullRequestsReferences(first: 10) { nodes { ${linkedPullFields} } }`,
+    problem: 'which pull requests solve the issue',
+  },
+  z.object({ closedByPullRequestsReferences: nodes(linkedPullSchema) }),
+);
+
+export const closerQuery = queryAbout(
+  'issue',
+  {
+    name: 'Closer',
+    fields: `timelineItems(itemTypes: [CLOSED_EVENT], last: 1) {
+      nodes { ... on ClosedEvent { closer { ... on PullRequest { ${linkedPullFields} } } } }
+    }`,
+    problem: 'what closed the issue',
+  },
+  // If a commit has closed the issue, `closer` has no fields.
+  z.object({ timelineItems: nodes(z.object({ closer: linkedPullSchema.nullable().catch(null) })) }),
+);
+
+export const threadsQuery = queryAbout(
+  'pullRequest',
+  {
+    name: 'Threads',
+    variables: ', $after: String',
+    fields: `baseRef { refUpdateRule { requiresConversationResolution } }
+      reviewThreads(first: 100, after: $after) {
+        pageInfo { hasNextPage endCursor }
+        nodes { isResolved comments(first: 1) { nodes { fullDatabaseId } } }
+      }`,
+    problem: 'which review threads are resolved',
+  },
+  z.object({
+    baseRef: z.object({ refUpdateRule: z.object({ requiresConversationResolution: z.boolean() }).nullish() }).nullish(),
+    reviewThreads: z.object({
+      pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
+      nodes: z.array(
+        z.object({ isResolved: z.boolean(), comments: nodes(z.object({ fullDatabaseId: z.coerce.number() })) }),
+      ),
+    }),
+  }),
+);
+
+/** Asks for no team names: reading a team in GraphQL needs permission to read the organization. */
+export const reviewersQuery = {
+  ...queryAbout(
+    'pullRequest',
+    {
+      name: 'Reviewers',
+      fields:
+        'reviewDecision reviewRequests(first: 20) { nodes { asCodeOwner requestedReviewer { ... on User { login } } } }',
+      problem: 'whose review is required',
+    },
+    z.object({
+      reviewDecision: z.string().nullable(),
+      reviewRequests: nodes(
+        z.object({ asCodeOwner: z.boolean(), requestedReviewer: loginSchema.partial().nullable() }),
+      ),
+    }),
+  ),
+  isPartial: true,
+};
+
+/** Fetches the last removal from the merge queue or the last push, whichever is newer. */
+export const lastRemovalQuery = queryAbout(
+  'pullRequest',
+  {
+    name: 'LastRemoval',
+    fields: `timelineItems(last: 1, itemTypes: [REMOVED_FROM_MERGE_QUEUE_EVENT, PULL_REQUEST_COMMIT, HEAD_REF_FORCE_PUSHED_EVENT]) {
+      nodes { ... on RemovedFromMergeQueueEvent { reason beforeCommit { oid } } }
+    }`,
+    problem: 'why the merge queue has removed the pull request',
+  },
+  z.object({
+    timelineItems: nodes(
+      z.object({ reason: z.string().nullish(), beforeCommit: z.object({ oid: commitIdSchema }).nullish() }),
+    ),
+  }),
+);
+
+const fingerprintSchema = z
+  .object({
+    state: z
+      .string()
+      .toLowerCase()
+      .pipe(z.enum(['open', 'closed', 'merged'])),
+    updatedAt: z.string(),
+    totalCommentsCount: z.int().nullable(),
+    headRefOid: commitIdSchema,
+    mergeable: z.string(),
+    isInMergeQueue: z.boolean(),
+    mergeStateStatus: z.string().optional(),
+    commits: nodes(z.object({ commit: z.object({ statusCheckRollup: z.object({ state: z.string() }).nullable() }) })),
+  })
+  .transform(({ state, commits, mergeable, mergeStateStatus, ...fields }): PullFingerprint => {
+    // Null if there are no checks, or if the token may not see them.
+    const checks = commits[0]?.commit.statusCheckRollup?.state ?? null;
+    // Both fields are `UNKNOWN` for a while after each push to the base. As booleans, they rarely change for that.
+    const merging = { hasConflict: mergeable === 'CONFLICTING', isBehind: mergeStateStatus === 'BEHIND' };
+    return {
+      state,
+      head: fields.headRefOid,
+      coversChecks: checks !== null,
+      value: { ...fields, state, checks, ...merging },
+    };
+  });
+
+/** GitHub is slow to compute `mergeStateStatus`, so it is asked for only if `$isMerging`. */
+export const fingerprintsQuery = (numbers: readonly number[]) => ({
+  text: `query Overview($owner: String!, $name: String!, $isMerging: Boolean!) {
+    repository(owner: $owner, name: $name) {
+      ${numbers.map((number) => `p${number}: pullRequest(number: ${number}) { ...Fields }`).join('\n')}
+    }
+  }
+  fragment Fields on PullRequest {
+    state updatedAt totalCommentsCount headRefOid mergeable isInMergeQueue
+    mergeStateStatus @include(if: $isMerging)
+    commits(last: 1) { nodes { commit { statusCheckRollup { state } } } }
+  }`,
+  schema: z.object({ repository: z.record(z.string(), fingerprintSchema.nullable().catch(null)) }),
+  problem: 'GitHub shows no overview',
+  fix: 'try again later',
+  isPartial: true,
+});
+
+/** Includes the templates of the owner's account. */
+export const templatesQuery = {
+  text: `query Templates($owner: String!, $name: String!) {
+    repository(owner: $owner, name: $name) { pullRequestTemplates { filename body } }
+  }`,
+  schema: z.object({
+    repository: z.object({
+      pullRequestTemplates: z
+        .array(z.object({ filename: z.string().nullable(), body: z.string().nullable() }))
+        .nullable(),
+    }),
+  }),
+  problem: 'GitHub does not show the templates for pull requests',
+  fix: 'let the token read contents',
+};
+
+export const markReadyMutation = {
+  text: 'mutation ($id: ID!) { markPullRequestReadyForReview(input: { pullRequestId: $id }) { pullRequest { isDraft } } }',
+  schema: z.unknown(),
+  problem: 'GitHub does not mark the pull request as ready',
+  fix: 'let the token write pull requests',
+};
+
+const mergingText = (name: string, mutation: string): string =>
+  `mutation ${name}($id: ID!, $how: PullRequestMergeMethod!, $head: GitObjectID!) {
+    ${mutation}(input: { pullRequestId: $id, mergeMethod: $how, expectedHeadOid: $head }) { pullRequest { isDraft } }
+  }`;
+
+export const autoMergeMutation = {
+  text: mergingText('AutoMerge', 'enablePullRequestAutoMerge'),
+  schema: z.unknown(),
+  problem: 'GitHub does not switch on auto-merge',
+  fix: 'if nothing is left to wait for, merge it yourself, or require a review or checks',
+};
+
+/** With an administrator's token, this mutation bypasses branch rules. */
+export const mergeMutation = {
+  text: mergingText('Merge', 'mergePullRequest'),
+  schema: z.unknown(),
+  problem: 'GitHub does not merge it',
+  fix: 'merge it yourself',
+};

@@ -1,0 +1,280 @@
+import { tmpdir } from 'node:os';
+import { isCommitMessageOfTask } from '../git/commit/commit.ts';
+import { GitError, type GitRemote } from '../git/git.ts';
+import type { Fork } from '../protocol/record.ts';
+import type { TaskResult } from '../protocol/state.ts';
+import type { RepositoryInfo } from './code-host.ts';
+import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullOn } from './errors.ts';
+import type { AttachedImage, BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from './forge.ts';
+import { pushBranch, readTip, removeBranch } from './git/branches.ts';
+import { RefusalError, workaroundFor } from './git/refusal.ts';
+import { type RepositoryName, slugOf } from './names.ts';
+import { type CommitRules, noCommitRules } from './patterns.ts';
+import type { NewPull, Pull } from './reviews.ts';
+import type { ForgeRepository } from './server.ts';
+import { type ReviewReply, toConversationReply } from './text/replies.ts';
+
+/**
+ * Maximum time from the start of a `Lookup` to the end of the search for a task's existing pull requests. After this
+ * time, the search result is too stale to rule out a duplicate.
+ */
+const maxLookupAgeMs = 20_000;
+
+/** The repository under its current name. A forge may find its pull requests only there. */
+type CurrentRepository = ForgeRepository & { readonly info: RepositoryInfo };
+
+interface Lookup {
+  readonly current: Promise<CurrentRepository>;
+  readonly ageMs: () => number;
+}
+
+const maxImageBytes = 5 * 1024 ** 2;
+/** The magic bytes of each image type, as Latin-1. A file name may be wrong, and models reject a mislabelled image. */
+const imageSignatures = { png: /^\x89PNG/, jpeg: /^\xFF\xD8\xFF/, gif: /^GIF8/, webp: /^RIFF.{4}WEBP/s };
+
+/**
+ * Publishes to a repository on any forge. A task must have at most one pull request (see I3 in docs/protocol.md). A
+ * forge rejects a duplicate only while the first is open, so this class also searches merged and closed pull requests.
+ */
+export class PullRequestForge implements Forge {
+  readonly opensPullRequests = true;
+  readonly #repository: ForgeRepository;
+  readonly #scratchDir: string;
+  readonly #fork: Fork | null;
+  #cachedCurrent: Promise<CurrentRepository> | null = null;
+  /** Started by `push`, so that the following `openPullRequest` or `postReplies` need not wait for it. */
+  #prefetchedLookup: Lookup | null = null;
+
+  constructor(repository: ForgeRepository, scratchDir: string = tmpdir(), fork: Fork | null = null) {
+    this.#repository = repository;
+    this.#scratchDir = scratchDir;
+    this.#fork = fork;
+  }
+
+  get url(): string {
+    return this.#urlOf(this.#repository.name);
+  }
+
+  async remote(): Promise<GitRemote> {
+    // A forge redirects an old name, and git must not follow a redirect with a token.
+    const { info } = await this.#current();
+    const authorization = await this.#repository.host.gitAuthorization();
+    return { url: this.#urlOf(info), authorization, defaultBranch: info.defaultBranch };
+  }
+
+  async assertCanPublish(): Promise<void> {
+    const { info, host } = await this.#current();
+    const slug = slugOf(info);
+    if (info.isArchived) {
+      const fix = 'unarchive it in its settings';
+      throw new RefusalError(`${slug} is archived, so nobody can push to it`, { by: 'person', fix });
+    }
+    if (!info.hasPulls)
+      throw new RefusalError(`${slug} takes no pull requests`, { by: 'person', fix: 'enable them in its settings' });
+    if (!info.mayPush)
+      throw new ForgeError('forbidden', `this login may not push to ${slug}`, 'log in with an account that may', 403);
+    const permission = await host.findMissingPublishPermission?.();
+    if (permission)
+      throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${permission}`, 403);
+  }
+
+  async fetchCommitRules(branch: string, base: string | null): Promise<CommitRules> {
+    // This repository's rules do not apply to a fork.
+    if (this.#fork !== null) return noCommitRules;
+    const { info, host } = await this.#current();
+    return host.fetchCommitRules?.(branch, base ?? info.defaultBranch) ?? noCommitRules;
+  }
+
+  async fetchPullTemplate(): Promise<string | null> {
+    const template = await nullIfFailed((await this.#current()).host.findPullTemplate());
+    return template?.trim() ? template : null;
+  }
+
+  async fetchPullDescription(number: number): Promise<string> {
+    const pull = await nullIfFailed(this.#repository.reviews.fetchPull(number));
+    return pull === null ? '' : `${pull.title}\n\n${pull.body}`;
+  }
+
+  async isPullOpen(number: number): Promise<boolean> {
+    return (await nullIfNotFound(this.#repository.reviews.fetchPull(number)))?.state === 'open';
+  }
+
+  async fetchImage(issue: number, id: string): Promise<AttachedImage | null> {
+    const bytes = await this.#repository.host.downloadImage(issue, id);
+    if (bytes === null || bytes.length > maxImageBytes) return null;
+    const header = Buffer.from(bytes.subarray(0, 12)).toString('latin1');
+    const [extension] = Object.entries(imageSignatures).find(([, pattern]) => pattern.test(header)) ?? [];
+    return extension === undefined ? null : { bytes, extension };
+  }
+
+  async fetchAttachment(url: string): Promise<Uint8Array | null> {
+    return this.#repository.host.downloadAttachment(url, (await this.#current()).info.isPrivate);
+  }
+
+  async fetchTip(branch: string): Promise<BranchTip | null> {
+    const remote = await this.#remoteOfBranch();
+    return readTip(remote, this.#fork?.branch ?? branch, this.#scratchDir).catch((error) => this.#rethrow(error));
+  }
+
+  async push(request: PushRequest): Promise<PushResult> {
+    const remote = await this.#remoteOfBranch();
+    this.#prefetchedLookup = this.#startLookup();
+    const branch = this.#fork?.branch ?? request.branch;
+    return pushBranch(remote, { ...request, branch }).catch((error) => this.#rethrow(error));
+  }
+
+  async openPullRequest(spec: NewPullRequest): Promise<TaskResult> {
+    const pull = await this.#findOrCreatePull(spec);
+    const { number, url, state } = pull;
+    // An existing pull request is never reopened. Unless it holds the pushed commit, that branch is not needed.
+    const isPushed = state === 'open' && pull.branch === spec.branch;
+    if (!isPushed && pull.head !== spec.commit) await this.#removeBranch(spec);
+    // The work counts as published even if the login may not add labels.
+    if (state === 'open' && spec.labels.length > 0)
+      await nullOn(['forbidden', 'not-found', 'invalid'], this.#repository.tracker.addLabels(number, spec.labels));
+    return { branch: pull.branch, commit: isPushed ? spec.commit : pull.head, pullRequest: { number, url, state } };
+  }
+
+  async postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void> {
+    const { reviews, tracker } = await this.#takeOrStartLookup().current;
+    const lineComments = await reviews.listLineComments(pull);
+    const conversation = replies.length === 0 ? [] : await tracker.listComments(pull);
+    const isInConversation = ({ marker }: ReviewReply): boolean =>
+      conversation.some(({ body }) => body.includes(marker));
+    for (const reply of replies) {
+      const { threadId, body, marker } = reply;
+      if (threadId === null) {
+        if (!isInConversation(reply)) await tracker.postComment(pull, body);
+        continue;
+      }
+      const isInThread = lineComments.some((posted) => posted.thread === threadId && posted.body.includes(marker));
+      if (isInThread || isInConversation(toConversationReply(reply))) continue;
+      try {
+        // A reviewer may have deleted the comment while the agent was working.
+        await nullIfNotFound(reviews.replyInThread(pull, threadId, body));
+      } catch (error) {
+        if (workaroundFor(error) !== 'conversation') throw error;
+        await tracker.postComment(pull, toConversationReply(reply).body);
+      }
+    }
+  }
+
+  /** Ignores a refusal: the work is published, and a user can do this step. */
+  async markReady(pull: number): Promise<void> {
+    await nullIfInaccessible((await this.#startLookup().current).reviews.markReady(pull));
+  }
+
+  #urlOf({ owner, name }: RepositoryName): string {
+    return `${this.#repository.server.url}/${[owner, `${name}.git`].map(encodeURIComponent).join('/')}`;
+  }
+
+  /** A fork gets the same credentials, because maintainers may push to it. */
+  async #remoteOfBranch(): Promise<GitRemote> {
+    return { ...(await this.remote()), ...(this.#fork && { url: this.#urlOf(this.#fork) }) };
+  }
+
+  /** Failures are not cached. */
+  #current(): Promise<CurrentRepository> {
+    this.#cachedCurrent ??= this.#startLookup().current.catch((error: unknown) => {
+      this.#cachedCurrent = null;
+      throw error;
+    });
+    return this.#cachedCurrent;
+  }
+
+  #startLookup(): Lookup {
+    const { server, host } = this.#repository;
+    const current = host.fetchInfo().then((info) => ({ ...server.repository(info), info }));
+    // Prevent an unhandled rejection. The caller that awaits `current` reports the error.
+    current.catch(() => {});
+    const [monoMs, wallMs] = [performance.now(), Date.now()];
+    // The monotonic clock stops while the PC is suspended (see P4 in docs/protocol.md).
+    return { current, ageMs: () => Math.max(performance.now() - monoMs, Math.abs(Date.now() - wallMs)) };
+  }
+
+  #takeOrStartLookup(): Lookup {
+    const lookup = this.#prefetchedLookup;
+    this.#prefetchedLookup = null;
+    return lookup !== null && lookup.ageMs() < maxLookupAgeMs / 2 ? lookup : this.#startLookup();
+  }
+
+  async #findOrCreatePull(spec: NewPullRequest): Promise<Pull> {
+    const lookup = this.#takeOrStartLookup();
+    const current = await lookup.current;
+    const { name } = current.server;
+    const existing = await findPullOfTask(current, spec);
+    if (existing !== null) return existing;
+    if (lookup.ageMs() > maxLookupAgeMs)
+      throw new ForgeError('network', `${name} answers too slowly`, 'try again later', null);
+    const { branch, base, title, body, isDraft } = spec;
+    try {
+      return await createPull(current, { branch, base: base ?? current.info.defaultBranch, title, body, isDraft });
+    } catch (error) {
+      if (!(error instanceof ForgeError && error.code === 'invalid')) throw error;
+      // Another worker may have opened the pull request in the meantime.
+      const concurrentPull = await findPullOfTask(current, spec);
+      if (concurrentPull !== null) return concurrentPull;
+      if (workaroundFor(error) !== 'wait-for-head' || (await this.fetchTip(branch)) === null) throw error;
+      throw new ForgeError('network', `${name}'s API does not know the branch ${branch} yet`, 'try again later', 422);
+    }
+  }
+
+  async #removeBranch({ branch, commit }: NewPullRequest): Promise<void> {
+    try {
+      await removeBranch(await this.remote(), branch, commit, this.#scratchDir);
+    } catch (error) {
+      // A protected branch cannot be removed. The result is valid anyway.
+      if (!(error instanceof GitError && error.code === 'rejected')) throw error;
+    }
+  }
+
+  /** Converts git's access errors into errors that tell the user how to fix the token. */
+  #rethrow(cause: unknown): never {
+    const { server, name } = this.#repository;
+    const code = cause instanceof GitError ? cause.code : null;
+    if (code === 'forbidden') {
+      const fix = 'give the token the right to write contents';
+      throw new ForgeError(code, `${server.name} refuses git access to ${slugOf(name)}`, fix, 403, { cause });
+    }
+    if (code === 'auth') {
+      const fix = server.loginProblem()?.code === 'no-token' ? server.loginAdvice : server.renewalAdvice;
+      throw new ForgeError('unauthorized', `${server.name} wants a login for ${slugOf(name)}`, fix, 401, { cause });
+    }
+    if (code !== 'not-found') throw cause;
+    const fix = 'check its name, and that the token may read it';
+    throw new ForgeError(code, `${server.name} shows no ${slugOf(name)}`, fix, 404, { cause });
+  }
+}
+
+/**
+ * Finds a pull request with this task's work. Prefers open over merged over closed, and then the newest. The commits
+ * decide, because a user or another mesh may have used the branch name before. An open one on the pushed branch counts.
+ */
+async function findPullOfTask({ reviews }: ForgeRepository, spec: NewPullRequest): Promise<Pull | null> {
+  const pulls = (await Promise.all(spec.candidateBranches.map((branch) => reviews.listPullsFrom(branch)))).flat();
+  for (const pull of ['open', 'merged', 'closed'].flatMap((wanted) => pulls.filter(({ state }) => state === wanted))) {
+    if (pull.head === spec.commit || (pull.state === 'open' && pull.branch === spec.branch)) return pull;
+    if ((await reviews.listCommitMessages(pull.number)).some((text) => isCommitMessageOfTask(spec, text))) return pull;
+  }
+  return null;
+}
+
+/** Creates a pull request, and works around the refusals that allow it. */
+async function createPull(current: CurrentRepository, pull: NewPull): Promise<Pull> {
+  const { defaultBranch } = current.info;
+  try {
+    return await current.reviews.createPull(pull);
+  } catch (error) {
+    const workaround = workaroundFor(error);
+    // Dropping the draft flag is safe, because the description also says what is not ready.
+    if (workaround === 'no-draft' && pull.isDraft) return createPull(current, { ...pull, isDraft: false });
+    if (workaround !== 'other-base' || pull.base === defaultBranch) throw error;
+    const base = (await current.host.findBranch(pull.base))?.name;
+    if (base === pull.base) throw error;
+    if (base !== undefined) return createPull(current, { ...pull, base });
+    // The base branch was deleted, probably after a merge. If the base was not merged, this pull request now includes
+    // the base's commits. Open a draft, so that a user checks it first.
+    const note = `**\`${pull.base}\` was deleted during the work,** so this goes to \`${defaultBranch}\`. Check its commits before you merge it.`;
+    return createPull(current, { ...pull, base: defaultBranch, isDraft: true, body: `${note}\n\n${pull.body}` });
+  }
+}

@@ -1,0 +1,144 @@
+import { createHash } from 'node:crypto';
+import { nullOn } from '../../forge/errors.ts';
+import type { Pull, PullCheck, PullFingerprint } from '../../forge/reviews.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import type { OpenPull } from './open-pull.ts';
+import type { FollowUpMesh, TrackedPull } from './pull-mesh.ts';
+
+/** What the caller does with one pull request in one poll. */
+export interface PullHandler {
+  /** The caller's own state, as JSON. An idle pull request is skipped until this or its fingerprint changes. */
+  ownState(): unknown;
+  onOpen(
+    pull: Pull,
+    fingerprint: PullFingerprint | undefined,
+  ): Promise<
+    { readonly pull: OpenPull; readonly isIdle: boolean } & Partial<Pick<PullRequestStatus, 'waitsFor' | 'isStopped'>>
+  >;
+  onEnded?(state: 'merged' | 'closed'): Promise<void>;
+  /** Returns whether to go on with the other pull requests. */
+  onError(error: unknown): boolean;
+}
+
+/**
+ * How often to reread a closed pull request, which may be reopened. Also how long idle pull requests are skipped while
+ * fingerprints are unavailable. Otherwise one failed request could cause thousands of reads.
+ */
+const recheckIntervalMs = 5 * 60_000;
+/** How often to rebroadcast an unchanged state, for peers that have started since. */
+const rebroadcastIntervalMs = 5 * 60_000;
+/** A fingerprint misses some changes, such as new rules or permissions. */
+const fullReadIntervalMs = 24 * 3_600_000;
+
+interface PollState {
+  lastReadAt: number;
+  lastBroadcast: PullRequestStatus | null;
+  broadcastAt: number;
+}
+
+/** Reads those pull requests of a repository that have changed, and tells the mesh their state. */
+export class PullPoller {
+  readonly #forge: ForgeRepository;
+  readonly #mesh: Pick<FollowUpMesh, 'broadcastPulls'>;
+  readonly #now: () => WallMs;
+  #states = new Map<number, PollState>();
+  #fingerprintsFailSince: number | null = null;
+
+  constructor(forge: ForgeRepository, mesh: Pick<FollowUpMesh, 'broadcastPulls'>, now: () => WallMs) {
+    this.#forge = forge;
+    this.#mesh = mesh;
+    this.#now = now;
+  }
+
+  async poll(
+    trackedPulls: readonly TrackedPull[],
+    handlerOf: (pull: TrackedPull) => PullHandler,
+    isMerging = false,
+  ): Promise<void> {
+    const pulls = trackedPulls.map((tracked) => {
+      const state = this.#states.get(tracked.number) ?? { lastReadAt: 0, lastBroadcast: null, broadcastAt: 0 };
+      const known = [tracked.lastStatus ?? [], state.lastBroadcast ?? []].flat();
+      return { tracked, state, last: known.sort((a, b) => a.at - b.at).at(-1) };
+    });
+    this.#states = new Map(pulls.map(({ tracked, state }) => [tracked.number, state]));
+    const unmerged = pulls.flatMap(({ tracked, last }) => (last?.state === 'merged' ? [] : tracked.number));
+    const fingerprints = await nullOn(['network'], this.#forge.reviews.fetchFingerprints(unmerged, isMerging));
+    this.#fingerprintsFailSince = fingerprints === null ? (this.#fingerprintsFailSince ?? this.#now()) : null;
+    const skipsIdle = this.#now() - (this.#fingerprintsFailSince ?? Number.NEGATIVE_INFINITY) < recheckIntervalMs;
+    const updates = new Map<PollState, PullRequestStatus>();
+    try {
+      for (const { tracked, state, last } of pulls) {
+        if (skipsIdle && last?.digest !== undefined) continue;
+        const handler = handlerOf(tracked);
+        try {
+          const status = await this.#pollPull(tracked.number, state, last, handler, fingerprints?.get(tracked.number));
+          if (this.#isNews(status, state)) updates.set(state, status);
+        } catch (error) {
+          if (!handler.onError(error)) break;
+        }
+      }
+    } finally {
+      if (updates.size > 0) await this.#mesh.broadcastPulls([...updates.values()]);
+      for (const [state, status] of updates) Object.assign(state, { lastBroadcast: status, broadcastAt: this.#now() });
+    }
+  }
+
+  #isNews(status: PullRequestStatus, { lastBroadcast, broadcastAt }: PollState): boolean {
+    const isSame = JSON.stringify({ ...lastBroadcast, at: 0 }) === JSON.stringify({ ...status, at: 0 });
+    return !isSame || this.#now() - broadcastAt >= rebroadcastIntervalMs;
+  }
+
+  async #pollPull(
+    number: number,
+    pollState: PollState,
+    last: PullRequestStatus | undefined,
+    handler: PullHandler,
+    fingerprint: PullFingerprint | undefined,
+  ): Promise<PullRequestStatus> {
+    const digest = () => fingerprint && digestOf(number, [fingerprint.value, handler.ownState()], this.#now());
+    if (last?.digest !== undefined && last.digest === digest()) return { ...last, at: this.#now() };
+    const isRecent = this.#now() - pollState.lastReadAt < recheckIntervalMs;
+    // A fingerprint lacks the end time, so a merged or closed pull request is read once.
+    if (
+      last?.state === 'merged' ||
+      (last?.state === 'closed' && (fingerprint ? fingerprint.state === 'closed' : isRecent))
+    ) {
+      await handler.onEnded?.(last.state);
+      return last;
+    }
+    pollState.lastReadAt = this.#now();
+    const read = await this.#forge.reviews.fetchPull(number);
+    const { state } = read;
+    const common = { repository: watchKeyOf(this.#forge.name), number, state, isStopped: false };
+    if (state !== 'open') {
+      await handler.onEnded?.(state);
+      const end = { endedAt: read.endedAt ?? undefined, endedBy: read.mergedBy ?? undefined };
+      return last?.state === state ? last : { ...common, ...end, at: this.#now(), checks: null, review: null };
+    }
+    const { pull, isIdle, ...details } = await handler.onOpen(read, fingerprint);
+    const { checks, reviewDecision: review, head } = pull;
+    const status = { ...common, ...details, at: this.#now(), checks: summarizeChecks(checks), review, head };
+    // The two answers come from different APIs, one of which may lag.
+    return isIdle && fingerprint?.head === head ? { ...status, digest: digest() } : status;
+  }
+}
+
+/** The digest is the same on every PC. It also changes once a day, to force a full read. */
+function digestOf(number: number, state: unknown, now: number): string {
+  // The golden ratio spreads the full reads of all pull requests evenly over the day.
+  const day = Math.floor(now / fullReadIntervalMs + ((number * 0.618034) % 1));
+  return createHash('sha256')
+    .update(JSON.stringify([state, day]))
+    .digest('hex')
+    .slice(0, 16);
+}
+
+function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {
+  const hasState = (state: PullCheck['state']): boolean => checks.some((check) => check.state === state);
+  if (checks.length === 0) return null;
+  if (hasState('running')) return 'running';
+  if (hasState('failed') || hasState('stopped')) return 'failed';
+  return hasState('waiting') ? 'running' : 'passed';
+}

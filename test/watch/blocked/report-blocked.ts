@@ -1,0 +1,11 @@
+import type { IssueName } from '../../../src/forge/names.ts';
+import { BlockedIssues } from '../../../src/watch/blocked/blocked-issues.ts';
+import type { Setup } from '../../forge/github/setup.ts';
+
+/** Reports an issue as blocked. The fake GitHub knows no dependencies between repositories, so they are given here. */
+export async function reportBlocked(setup: Setup, issue: number, blockers: readonly IssueName[]): Promise<void> {
+  const forge = setup.repository();
+  const open = await forge.tracker.fetchIssue(issue);
+  forge.tracker.listBlockers = async () => blockers.map((blocker) => ({ ...open, ...blocker }));
+  await new BlockedIssues(forge, { rounds: () => [] }, Date.now).reportBlockers(issue);
+}
