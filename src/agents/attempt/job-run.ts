@@ -18,7 +18,6 @@ import {
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { eventIdOf, existingBranchOf } from '../../protocol/record.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
-import { prepareSupervisor, stopPreparedSupervisor } from '../../sandbox/processes/supervised.ts';
 import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import {
@@ -136,9 +135,8 @@ export class JobRun {
     const earlierResult = await publisher.resumeEarlierPublish();
     if (earlierResult !== null) return this.#withCost(earlierResult);
     if ('reason' in executor) return refusedResult({ code: 'no-executor', fixes: [] });
-    // Prepare the sandbox, supervisor and template in parallel with fetching the repository.
+    // Prepare the sandbox and the template in parallel with fetching the repository.
     let sandbox = this.#openSandbox();
-    prepareSupervisor();
     const template = publisher.isNewWork ? forge.fetchPullTemplate() : Promise.resolve(null);
     template.catch(() => {});
     try {
@@ -153,7 +151,7 @@ export class JobRun {
         return this.#runInWorkspace({ ...resources, sandbox }, isCold);
       });
     } finally {
-      await awaitAll([sandbox.close(), stopPreparedSupervisor()]);
+      await sandbox.close();
     }
   }
 

@@ -141,29 +141,16 @@ async function openFrom(
   deps: OpenWorkspaceDeps,
   { savedWork = null, retainedTaskId = null, publishedWork = null }: EarlierWork,
 ): Promise<Omit<OpenedWorkspace, 'resumedCheckpoint'>> {
-  const { job, event, remote, executor, workspaces, identity, createDefaultSubject, backoffMs, signal } = deps;
-  const { task, attempt } = job;
+  const { job, event: eventId, remote, executor, workspaces, identity, basePolicy, backoffMs, signal } = deps;
   const { sessionFormat, coAuthor = null } = executor;
-  const request = {
-    task,
-    attempt,
-    eventId: event,
-    remote,
-    identity,
-    coAuthor,
-    sessionFormat,
-    savedWork,
-    retainedTaskId,
-    publishedWork,
-    basePolicy: deps.basePolicy,
-    signal,
-  };
+  const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat };
+  const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, basePolicy, signal };
   let alreadyPublished: PublishedWork | null = null;
   const onFetched = async (mirror: Mirror): Promise<void> => {
     alreadyPublished = await deps.publisher.inspectBranch(mirror);
   };
   const workspace = await withRetries(
-    () => workspaces.open({ ...request, formatSubject: createDefaultSubject, onFetched }),
+    () => workspaces.open({ ...request, formatSubject: deps.createDefaultSubject, onFetched }),
     backoffMs,
     signal,
   );

@@ -53,12 +53,7 @@ async function resolveHead(text: string, gitDir: string): Promise<Head> {
 export async function readTips(clone: string): Promise<readonly CommitTip[]> {
   if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
-  const refs = new Map(await readPackedRefs(gitDir));
-  for (const name of await readdir(join(gitDir, 'refs'), { recursive: true }).catch(() => [])) {
-    const commit = commitOrNull((await readOrEmpty(join(gitDir, 'refs', name))).trim());
-    if (commit !== null) refs.set(`refs/${name}`, commit);
-  }
-  const tips = [...refs].flatMap(([ref, commit]) => {
+  const tips = [...(await readRefs(gitDir))].flatMap(([ref, commit]) => {
     const [, kind, name] = /^refs\/(heads|tags|stash)\/?(.*)$/s.exec(ref) ?? [];
     return kind === undefined
       ? []
@@ -127,15 +122,8 @@ export async function readWorktrees(clone: string): Promise<readonly Worktree[]>
 export async function isPristineClone(folder: string): Promise<boolean> {
   const { commit } = await readHead(folder);
   if (commit === null) return false;
-  const gitDir = join(folder, '.git');
-  const packedRemoteCommits = [...(await readPackedRefs(gitDir))].flatMap(([ref, id]) =>
-    ref.startsWith('refs/remotes/') ? [id] : [],
-  );
-  if (packedRemoteCommits.includes(commit)) return true;
-  const remotes = join(gitDir, 'refs', 'remotes');
-  const names = await readdir(remotes, { recursive: true }).catch(() => []);
-  return (await Promise.all(names.map((name) => readOrEmpty(join(remotes, name))))).some(
-    (text) => text.trim() === commit,
+  return [...(await readRefs(join(folder, '.git')))].some(
+    ([ref, id]) => ref.startsWith('refs/remotes/') && id === commit,
   );
 }
 
@@ -173,6 +161,15 @@ async function findOperation<Name>(
 ): Promise<Name | null> {
   for (const [operation, path] of markers) if (await exists(join(gitDir, path))) return operation;
   return null;
+}
+
+async function readRefs(gitDir: string): Promise<ReadonlyMap<string, CommitId>> {
+  const refs = new Map(await readPackedRefs(gitDir));
+  for (const name of await readdir(join(gitDir, 'refs'), { recursive: true }).catch(() => [])) {
+    const commit = commitOrNull((await readOrEmpty(join(gitDir, 'refs', name))).trim());
+    if (commit !== null) refs.set(`refs/${name}`, commit);
+  }
+  return refs;
 }
 
 async function readPackedRefs(gitDir: string): Promise<ReadonlyMap<string, CommitId>> {

@@ -169,14 +169,8 @@ export async function readCheckTrailers(commit: CommitId, options: GitOptions): 
 }
 
 export function parseVerifyTrailer(trailer: string | undefined): boolean | null {
-  switch (trailer?.trim()) {
-    case 'passed':
-      return true;
-    case 'failed':
-      return false;
-    default:
-      return null;
-  }
+  const value = trailer?.trim();
+  return value === 'passed' || value === 'failed' ? value === 'passed' : null;
 }
 
 export function parseReviewTrailer(trailer: string | undefined): ReviewTrailer | null {

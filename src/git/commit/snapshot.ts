@@ -4,7 +4,6 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { git } from '../git.ts';
 import { gitOutput, joinNul } from '../git-queries.ts';
-import { findContentProblem } from './checks/content.ts';
 import { readTextChanges } from './checks/text-changes.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { commitTree, stripMeshTrailers, trailersOf } from './commit.ts';
@@ -23,7 +22,7 @@ import { diffFromAllParents, removeFromIndex } from './staging/index-files.ts';
 import { restoreLineEndings } from './staging/line-endings.ts';
 import { stageClone } from './staging/stage.ts';
 import type { CommittedWork, SnapshotRequest, Work } from './work.ts';
-import { findWorkProblem, type WorkProblem } from './work-problem.ts';
+import { findContentProblem, findWorkProblem, type WorkProblem } from './work-problem.ts';
 import { isWorkflow } from './workflows.ts';
 import { writeHistory } from './write-history.ts';
 
@@ -36,7 +35,7 @@ import { writeHistory } from './write-history.ts';
  * 4. `leftovers.ts`: drop what the agent left by accident.
  * 5. `work-problem.ts`: find what the agent must fix first, such as conflicts.
  * 6. `write-history.ts`, `merge.ts`: write the commits.
- * 7. `checks/content.ts`: check them for secrets and for files that cannot be pushed.
+ * 7. `work-problem.ts`: check them for secrets and for files that cannot be pushed.
  *
  * A checkpoint takes only steps 1 to 3, and 6. The steps keep rules B1 to B3 of docs/handover.md.
  */

@@ -1,15 +1,17 @@
+import { awaitAll } from '../../base/await-all.ts';
 import { limitList } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { GitError, git } from '../git.ts';
 import { gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
-import { describeLeak, type Leak } from './checks/leaks.ts';
+import { describeLeak, findLeaks, type Leak } from './checks/leaks.ts';
+import { findLargeFiles, findLfsChanges, isAttributesFile } from './checks/lfs.ts';
 import { findConflicts, type TextChange } from './checks/text-changes.ts';
 import { type CommitTip, type GitOperation, type Head, readTips, readUnfinishedOperation } from './clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
 import { findUnmergedRepositories } from './repositories.ts';
 import { changedPaths, listTreeFiles } from './staging/index-files.ts';
-import type { SnapshotRequest, Work } from './work.ts';
+import type { CommittedWork, SnapshotRequest, StagedWork, Work } from './work.ts';
 
 /** A reason why the work in a clone cannot be published yet. The agent can fix each problem quickly. */
 export type WorkProblem =
@@ -51,6 +53,24 @@ export async function findWorkProblem(
   if (head.branch === branch || tree !== head.tree || head.commit === null) return null;
   const isInPeerRepository = await hasCommit(head.commit, publishGitOptions(request));
   return isInPeerRepository ? { code: 'other-commit', commit: head.commit, branch } : null;
+}
+
+/** Checks a new commit for secrets, and for files that cannot be pushed. */
+export async function findContentProblem(
+  request: SnapshotRequest,
+  { commit, parents }: CommittedWork,
+  { baseFiles, files }: Pick<StagedWork, 'baseFiles' | 'files'>,
+): Promise<WorkProblem | null> {
+  const { publishDir: gitDir, scratch, lentFiles, isOnGitHub, signal } = request;
+  const commitToCheck = { gitDir, commit, parents, scratch, signal };
+  const [leaks, lfsFiles, oversizedFiles] = await awaitAll([
+    findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal }),
+    baseFiles.some(isAttributesFile) || files.some(isAttributesFile) ? findLfsChanges(commitToCheck) : [],
+    isOnGitHub ? findLargeFiles(commitToCheck) : [],
+  ]);
+  if (leaks.length > 0) return { code: 'secrets', leaks };
+  if (lfsFiles.length > 0) return { code: 'lfs-changes', files: lfsFiles };
+  return oversizedFiles.length > 0 ? { code: 'large-files', files: oversizedFiles } : null;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { commitSession, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
@@ -10,7 +11,7 @@ import { findSkippableFolders, removeBlockingFifos, removeFolder } from '../fold
 import type { PackedWork, SaveOptions } from './workspace-context.ts';
 
 export interface BundleWorkRequest {
-  /** An empty folder for the bundle. The temporary folder `snapshotRequest.scratch` is created inside it. */
+  /** A folder for the bundle, and for the temporary folder `snapshotRequest.scratch`. */
   readonly outputDir: string;
   /** The agent's clone and the options for committing its files. */
   readonly snapshotRequest: SnapshotRequest;
@@ -40,11 +41,11 @@ export async function bundleWork(request: BundleWorkRequest, options: SaveOption
 
 async function writeBundle(
   { outputDir, snapshotRequest, existingCommit, sessionDir, syncMirror }: BundleWorkRequest,
-  { hasSession, isFinished, whileSuspended }: SaveOptions,
+  { hasSession, isFinished, staysOnPc, whileSuspended }: SaveOptions,
 ) {
   const { scratch, clone, remoteBase: base, baseFiles, lentFiles, signal } = snapshotRequest;
   const file = join(outputDir, 'bundle');
-  await mkdir(scratch);
+  await mkdir(scratch, { recursive: true });
   const gitDir = existingCommit?.gitDir ?? snapshotRequest.publishDir;
   const saveSession = async () => (hasSession ? commitSession({ gitDir, base, sessionDir, scratch, signal }) : null);
   const saveRunningAgent = async () => {
@@ -59,25 +60,16 @@ async function writeBundle(
   // If a commit already exists, the agent has exited and needs no suspending.
   const { sessionCommit, commit, parents } =
     existingCommit === null ? await saveRunningAgent() : { ...existingCommit, sessionCommit: await saveSession() };
-  const maxBytes = isFinished ? Limits.finishedCheckpoint : Limits.checkpoint;
-  // Scan for secrets, because the bundle goes to other PCs. An existing commit was already scanned when it was created.
-  const [leak] =
-    existingCommit === null ? await findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal }) : [];
+  const maxBytes = staysOnPc ? Infinity : isFinished ? Limits.finishedCheckpoint : Limits.checkpoint;
+  const findLeak = async (id: CommitId | null) =>
+    id === null || staysOnPc
+      ? undefined
+      : (await findLeaks({ gitDir, commit: id, remoteCommits: parents, lentFiles, signal }))[0];
+  // An existing commit was scanned when it was created.
+  const leak = await findLeak(existingCommit === null ? commit : null);
   if (leak !== undefined) throw new WorkspaceError('has-secret', `the work contains ${describeLeak(leak)}`);
-  const [sessionLeak = null] =
-    sessionCommit === null
-      ? []
-      : await findLeaks({ gitDir, commit: sessionCommit, remoteCommits: parents, lentFiles, signal });
-  const safeSessionCommit = sessionLeak === null ? sessionCommit : null;
-  const bundle = await packCheckpoint({
-    gitDir,
-    base,
-    remoteCommits: parents.slice(1),
-    commit,
-    sessionCommit: safeSessionCommit,
-    file,
-    maxBytes,
-    signal,
-  });
+  const sessionLeak = await findLeak(sessionCommit);
+  const contents = { base, remoteCommits: parents.slice(1), commit, sessionCommit: sessionLeak ? null : sessionCommit };
+  const bundle = await packCheckpoint({ ...contents, gitDir, file, maxBytes, signal });
   return bundle && { commit, file, sessionSecretName: sessionLeak?.secretName ?? null, ...bundle };
 }

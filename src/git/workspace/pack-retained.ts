@@ -1,11 +1,10 @@
-import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
-import { commitSession, packCheckpoint, type SavedCheckpoint } from '../bundle.ts';
-import { commitWorkInProgress, readWork } from '../commit/snapshot.ts';
+import type { SavedCheckpoint } from '../bundle.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths } from '../folders.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
+import { bundleWork } from './bundle-work.ts';
 import { listRetainedWorkspaces } from './retained.ts';
 import { commitMetadataOf, type TitledAttempt } from './workspace-context.ts';
 
@@ -19,12 +18,9 @@ export interface PackRetainedRequest extends TitledAttempt {
   readonly signal: AbortSignal;
 }
 
-const workNotFoundError = (task: TaskId): WorkspaceError =>
-  new WorkspaceError('bad-checkpoint', `the work of task ${shortTaskId(task)} is not on this PC`);
-
 /**
- * Packs the retained workspace of `sourceTask` into a checkpoint (a git bundle). The checkpoint stays on this PC, so it
- * has no size limit. The workspace is not deleted, because it may hold work that the checkpoint lacks, such as a stash.
+ * Packs the retained workspace of `sourceTask` into a checkpoint (a git bundle). The workspace is not deleted, because it
+ * may hold work that the checkpoint lacks, such as a stash.
  *
  * @throws GitError and WorkspaceError.
  */
@@ -32,18 +28,14 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   const { workFolder, mirrorDir, scratch, signal } = request;
   const path = (await listRetainedWorkspaces(workFolder)).find((workspace) => workspace.task === sourceTask)?.path;
   const record = path === undefined ? null : await readAttemptRecord(path);
-  if (path === undefined || record === null) throw workNotFoundError(sourceTask);
+  if (path === undefined || record === null)
+    throw new WorkspaceError('bad-checkpoint', `the work of task ${shortTaskId(sourceTask)} is not on this PC`);
   const { base, remoteBase = base, start = base, merged } = record;
   const { clone, sessionDir } = attemptPaths(path);
-  const gitDir = join(scratch, 'repository.git');
-  const file = join(scratch, 'bundle');
-  await mkdir(scratch);
-  const canResumeSession = record.session !== null && record.session === request.sessionFormat;
-  const sessionCommit = canResumeSession ? await commitSession({ gitDir, base, sessionDir, scratch, signal }) : null;
   const snapshotRequest = {
     ...commitMetadataOf(request),
     clone,
-    publishDir: gitDir,
+    publishDir: join(scratch, 'repository.git'),
     mirrorDir,
     scratch,
     base,
@@ -54,17 +46,11 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
     submodules: new Map(),
     artifacts: await readArtifacts(path),
   };
-  const { commit, parents } = await commitWorkInProgress(snapshotRequest, await readWork(snapshotRequest), true);
-  const bundle = await packCheckpoint({
-    gitDir,
-    base: remoteBase,
-    remoteCommits: parents.slice(1),
-    commit,
-    sessionCommit,
-    file,
-    maxBytes: Infinity,
-    signal,
-  });
+  const hasSession = record.session !== null && record.session === request.sessionFormat;
+  const bundle = await bundleWork(
+    { outputDir: scratch, snapshotRequest, existingCommit: null, sessionDir, syncMirror: async () => true },
+    { hasSession, commit: null, isFinished: false, staysOnPc: true, whileSuspended: (read) => read() },
+  );
   if (bundle === null) throw new WorkspaceError('bad-checkpoint', `no file has changed in ${path}`);
-  return { file, base: remoteBase, commit, hasSession: sessionCommit !== null };
+  return { ...bundle, base: remoteBase };
 }

@@ -118,6 +118,8 @@ export interface SaveOptions {
   readonly commit: CommitId | null;
   /** True if the work is complete and only needs publishing. */
   readonly isFinished: boolean;
+  /** Set if the bundle goes to no other PC. It may then have any size, and secrets. */
+  readonly staysOnPc?: true;
   /** Runs `read` while all the agent's processes are suspended. */
   readonly whileSuspended: <T>(read: () => Promise<T>) => Promise<T>;
 }

@@ -65,16 +65,6 @@ const supervisorPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './supervisor.ts' : './supervisor.js', import.meta.url),
 );
 
-/** A supervisor that has no command yet. The command will inherit its stdout and stderr. */
-interface IdleSupervisor {
-  readonly supervisor: ChildProcess;
-  /** Resolves with a reason once the supervisor has exited or failed to start, and its last message has arrived. */
-  readonly exitReason: Promise<string>;
-  readonly stdout: Socket;
-  readonly stderr: Socket;
-}
-
-let preparedSupervisor: Promise<IdleSupervisor> | null = null;
 let pipesFolder: string | null = null;
 
 /**
@@ -85,36 +75,8 @@ export function setPipesFolder(folder: string): void {
   pipesFolder = folder;
 }
 
-/** Starts a supervisor ahead of the next command, to hide Node's startup time. */
-export function prepareSupervisor(): void {
-  preparedSupervisor ??= startSupervisor();
-  // Ignore errors: the next command retries and reports them.
-  preparedSupervisor.catch(() => {});
-}
-
-export async function stopPreparedSupervisor(): Promise<void> {
-  const idleSupervisor = await takePreparedSupervisor();
-  if (idleSupervisor !== null) stopIdleSupervisor(idleSupervisor);
-}
-
-function stopIdleSupervisor({ supervisor, stdout, stderr }: IdleSupervisor): void {
-  if (supervisor.connected) supervisor.disconnect();
-  for (const output of [stdout, stderr]) output.destroy();
-}
-
-/** Takes the prepared supervisor. Returns null if there is none or if it has exited. */
-async function takePreparedSupervisor(): Promise<IdleSupervisor | null> {
-  const prepared = preparedSupervisor;
-  preparedSupervisor = null;
-  const idleSupervisor = (await prepared?.catch(() => null)) ?? null;
-  if (idleSupervisor === null) return null;
-  const { connected, exitCode, signalCode } = idleSupervisor.supervisor;
-  if (connected && exitCode === null && signalCode === null) return idleSupervisor;
-  stopIdleSupervisor(idleSupervisor);
-  return null;
-}
-
-async function startSupervisor(): Promise<IdleSupervisor> {
+/** The command will inherit the supervisor's stdout and stderr. */
+async function startSupervisor() {
   const execPath = findNodeExecutable();
   assertExecutableExists('Node', execPath);
   const parentDir = pipesFolder ?? tmpdir();
@@ -155,7 +117,7 @@ export async function supervise(
   const { limits = null } = command;
   assertExecutableExists(basename(command.file), command.file);
   const scope = limits && (await prepareSystemdScope(limits, command.env));
-  const { supervisor, exitReason, stdout, stderr } = (await takePreparedSupervisor()) ?? (await startSupervisor());
+  const { supervisor, exitReason, stdout, stderr } = await startSupervisor();
   const drainFunctions = [
     readLines(stdout, (line) => onLine(line, 'stdout')),
     readLines(stderr, (line) => onLine(line, 'stderr')),
@@ -212,6 +174,7 @@ function awaitOutcome(supervisor: ChildProcess, exitReason: Promise<string>, pro
   return Promise.race([exitLeavingServersRunning, exitAfterCleanup]);
 }
 
+/** Resolves with a reason once the supervisor has exited or failed to start, and its last message has arrived. */
 function awaitSupervisorExit(supervisor: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     supervisor.once('error', ({ message }) => resolve(message));

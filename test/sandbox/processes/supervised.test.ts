@@ -10,12 +10,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { CommandExit } from '../../../src/sandbox/processes/exit.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { listProcesses } from '../../../src/sandbox/processes/processes.ts';
-import {
-  prepareSupervisor,
-  type SupervisedProcess,
-  stopPreparedSupervisor,
-  supervise,
-} from '../../../src/sandbox/processes/supervised.ts';
+import { type SupervisedProcess, supervise } from '../../../src/sandbox/processes/supervised.ts';
 import { alive, useFolder } from '../../agents/support.ts';
 import { waitFor } from '../../support/wait.ts';
 
@@ -91,21 +86,6 @@ describe('a command', () => {
     await done;
     expect(lines.length).toBe(200_000);
     expect(lines.at(-1)).toBe('stdout: 200000');
-  });
-
-  test('gets the supervisor that was started ahead, unless that has ended', async () => {
-    prepareSupervisor();
-    await (await run('echo $PPID')).done;
-    prepareSupervisor();
-    await stopPreparedSupervisor();
-    prepareSupervisor();
-    const gone = await waitFor('a supervisor', () => supervisorsOf(process.pid)[0]);
-    process.kill(gone, 'SIGKILL');
-    await waitFor('its end', () => isGone(gone));
-    const { done } = await run('echo $PPID');
-    expect(await done).toMatchObject({ type: 'exited', code: 0 });
-    expect(new Set([...lines, `stdout: ${gone}`]).size).toBe(3);
-    await waitFor('all supervisors to end', () => supervisorsOf(process.pid).length === 0);
   });
 
   test('ends also if its supervisor was killed while the peer was too busy to notice', async () => {
