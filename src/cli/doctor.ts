@@ -15,11 +15,12 @@ import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained.ts';
 import type { ControlClient } from '../peer/control/client.ts';
+import type { RouteReply } from '../peer/control/routes.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';
 import { findTools } from '../sandbox/files/tools.ts';
 import { agentsText, unavailableText } from '../view/peer-text.ts';
 import type { Context } from './context.ts';
-import { fetchPeerLogin, type GitHubLoginView } from './github/peer-queries.ts';
+import { fetchPeerLogin } from './github/peer-queries.ts';
 import { checkGitHubPermissions } from './github/permissions.ts';
 import { ServiceFiles } from './service/start-script.ts';
 
@@ -191,7 +192,7 @@ async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readon
     : [peerFinding];
 }
 
-function loginFinding(login: GitHubLoginView, prefix: string, suffix: string): Finding {
+function loginFinding(login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
   switch (login.type) {
     case 'none':
       return warningFinding(
@@ -204,7 +205,7 @@ function loginFinding(login: GitHubLoginView, prefix: string, suffix: string): F
   }
 }
 
-async function readShellLogin(env: Env): Promise<GitHubLoginView> {
+async function readShellLogin(env: Env): Promise<RouteReply<'forgeLogin'>> {
   const token = await checkToken(env);
   return token.type === 'refused' ? { type: 'refused', reason: token.error.message } : token;
 }

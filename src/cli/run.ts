@@ -99,7 +99,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
     await waitForOtherCommands(context, async () =>
       (await fetchOpenTasksSinceStart()).some((task) => !isFromThisCommand(task)),
     );
-    await client.stop();
+    await client.call('stop');
     await peerExit;
   }
   const startCommand =
@@ -137,7 +137,7 @@ async function checkLogin({ env }: Context, requests: readonly SubmitRequest[]):
  */
 async function clearStaleUnavailability(client: ControlClient): Promise<void> {
   const cause = await fetchUnavailableCause(client);
-  if (cause !== null && (needsUserAction(cause) || cause.code === 'api-down')) await client.pauseOrResume('resume');
+  if (cause !== null && (needsUserAction(cause) || cause.code === 'api-down')) await client.call('resume');
 }
 
 /**
@@ -207,7 +207,7 @@ const isOpenIssueTask = (task: TaskJson): boolean => !isEnded(task) && !isPrompt
 async function cancelPromptTasks(client: ControlClient, submittedTasks: readonly TaskJson[]): Promise<boolean> {
   let wasAnyCancelled = false;
   for (const { id } of submittedTasks.filter(isPromptTask)) {
-    const { type } = await client.cancel(id);
+    const { type } = await client.call('cancel', { id });
     wasAnyCancelled ||= type === 'cancelled' || type === 'cancel-pending';
   }
   return wasAnyCancelled;

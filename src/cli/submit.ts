@@ -97,7 +97,7 @@ async function* submitDrafts(
     const reply = await withProgress(
       context,
       'waiting for the PCs that store the task',
-      client.submit({ draft, again }),
+      client.call('submit', { body: { draft, again } }),
     );
     if (reply.type === 'refused' && drafts.length > 1) {
       const summary = `${drafts.length - index} of ${drafts.length} tasks were not submitted`;

@@ -2,13 +2,13 @@ import { type ControlAppDeps, stubControlDeps } from '../peer/control/app.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';
 import { serveControl } from '../peer/control/server.ts';
 import { socketPath } from '../peer/home/socket.ts';
-import { pageLinkRoutes } from './http-api.ts';
-import { memberRoutes } from './mesh/routes.ts';
-import { gitHubRoutes } from './requests/github.ts';
+import { pageHandlers } from './http-api.ts';
+import { memberHandlers } from './mesh/routes.ts';
+import { forgeHandlers } from './requests/github.ts';
 import { createPauseSaver } from './requests/pause.ts';
 import { createDraftBuilder } from './requests/tasks.ts';
 import type { RunningPeer } from './running-peer.ts';
-import { updateRoutes } from './updater/routes.ts';
+import { updateHandlers } from './updater/routes.ts';
 import type { RunningWatcher } from './watching/start-watching.ts';
 
 interface ControlApiOptions {
@@ -24,17 +24,16 @@ export async function serveControlApi(
   { httpApi, watcher, readCosts, stop }: ControlApiOptions,
 ): Promise<void> {
   const { context, home, service, meshFile, rollout, isAlone, log, resources } = peer;
-  const addExtraRoutes: ControlAppDeps['addExtraRoutes'] = (app) => {
-    gitHubRoutes(context.env)(app);
-    if (!isAlone) memberRoutes(service, meshFile, rollout)(app);
-    if (rollout !== null) updateRoutes(service, rollout)(app);
-    pageLinkRoutes(httpApi)(app);
-  };
   const control = await serveControl(service, socketPath(home), stop, {
     ...stubControlDeps,
     log,
     readCosts: readCosts,
-    addExtraRoutes,
+    handlers: {
+      ...forgeHandlers(context.env),
+      ...(!isAlone && memberHandlers(service, meshFile, rollout)),
+      ...(rollout && updateHandlers(service, rollout)),
+      ...pageHandlers(httpApi),
+    },
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: watcher, persistPause: createPauseSaver(home, log) }),
   });

@@ -1,10 +1,10 @@
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { Hono } from 'hono';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
-import { errorResponse } from '../peer/control/app.ts';
+import { ControlError } from '../peer/control/errors.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';
+import type { Handlers } from '../peer/control/routes.ts';
 import type { Log } from '../peer/driver.ts';
 import { isLoopback } from '../peer/home/address.ts';
 import type { Home } from '../peer/home/home.ts';
@@ -25,21 +25,13 @@ export async function startHttpApiIfEnabled(
   return openHttpApi({ address, token });
 }
 
-/**
- * Adds the route that creates sign-in links to the status page. The route is served only on the local control socket.
- */
-export const pageLinkRoutes =
-  (http: HttpApi | null) =>
-  (app: Hono): void => {
-    app.post('/api/page-link', (c) => {
-      if (http !== null) return c.json({ url: new URL(http.createSignInPath(), toReachableUrl(http.url)).href });
-      return errorResponse(
-        c,
-        'conflict',
-        'the peer serves no page: stop it, then start it with --http 8080, or with --http 0.0.0.0:8080 for your phone',
-      );
-    });
-  };
+export const pageHandlers = (http: HttpApi | null): Handlers => ({
+  pageLink: () => {
+    if (http !== null) return { url: new URL(http.createSignInPath(), toReachableUrl(http.url)).href };
+    const fix = 'stop it, then start it with --http 8080, or with --http 0.0.0.0:8080 for your phone';
+    throw new ControlError('conflict', `the peer serves no page: ${fix}`);
+  },
+});
 
 /** Replaces a wildcard host with a LAN address that a phone can open. */
 function toReachableUrl(url: string): URL {

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { gitHubRoutes } from '../../src/daemon/requests/github.ts';
+import { forgeHandlers } from '../../src/daemon/requests/github.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
@@ -201,7 +201,7 @@ describe('peer doctor', () => {
       const poller = name === 'tools' ? null : { peer: beta, name: 'beta' };
       return { key: watchKeyOf(watch), watch, poller, isOurs: false };
     });
-    const extras = { ...stubControlDeps, addExtraRoutes: gitHubRoutes(env) };
+    const extras = { ...stubControlDeps, handlers: forgeHandlers(env) };
     await world.serve(service, extras);
     expect(await world.run(['doctor'], env)).toBe(1);
     const needs = /cannot push \(it needs write access .*label and comment on issues \(it needs write access/;

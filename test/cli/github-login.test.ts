@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { gitHubRoutes } from '../../src/daemon/requests/github.ts';
+import { forgeHandlers } from '../../src/daemon/requests/github.ts';
 import { gitHubSettings } from '../../src/forge/github/api/settings.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
@@ -30,8 +30,8 @@ afterEach(async () => {
 });
 
 const servePeer = async (env: Readonly<Record<string, string>>): Promise<void> => {
-  const extend = gitHubRoutes({ GITHUB_API_URL: github.apiUrl, ...env });
-  await world.serve(service, { ...stubControlDeps, addExtraRoutes: extend });
+  const extend = forgeHandlers({ GITHUB_API_URL: github.apiUrl, ...env });
+  await world.serve(service, { ...stubControlDeps, handlers: extend });
 };
 const run = (line: string, env = {}) => world.run(line.split(' '), { GITHUB_API_URL: github.apiUrl, ...env });
 const gitHubLine = (): string => world.stdout.join('\n').match(/^(?:ok|!|BAD) +GitHub +.*$/m)?.[0] ?? '';

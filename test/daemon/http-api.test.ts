@@ -1,8 +1,9 @@
 import { syncBuiltinESMExports } from 'node:module';
 import os, { type NetworkInterfaceInfo } from 'node:os';
-import { Hono } from 'hono';
 import { afterEach, expect, it, vi } from 'vitest';
-import { pageLinkRoutes } from '../../src/daemon/http-api.ts';
+import { pageHandlers } from '../../src/daemon/http-api.ts';
+import { createControlApp, stubControlDeps } from '../../src/peer/control/app.ts';
+import { FakeService } from '../peer/control/fake-service.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -15,14 +16,13 @@ async function linkWith(addresses: Readonly<Record<string, string>>): Promise<un
   const all = Object.fromEntries(Object.entries(addresses).map(([name, address]) => [name, one(address)]));
   vi.spyOn(os, 'networkInterfaces').mockReturnValue(all as NodeJS.Dict<NetworkInterfaceInfo[]>);
   syncBuiltinESMExports();
-  const app = new Hono();
   const http = {
     url: 'http://0.0.0.0:8080',
     createSignInPath: () => '/?code=x',
     serve: () => {},
     close: async () => {},
   };
-  pageLinkRoutes(http)(app);
+  const app = createControlApp(new FakeService(), () => {}, { ...stubControlDeps, handlers: pageHandlers(http) });
   return (await app.request('/api/page-link', { method: 'POST' })).json();
 }
 

@@ -6,7 +6,7 @@ import { linesOfRoute } from '../../scripts/surface/http.ts';
 import { accepted, answered, toJsonSchema } from '../../scripts/surface/json-schema.ts';
 import { brokenIn, howToGoOn, released } from '../../scripts/surface/record.ts';
 import { surface } from '../../scripts/surface/surface.ts';
-import type { Route } from '../../src/peer/control/http/routes.ts';
+import type { Route } from '../../src/peer/control/routes.ts';
 import { createChoiceParser } from '../../src/peer/home/settings/flag-parsers.ts';
 
 describe('what programs can rely on', () => {
@@ -29,7 +29,7 @@ describe('the comparison notices', () => {
       command.option('--order <o>', '', createChoiceParser(words));
 
   const route = (method: Route['method'], path: string, more: Partial<Route> = {}): readonly string[] =>
-    linesOfRoute({ method, path, summary: '', response: 'Task', ...more });
+    linesOfRoute({ method, path, summary: '', response: { Task: z.unknown() }, ...more });
 
   const sent = (schema: z.ZodType): readonly string[] => accepted('Request', toJsonSchema(schema));
   const got = (schema: z.ZodType): readonly string[] => answered('Answer', toJsonSchema(schema));
@@ -61,15 +61,15 @@ describe('the comparison notices', () => {
 
     [
       'a removed route',
-      [...route('get', '/a'), ...route('get', '/b')],
-      route('get', '/a'),
+      [...route('GET', '/a'), ...route('GET', '/b')],
+      route('GET', '/a'),
       ['GET /b answers 200 Task'],
     ],
-    ['a renamed route', route('get', '/a'), route('get', '/b'), ['GET /a answers 200 Task']],
+    ['a renamed route', route('GET', '/a'), route('GET', '/b'), ['GET /a answers 200 Task']],
     [
       'another status',
-      route('post', '/a'),
-      route('post', '/a', { successStatuses: [202] }),
+      route('POST', '/a'),
+      route('POST', '/a', { successStatuses: [202] }),
       ['POST /a answers 200 Task'],
     ],
 

@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { z } from 'zod';
-import { ControlClient } from '../../src/peer/control/client.ts';
-import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import { ControlClient, ControlError } from '../../src/peer/control/client.ts';
+import { errorJsonSchema, type StatusJson } from '../../src/peer/control/schemas.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
+import { backfillStatuses } from '../../src/view/status.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { type CliOptions, type CliResult, CliRun, type Env, runCli } from './cli.ts';
 import { findLeaks, secretsOf } from './leaks.ts';
@@ -136,7 +136,13 @@ export class PeerProcess {
 
   /** Takes the answer as it is: that of another version may lack new fields. */
   #ask<T>(path: string): Promise<T> {
-    return this.#control().requestJson(path, z.custom<T>());
+    return this.#control()
+      .requestRaw(path)
+      .then((reply) => {
+        const { error } = errorJsonSchema.safeParse(reply).data ?? {};
+        if (error !== undefined) throw new ControlError(error.code, error.message);
+        return backfillStatuses(reply) as T;
+      });
   }
 
   /** The task as this peer sees it, as soon as the condition is true. */
@@ -160,7 +166,7 @@ export class PeerProcess {
   }
 
   async cancel(id: string): Promise<void> {
-    await this.#control().cancel(id);
+    await this.#control().call('cancel', { id });
   }
 
   #control(): ControlClient {

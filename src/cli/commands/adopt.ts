@@ -32,7 +32,11 @@ export function addAdoptCommand(program: Command, context: Context): void {
       const warning = adoptionWarning(task);
       if (warning === null) throw adoptionNotNeededError(shortId);
       if (flags.yes !== true) await confirmOrThrow(context, warning);
-      const reply = await withProgress(context, 'waiting for the PCs that store the task', client.adopt(task.id));
+      const reply = await withProgress(
+        context,
+        'waiting for the PCs that store the task',
+        client.call('adopt', { id: task.id }),
+      );
       switch (reply.type) {
         case 'adopted': {
           const { id, title, cancelPending } = task;

@@ -66,7 +66,7 @@ async function forEachTask(
 }
 
 async function dismiss(context: Context, client: ControlClient, id: string, { json }: Flags): Promise<void> {
-  const { type, task, title } = await client.dismiss(await resolveTaskArgument(context, client, id));
+  const { type, task, title } = await client.call('dismiss', { id: await resolveTaskArgument(context, client, id) });
   const jsonOutput = { id: task, title, result: type } satisfies JsonOutput['dismiss'];
   context.out(json === true ? JSON.stringify(jsonOutput) : `dismissed ${taskName(await client.task(task))}`);
 }
@@ -77,7 +77,11 @@ async function dismiss(context: Context, client: ControlClient, id: string, { js
  */
 async function cancel(context: Context, client: ControlClient, id: string, { json }: Flags): Promise<void> {
   const taskRef = await resolveTaskArgument(context, client, id);
-  const reply = await withProgress(context, 'waiting for the PCs that store the task', client.cancel(taskRef));
+  const reply = await withProgress(
+    context,
+    'waiting for the PCs that store the task',
+    client.call('cancel', { id: taskRef }),
+  );
   const shortId = reply.task.slice(0, 8);
   const task = await client.task(reply.task);
   const name = taskName(task);

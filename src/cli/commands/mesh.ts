@@ -85,8 +85,7 @@ const singleUseHint = ' While a peer runs here, `peer invite` prints one that wo
 async function requestInvitation(context: Context): Promise<JsonOutput['invite'] | null> {
   const client = clientOf(context);
   if (!(await client.isPeerRunning())) return null;
-  const { invitationSchema, invitationsPath } = await import('../../daemon/mesh/routes.ts');
-  return client.requestJson(invitationsPath, invitationSchema, { method: 'POST' }).catch((error) => {
+  return client.call('invite').catch((error) => {
     if (isFromOlderPeer(error)) return null;
     throw error;
   });

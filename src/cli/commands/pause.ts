@@ -17,7 +17,9 @@ export function addPauseCommand(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer pause\n  peer pause --for 2h')
     .action(async ({ json, for: durationMs }: { readonly json?: boolean; readonly for?: number }) => {
-      const { until } = await clientOf(context).pauseOrResume('pause', durationMs);
+      const { until } = await clientOf(context).call('pause', {
+        body: durationMs === undefined ? {} : { forMs: durationMs },
+      });
       const untilText = until === undefined ? '`peer resume`' : formatLocalTime(until);
       print<'pause'>(context, json, { paused: true, until }, `paused: this PC takes no new tasks until ${untilText}`);
       if (durationMs !== undefined && until === undefined)
@@ -32,7 +34,7 @@ export function addResumeCommand(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer resume')
     .action(async ({ json }: { readonly json?: boolean }) => {
-      await clientOf(context).pauseOrResume('resume');
+      await clientOf(context).call('resume');
       print<'resume'>(context, json, { paused: false }, 'resumed: this PC takes tasks again');
     });
 }
@@ -52,7 +54,7 @@ export function addStopCommand(program: Command, context: Context): void {
       const client = clientOf(context);
       // Ignore a failed status request, so that a peer of another version can still be stopped.
       const remainingWorkNote = await client.status().then(tasksWaitingAfterStopText, () => null);
-      const { pid } = await client.stop();
+      const { pid } = await client.call('stop');
       const pendingStop = pollUntil(async () => !(await client.isPeerRunning()), stopTimeoutMs);
       if (!(await withProgress(context, 'handing over the work of this PC', pendingStop))) {
         const message = `the peer (process ${pid}) has not stopped after ${stopTimeoutMs / 1_000} s: end it with \`kill ${pid}\``;

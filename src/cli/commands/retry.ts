@@ -3,6 +3,7 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
+import type { RetryRequest } from '../../peer/control/schemas.ts';
 import { parseDurationOption, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { pullKeyOf, warnAboutRepeating } from '../../view/follow-ups.ts';
@@ -109,7 +110,7 @@ async function readTextArgument(context: Context, args: readonly string[], subje
 async function startNextRound(
   context: Context,
   id: string,
-  request: Parameters<ControlClient['retry']>[1],
+  request: RetryRequest,
   flags: Pick<Flags, 'follow' | 'json'>,
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: true });
@@ -117,7 +118,11 @@ async function startNextRound(
   const taskRef = await resolveTaskArgument(context, client, id);
   const warning = request?.answer === undefined ? await findRepeatWarning(client, taskRef) : null;
   if (warning !== null) context.err(`note: ${sanitizeLine(warning)}`);
-  const reply = await withProgress(context, 'waiting for the PCs that store the task', client.retry(taskRef, request));
+  const reply = await withProgress(
+    context,
+    'waiting for the PCs that store the task',
+    client.call('retry', { id: taskRef, body: request }),
+  );
   if (reply.type === 'refused') throw new CliError(ExitCodes.failed, reply.reason);
   // With --follow, the text ends in "as", because the new task's id is printed right after it.
   const answeredText = `answered, the work goes on${flags.follow === true ? ' as' : ''}`;

@@ -39,7 +39,7 @@ interface Flags {
 }
 
 async function showLink(context: Context, json?: boolean): Promise<void> {
-  const { url } = await clientOf(context).createPageLink();
+  const { url } = await clientOf(context).call('pageLink');
   context.printUnredacted(json === true ? JSON.stringify({ url } satisfies JsonOutput['status --link']) : url);
   const accessNote = isLoopback(new URL(url).hostname)
     ? 'Only this PC can open it: to use a phone, start the peer with --http 0.0.0.0:8080.'

@@ -69,7 +69,7 @@ export function addUnwatchCommand(program: Command, context: Context): void {
     .action(async ({ repo, json }: { readonly repo: string; readonly json?: boolean }) => {
       const name = await resolveGitHubRepository(context, repo);
       await using connection = await connectToMesh(context, { needsTasks: true });
-      const reply = await connection.client.unwatch(name);
+      const reply = await connection.client.call('unwatch', { body: { repo: name } });
       if (json === true) return context.out(JSON.stringify(reply));
       if (reply.type === 'not-watched') throw usageError(`${name} is not watched: \`peer watch\` lists what is`);
       context.out(`${reply.repository ?? name} is no longer watched`);
@@ -78,7 +78,7 @@ export function addUnwatchCommand(program: Command, context: Context): void {
 
 async function listWatches(context: Context, json: boolean): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: true });
-  const watches = await connection.client.watches();
+  const watches = await connection.client.call('watches');
   if (json) return context.out(JSON.stringify(watches));
   const { peer } = await connection.client.peers();
   context.out(describeWatches(watches, peer, Date.now(), context.columns));
@@ -108,7 +108,9 @@ async function saveWatch(
   if (parseList(watchOptions.label ?? '').length > 1)
     context.err(`note: a repository is watched for one label: this one is called "${watchOptions.label}"`);
   if (watchOptions.budgetUsd !== undefined) await (await import('../submit.ts')).warnIfCostUnknown(context, client);
-  const reply = await withProgress(context, 'asking GitHub', client.watch(request));
+  // Reading and submitting each issue of a backlog takes about a second.
+  const options = { body: request, ...(request.backlog && { timeoutMs: 15 * 60_000 }) };
+  const reply = await withProgress(context, 'asking GitHub', client.call('watch', options));
   context.out(json === true ? JSON.stringify(reply) : wrapLines(describeWatchReply(reply), context.columns));
 }
 

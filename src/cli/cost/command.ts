@@ -32,7 +32,7 @@ Examples:
       const { createNameLookup } = await import('../../view/task-text.ts');
       const [from, to] = dayRangeOf(flags, Date.now());
       await using connection = await connectToMesh(context, { needsTasks: true });
-      const costs = await connection.client.costs(from, to);
+      const costs = await connection.client.call('costs', { query: { from, to } });
       const nameOf = createNameLookup({ peers: [], names: costs.names });
       context.out(
         json === true ? JSON.stringify(costs) : describeCosts(costs.costs, [from, to], nameOf, context.columns),

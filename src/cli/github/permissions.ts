@@ -1,13 +1,11 @@
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import { readOriginRepository } from '../../agents/intake/repository.ts';
 import type { Environment } from '../../base/process-context.ts';
-import { gitHubRoutePaths } from '../../daemon/requests/github-paths.ts';
 import type { MissingPermission, PermissionReport } from '../../forge/code-host.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { isWatched } from './is-watched.ts';
-import { permissionReportSchema } from './peer-queries.ts';
 
 /** A `peer doctor` finding about the GitHub login's permissions in one repository. */
 export interface PermissionFinding {
@@ -26,7 +24,7 @@ export async function checkGitHubPermissions(
   env: Environment,
   client: ControlClient,
 ): Promise<readonly PermissionFinding[]> {
-  const watches = (await client.isPeerRunning()) ? (await client.watches()).watches : [];
+  const watches = (await client.isPeerRunning()) ? (await client.call('watches')).watches : [];
   const localRepository = await findCurrentRepository(cwd, env);
   const findings = await Promise.all([
     ...watches.map(({ repository, poller }) => checkRepositoryPermissions(repository, poller === null, env, client)),
@@ -80,8 +78,7 @@ async function fetchPermissions(
   client: ControlClient,
 ): Promise<PermissionReport | null> {
   try {
-    return await client.requestJson(gitHubRoutePaths.rights, permissionReportSchema, {
-      method: 'POST',
+    return await client.call('forgeRights', {
       body: repository,
     });
   } catch (error) {

@@ -43,12 +43,10 @@ use \`peer invite\`.`,
     )
     .action(async (pc: string | undefined, { codes = false, json }: RemoveFlags) => {
       if (codes === (pc !== undefined)) throw usageError('name one PC to remove, as in `peer members`, or use --codes');
-      const { removalResultSchema, removeMemberPath } = await import('../../daemon/mesh/routes.ts');
-      const request = { method: 'POST', body: { name: pc ?? null } } as const;
       // Fail early if the local peer is too old for member commands. Its `not-found` reply to the removal would look
       // like an unknown PC name.
       await fetchMembers(context);
-      const result = await clientOf(context).requestJson(removeMemberPath, removalResultSchema, request);
+      const result = await clientOf(context).call('removeMember', { body: { name: pc ?? null } });
       print<'remove'>(context, json, result, describeRemoval(result));
     });
 }

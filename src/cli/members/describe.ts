@@ -1,5 +1,5 @@
 import { formatLocalTime, sanitizeName } from '../../base/console-text.ts';
-import type { MembersJson } from '../../daemon/mesh/routes.ts';
+import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';
 

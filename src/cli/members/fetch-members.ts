@@ -1,6 +1,6 @@
 import { usageError } from '../../base/exit.ts';
-import type { MembersJson } from '../../daemon/mesh/routes.ts';
 import { ControlError } from '../../peer/control/client.ts';
+import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
 import { type Context, clientOf } from '../context.ts';
 
 /**
@@ -10,9 +10,8 @@ import { type Context, clientOf } from '../context.ts';
 export const isFromOlderPeer = (error: unknown): boolean => error instanceof ControlError && error.code === 'not-found';
 
 export async function fetchMembers(context: Context): Promise<MembersJson> {
-  const { membersPath, membersSchema } = await import('../../daemon/mesh/routes.ts');
   try {
-    return await clientOf(context).requestJson(membersPath, membersSchema);
+    return await clientOf(context).call('members');
   } catch (error) {
     if (!isFromOlderPeer(error)) throw error;
     throw usageError('the peer here still runs an older version: run `peer restart`');

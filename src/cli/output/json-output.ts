@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { membersSchema, removalResultSchema } from '../../daemon/mesh/routes.ts';
+import { membersSchema, removalResultSchema } from '../../peer/control/mesh-schemas.ts';
 
 const fileProblemSchema = z.object({ path: z.string(), line: z.int().nullable(), message: z.string() });
 

@@ -13,7 +13,7 @@ export async function fetchServiceStatus(context: Context, manager: ServiceManag
   const installedFields = { installed: true, startsAt: await manager.autoStartTrigger(), logs: manager.logCommand };
   const client = clientOf(context);
   if (!(await manager.isActive()) || !(await client.isPeerRunning())) return { ...installedFields, ...stoppedFields };
-  const { pid, advert } = await client.nodeInfo();
+  const { pid, advert } = await client.call('node');
   return { ...installedFields, running: true, pid, agent: advert?.executor ?? null };
 }
 

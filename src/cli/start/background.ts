@@ -67,7 +67,7 @@ async function waitUntilReady(context: Context, child: ChildProcess): Promise<bo
     performance.now() < deadline
   ) {
     // Compare pids: if two `peer start` commands race, the responding peer may not be our child.
-    if ((await client.isPeerRunning()) && (await client.nodeInfo()).pid === child.pid) return true;
+    if ((await client.isPeerRunning()) && (await client.call('node')).pid === child.pid) return true;
     await delay(pollIntervalMs);
   }
   return false;

@@ -25,9 +25,9 @@ export async function restart(context: Context): Promise<NodeJson> {
   // Restart through the service manager, unless the service is stopped and a manually started peer is running.
   if (service !== null && ((await service.isActive()) || !(await client.isPeerRunning()))) {
     await restartService(context, service);
-    return client.nodeInfo();
+    return client.call('node');
   }
-  const { startedAt } = await client.nodeInfo();
+  const { startedAt } = await client.call('node');
   const { pid } = await requestRestart(client);
   const peerStatus = await waitForNewPeer(client, startedAt, pid);
   if (peerStatus !== null) return peerStatus;
@@ -48,7 +48,7 @@ export async function validateStartupFiles(home: Home): Promise<void> {
 
 async function requestRestart(client: ControlClient): Promise<{ readonly pid: number }> {
   try {
-    return await client.restart();
+    return await client.call('restart');
   } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'not-found') throw error;
     throw usageError('the running peer has an older version: run `peer stop`, then `peer start --background`');
@@ -59,7 +59,7 @@ async function requestRestart(client: ControlClient): Promise<{ readonly pid: nu
 async function waitForNewPeer(client: ControlClient, previousStartedAt: string, pid: number): Promise<NodeJson | null> {
   const deadline = performance.now() + defaultCommandTimeoutMs;
   while (performance.now() < deadline && isAlive(pid)) {
-    const peerStatus = (await client.isPeerRunning()) ? await client.nodeInfo().catch(() => null) : null;
+    const peerStatus = (await client.isPeerRunning()) ? await client.call('node').catch(() => null) : null;
     if (peerStatus !== null && peerStatus.startedAt !== previousStartedAt) return peerStatus;
     await delay(pollIntervalMs);
   }

@@ -2,8 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { pluralize, sanitizeName } from '../../base/console-text.ts';
 import { failedError, usageError } from '../../base/exit.ts';
 import type { PackageVersion } from '../../daemon/updater/package.ts';
-import { type RolloutJson, rolloutSchema, updatePath } from '../../daemon/updater/routes.ts';
 import { ControlError } from '../../peer/control/client.ts';
+import type { RolloutJson } from '../../peer/control/mesh-schemas.ts';
 import { type Context, clientOf } from '../context.ts';
 
 const defaultRolloutTiming = {
@@ -31,7 +31,7 @@ export async function confirmUpdate({ ask }: Context, question: string): Promise
  */
 export async function countPcs(context: Context): Promise<number> {
   try {
-    const { pcs, off } = await clientOf(context).requestJson(updatePath, rolloutSchema);
+    const { pcs, off } = await clientOf(context).call('rollout');
     return pcs.length + off.length;
   } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'not-found') throw error;
@@ -46,13 +46,9 @@ export async function countPcs(context: Context): Promise<number> {
  */
 export async function updateAll(context: Context, packageInfo: PackageVersion): Promise<RolloutJson> {
   const client = clientOf(context);
-  const initialState = await client.requestJson(updatePath, rolloutSchema, { method: 'POST', body: packageInfo });
+  const initialState = await client.call('update', { body: packageInfo });
   // Ignore poll errors: the local peer does not answer while it restarts into the new version.
-  const finalState = await followRollout(
-    initialState,
-    () => client.requestJson(updatePath, rolloutSchema).catch(() => null),
-    context.err,
-  );
+  const finalState = await followRollout(initialState, () => client.call('rollout').catch(() => null), context.err);
   const failedNames = finalState.pcs.filter(({ state }) => state === 'failed').map(({ name }) => sanitizeName(name));
   if (failedNames.length === 0 && !finalState.pcs.some(isPending)) return finalState;
   const reason =

@@ -5,7 +5,7 @@ import { hasCommit, joinNul, splitNul } from '../../git/git-queries.ts';
 import { type CheckoutResult, checkOut, findCommitsLeftBehind, setUpstream } from '../../git/local/branch.ts';
 import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
-import { type TakeOverReply, takeOverReplySchema, type WorkJson } from '../../peer/control/work-schemas.ts';
+import type { TakeOverReply, WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -109,11 +109,7 @@ function createTakeOverRequester(context: Context, { client, isTemporaryClient }
     const by = isTemporaryClient
       ? ((await readSavedName(locateHome(context.env))) ?? defaultPeerName())
       : (await client.peers()).name;
-    const request = client.requestJson(`/api/tasks/${id}/take`, takeOverReplySchema, {
-      method: 'POST',
-      body: { by, cancel: mayCancelIdleTask },
-      timeoutMs: 90_000,
-    });
+    const request = client.call('take', { id, body: { by, cancel: mayCancelIdleTask }, timeoutMs: 90_000 });
     return (await withProgress(context, 'waiting for the agent to save its work and stop', request)).type;
   };
 }

@@ -9,7 +9,7 @@ import { findLocalClone } from '../../git/local/clone.ts';
 import { readRemoteBranches } from '../../git/mirror.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { ControlError } from '../../peer/control/errors.ts';
-import { type LineageJson, lineageSchema, type WorkJson, workJsonSchema } from '../../peer/control/work-schemas.ts';
+import type { LineageJson, WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -58,9 +58,7 @@ export async function requestWork(
   client: ControlClient,
   { id }: TaskJson,
 ): Promise<CurrentWork> {
-  const reply = await client
-    .requestJson(`/api/tasks/${id}/work`, workJsonSchema, { timeoutMs: transferTimeoutMs })
-    .catch(rethrowAsOutdatedPeer);
+  const reply = await client.call('work', { id, timeoutMs: transferTimeoutMs }).catch(rethrowAsOutdatedPeer);
   const { repository, work, lineage } = reply;
   if (work?.branch == null || lineage?.continues == null) return reply;
   const { branch } = work;
@@ -76,7 +74,7 @@ export async function requestWork(
 }
 
 export const requestLineage = (client: ControlClient, { id }: TaskJson): Promise<LineageJson> =>
-  client.requestJson(`/api/tasks/${id}/lineage`, lineageSchema);
+  client.call('lineage', { id });
 
 export const extractPack = (
   { bundle }: NonNullable<WorkJson['work']>,

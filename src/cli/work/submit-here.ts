@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { z } from 'zod';
 import { readGitIdentity } from '../../agents/publish/identity.ts';
 import { toRepositoryStyleTitle } from '../../agents/publish/title.ts';
 import { formatElapsed, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
@@ -14,7 +13,6 @@ import { resolveCommit } from '../../git/local/clone.ts';
 import { createScratchRepository, packHandover, requireNoPausedOperation } from '../../git/local/handover.ts';
 import { findSquashMerged } from '../../git/local/target.ts';
 import type { ControlClient, SubmitReplyJson } from '../../peer/control/client.ts';
-import { handoverReplySchema } from '../../peer/control/work-schemas.ts';
 import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts';
 import { type Draft, type Repository, withEarlierWork } from '../../protocol/record.ts';
 import type { CommitId, TaskKey } from '../../protocol/values/ids.ts';
@@ -45,7 +43,7 @@ export async function submitHere(
   );
   const { clone, continues, target } = plan;
   await requireNoPausedOperation(clone);
-  if (continues !== null) await client.requestJson('/api/handovers', z.unknown()).catch(rethrowAsOutdatedPeer);
+  if (continues !== null) await client.call('handoverSupport').catch(rethrowAsOutdatedPeer);
   else if (plan.earlierTask !== null && !isEnded(plan.earlierTask))
     throw refusal(
       `the mesh still works on this: stop it with \`peer checkout ${plan.earlierTask.id.slice(0, 8)} --take\``,
@@ -84,9 +82,11 @@ export async function submitHere(
     context.err(`note: this clone has no work beyond ${sanitizeLine(branch)}, so the task starts from there`);
     // Without new work or a new prompt, a finished issue runs again only with --again.
     const isRepeat = plan.request.type === 'issue' && plan.earlierTask?.state === 'done';
-    return client.submit({
-      draft: continues ? withEarlierWork(draft, { continues }) : draft,
-      again: isRepeat ? flags.again === true : again,
+    return client.call('submit', {
+      body: {
+        draft: continues ? withEarlierWork(draft, { continues }) : draft,
+        again: isRepeat ? flags.again === true : again,
+      },
     });
   }
   const commitCount = Number(await gitOutput(['rev-list', '--count', head, `^${base}`], clone.options));
@@ -102,8 +102,7 @@ export async function submitHere(
     again,
     file: packed.file,
   };
-  const uploadPromise = client.requestJson('/api/handovers', handoverReplySchema, {
-    method: 'POST',
+  const uploadPromise = client.call('handOver', {
     body,
     timeoutMs: transferTimeoutMs,
   });

@@ -9,6 +9,7 @@ import { messageOf } from '../../base/exit.ts';
 import { hashFile } from '../../base/files/inspect.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
+import { UpdateStates } from '../../peer/control/mesh-schemas.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';
@@ -49,7 +50,6 @@ const resourceNames = {
   leaving: 'program/leaving',
 };
 
-export const UpdateStates = ['updated', 'waiting', 'updating', 'failed'] as const;
 const stateSchema = z.object({ hash: z.string(), state: z.enum(UpdateStates) });
 export type UpdateState = (typeof UpdateStates)[number];
 

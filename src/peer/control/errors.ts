@@ -36,31 +36,48 @@ export type ControlErrorCode = (typeof ControlErrorCodes)[number];
 /** A request to the local peer failed. The message is a single line. */
 export class ControlError extends CodedError<ControlErrorCode> {
   override readonly name = 'ControlError';
+  /** The ids of the matching tasks, if the code is `ambiguous`. */
+  candidates?: readonly string[];
 }
 
+export const HttpStatusByCode = {
+  'bad-request': 400,
+  unauthorized: 401,
+  forbidden: 403,
+  'too-large': 413,
+  'rate-limited': 429,
+  'not-found': 404,
+  ambiguous: 409,
+  conflict: 409,
+  stopping: 503,
+  forge: 502,
+  internal: 500,
+} as const satisfies Partial<Record<ControlErrorCode, number>>;
+
+type HttpErrorCode = keyof typeof HttpStatusByCode;
+
+export const hasHttpStatus = (code: ControlErrorCode): code is HttpErrorCode => code in HttpStatusByCode;
+
+export const errorResponse = (c: Context, code: HttpErrorCode, message: string, candidates?: readonly string[]) =>
+  c.json({ error: { code, message, candidates } }, HttpStatusByCode[code]);
+
 /**
- * Parses the request body as JSON. Returns undefined if the body is empty.
+ * Parses the request body as JSON. An empty body counts as `{}`.
  * @throws ControlError
  */
 export async function readJsonBody({ req }: Context): Promise<unknown> {
-  const text = (await req.text()).trim();
-  if (text === '') return undefined;
-  const body = parseJson(text);
-  if (body === undefined) {
-    throw new ControlError('bad-request', 'the body is not JSON: check its quotes and line breaks');
-  }
-  return body;
+  const body = parseJson((await req.text()).trim() || '{}');
+  if (body !== undefined) return body;
+  throw new ControlError('bad-request', 'the body is not JSON: check its quotes and line breaks');
 }
 
-export function formatValidationError(error: z.ZodError): string {
-  const [issue] = error.issues;
-  const field = issue === undefined || issue.path.length === 0 ? 'the body' : issue.path.join('.');
-  return `${field}: ${(issue?.message ?? 'malformed').replace(/\s+/g, ' ')}`;
-}
-
-/** Validates a request body against the schema. @throws ControlError `bad-request` */
-export function validateRequest<T>(schema: z.ZodType<T>, body: unknown): T {
-  const parsed = schema.safeParse(body);
-  if (!parsed.success) throw new ControlError('bad-request', formatValidationError(parsed.error));
-  return parsed.data;
+/** Validates a value against the first schema that knows all its fields. @throws ControlError `bad-request` */
+export function validateRequest<T>(value: unknown, ...schemas: readonly z.ZodType<T>[]): T {
+  const results = schemas.map((schema) => schema.safeParse(value));
+  const isUnknownField = ({ code, path }: z.core.$ZodIssue) => code === 'unrecognized_keys' && path.length === 0;
+  const result = results.find(({ error }) => !error?.issues.some(isUnknownField)) ?? results[0];
+  if (result?.success) return result.data;
+  const [issue] = result?.error.issues ?? [];
+  const problem = (issue?.message ?? 'malformed').replace(/\s+/g, ' ');
+  throw new ControlError('bad-request', `${issue?.path.join('.') || 'the body'}: ${problem}`);
 }

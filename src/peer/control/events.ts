@@ -60,7 +60,7 @@ export class EventLog {
 }
 
 /** Creates the handler of `GET /api/events`. Buffering starts when the first client connects. */
-export function createEventStreamHandler(service: PeerService): (c: Context) => Response {
+export function createEventStreamHandler(service: PeerService): (request: unknown, c: Context) => Response {
   const runId = randomBytes(4).toString('hex');
   const eventLog = new EventLog();
   let isSubscribed = false;
@@ -74,7 +74,7 @@ export function createEventStreamHandler(service: PeerService): (c: Context) => 
     return eventRunId === runId && /^\d{1,15}$/.test(sequence) ? Number(sequence) : null;
   };
 
-  return (c) => {
+  return (_, c) => {
     if (!isSubscribed) service.subscribe((event) => eventLog.append(event));
     isSubscribed = true;
     return streamSSE(c, async (stream) => {

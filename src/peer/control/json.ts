@@ -29,7 +29,7 @@ import { formatProblem } from '../problems.ts';
 import type { PeerService } from '../service.ts';
 import type { FoundTask } from './lookup.ts';
 import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
-import { refreshStall } from './stall.ts';
+import { refreshStall } from './tasks/stall.ts';
 import { findWatchProblems, stubWatchService, type WatchService, watchesJson } from './watches.ts';
 
 export type { StatusJson } from './schemas.ts';

@@ -1,18 +1,11 @@
-import type { Hono } from 'hono';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
-import { ControlError, readJsonBody, validateRequest } from './errors.ts';
-import {
-  unwatchRequestSchema,
-  type WatchesJson,
-  type WatchJson,
-  type WatchReply,
-  type WatchRequest,
-  watchRequestSchema,
-} from './watch-schemas.ts';
+import { ControlError } from './errors.ts';
+import type { Handlers } from './routes.ts';
+import type { WatchesJson, WatchJson, WatchReply, WatchRequest } from './watch-schemas.ts';
 
 /** The watch operations that the control API needs. This interface keeps the control API independent of GitHub. */
 export interface WatchService {
@@ -82,22 +75,15 @@ const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watchServi
   here: watchService.localStatus(key),
 });
 
-export function addWatchRoutes(app: Hono, service: PeerService, watchService: WatchService): void {
-  app.get('/api/watches', (c) => c.json(watchesJson(service, watchService)));
-  app.post('/api/watches', async (c) => {
-    const request = validateRequest(watchRequestSchema, await readJsonBody(c));
-    return c.json(await addWatch(service, watchService, request));
-  });
-  app.post('/api/unwatch', async (c) => {
-    const { repo } = validateRequest(unwatchRequestSchema, await readJsonBody(c));
+export const watchHandlers = (service: PeerService, watchService: WatchService): Handlers => ({
+  watches: () => watchesJson(service, watchService),
+  watch: ({ body }) => addWatch(service, watchService, body),
+  unwatch: async ({ body: { repo } }) => {
     const existing = findWatch(service, repo);
     const reply = await service.sendCommand({ type: 'unwatch', key: existing?.key ?? parseWatchKey(repo) });
-    return c.json({
-      ...reply,
-      ...(existing !== undefined && { repository: `${existing.watch.owner}/${existing.watch.name}` }),
-    });
-  });
-}
+    return { ...reply, ...(existing && { repository: `${existing.watch.owner}/${existing.watch.name}` }) };
+  },
+});
 
 function parseWatchKey(repo: string): WatchKey {
   const [owner = '', name = ''] = repo.split('/');

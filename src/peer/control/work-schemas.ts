@@ -5,11 +5,10 @@ import { nameSchema } from '../../protocol/values/schemas.ts';
 import { timestampSchema } from '../../view/task-json.ts';
 import { submitReplySchema } from './schemas.ts';
 
-/**
- * A task's saved work. The schemas in this file contain local paths, so their routes are served only on the control
- * socket, not over TCP.
- */
+/** The body of `POST /api/tasks` as the CLI sends it. */
+export const submissionSchema = z.strictObject({ draft: localDraftSchema, again: z.boolean().default(false) });
 
+/** A task's saved work. */
 const workSchema = z.object({
   /** The branch that contains the work. Null if the work is not published. */
   branch: z.string().nullable(),

@@ -90,7 +90,7 @@ describe('queries', () => {
       mesh: 'home',
       peers: [{ peer: alpha }, { peer: beta }],
     });
-    expect(await client.nodeInfo()).toMatchObject({ peer: alpha, pid: process.pid, traffic: { sentBytes: 1 } });
+    expect(await client.call('node')).toMatchObject({ peer: alpha, pid: process.pid, traffic: { sentBytes: 1 } });
     expect((await client.tasks()).map(({ id }) => id)).toEqual([open.task.id, ended.task.id]);
     expect(await client.task(open.task.id.slice(0, 10))).toMatchObject({ id: open.task.id, title: 'open' });
   });
@@ -118,7 +118,10 @@ describe('queries', () => {
 describe('the control API', () => {
   it('submits a draft and returns its task', async () => {
     service.reply = () => ({ type: 'submitted', task: open.task.id });
-    expect(await client.submit({ draft, again: true })).toMatchObject({ type: 'submitted', view: { title: 'open' } });
+    expect(await client.call('submit', { body: { draft, again: true } })).toMatchObject({
+      type: 'submitted',
+      view: { title: 'open' },
+    });
     // Its path refers to the PC of the peer that was asked.
     const repository = { ...draft.repository, host: alpha };
     expect(service.commands).toEqual([{ type: 'submit', draft: { ...draft, repository }, again: true }]);
@@ -130,7 +133,7 @@ describe('the control API', () => {
       setTimeout(() => service.change(late), 50);
       return { type: 'submitted', task: late.task.id };
     };
-    expect(await client.submit({ draft })).toMatchObject({ view: { id: late.task.id } });
+    expect(await client.call('submit', { body: { draft } })).toMatchObject({ view: { id: late.task.id } });
     await waitFor('nobody listens any more', () => service.listeners.size === 0);
   });
 
@@ -140,18 +143,18 @@ describe('the control API', () => {
     [{ type: 'refused', reason: 'no peer answered' } as const, { reason: 'no peer answered' }],
   ])('passes on the reply %j', async (reply, expected) => {
     service.reply = () => reply;
-    expect(await client.submit({ draft })).toMatchObject({ type: reply.type, ...expected });
+    expect(await client.call('submit', { body: { draft } })).toMatchObject({ type: reply.type, ...expected });
   });
 
   it('rejects an invalid draft before the peer sees it', async () => {
     service.reply = unanswered;
     const bad = { ...draft, requires: { ...draft.requires, specialties: ['Not A Name'] } };
-    await expect(client.submit({ draft: bad })).rejects.toMatchObject({
+    await expect(client.call('submit', { body: { draft: bad } })).rejects.toMatchObject({
       code: 'bad-request',
       message: expect.stringMatching(/^draft\.requires\.specialties\.0: .+$/),
     });
     const huge = { ...draft, verify: 'x'.repeat(2 * 1024 * 1024) };
-    await expect(client.submit({ draft: huge })).rejects.toMatchObject({ name: 'ControlError' });
+    await expect(client.call('submit', { body: { draft: huge } })).rejects.toMatchObject({ name: 'ControlError' });
     expect(service.commands).toEqual([]);
   });
 
@@ -162,7 +165,7 @@ describe('the control API', () => {
     ['cancel-pending', 'cancel-pending'],
   ] as const)('cancels a task, and returns the answer: %s', async (type, expected) => {
     service.reply = () => ({ type });
-    expect(await client.cancel(open.task.id.slice(0, 12))).toEqual({
+    expect(await client.call('cancel', { id: open.task.id.slice(0, 12) })).toEqual({
       type: expected,
       task: open.task.id,
       title: 'open',
@@ -172,16 +175,16 @@ describe('the control API', () => {
 
   it('retries ended tasks, and no others', async () => {
     service.reply = () => ({ type: 'submitted', task: open.task.id });
-    await expect(client.retry(open.task.id)).rejects.toMatchObject({ code: 'conflict' });
+    await expect(client.call('retry', { id: open.task.id })).rejects.toMatchObject({ code: 'conflict' });
     expect(service.commands).toEqual([]);
-    await client.retry(ended.task.id);
+    await client.call('retry', { id: ended.task.id });
     expect(service.commands).toEqual([{ type: 'retry', task: ended.task.id, allowWorkflows: false }]);
   });
 
   it('stops the peer, and then rejects new tasks', async () => {
-    expect(await client.stop()).toMatchObject({ pid: process.pid });
+    expect(await client.call('stop')).toMatchObject({ pid: process.pid });
     await waitFor('the hook', () => stops > 0);
-    await expect(client.submit({ draft })).rejects.toMatchObject({ code: 'stopping' });
+    await expect(client.call('submit', { body: { draft } })).rejects.toMatchObject({ code: 'stopping' });
     expect(await client.status()).toMatchObject({ peer: alpha });
   });
 });

@@ -2,8 +2,8 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { Context, MiddlewareHandler } from 'hono';
 import { isSameToken } from '../../../base/secrets/values.ts';
-import { errorResponse } from '../app.ts';
-import { routes } from './routes.ts';
+import { errorResponse } from '../errors.ts';
+import { httpRoutes } from '../routes.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /**
@@ -75,4 +75,5 @@ export const requireToken =
 
 const bearerTokenOf = (c: Context): string => /^bearer +(\S+)$/i.exec(c.req.header('authorization') ?? '')?.[1] ?? '';
 
-const isPublic = (c: Context): boolean => routes.some((route) => route.isPublic && route.path === c.req.path);
+const isPublic = (c: Context): boolean =>
+  httpRoutes.some((route) => route.access === 'public' && route.path === c.req.path);

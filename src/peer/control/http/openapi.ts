@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { type Route, routes, type SchemaName, schemas } from './routes.ts';
+import { httpRoutes, type NamedSchemas, type Route } from '../routes.ts';
+import { errorJsonSchema } from '../schemas.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -13,9 +14,9 @@ export const buildOpenApiDocument = (version: string): Json => ({
   },
   security: [{ token: [] }],
   paths: Object.fromEntries(
-    [...Map.groupBy(routes, ({ path }) => path)].map(([path, pathRoutes]) => [
+    [...Map.groupBy(httpRoutes, ({ path }) => path)].map(([path, pathRoutes]) => [
       path,
-      Object.fromEntries(pathRoutes.map((route) => [route.method, buildOperation(route)])),
+      Object.fromEntries(pathRoutes.map((route) => [route.method.toLowerCase(), buildOperation(route)])),
     ]),
   ),
   components: {
@@ -33,10 +34,13 @@ export const buildOpenApiDocument = (version: string): Json => ({
 const buildOperation = (route: Route): Json => ({
   operationId: toOperationId(route),
   summary: route.summary,
-  ...(route.isPublic && { security: [] }),
+  ...(route.access === 'public' && { security: [] }),
   parameters: buildParameters(route),
-  ...(route.bodySchemas && {
-    requestBody: { required: !route.bodySchemas.includes('Retry'), content: jsonContent(anyOf(route.bodySchemas)) },
+  ...(route.body && {
+    requestBody: {
+      required: !Object.values(route.body).some((schema) => schema.safeParse({}).success),
+      content: jsonContent(route.body),
+    },
   }),
   responses: {
     ...Object.fromEntries(
@@ -45,13 +49,13 @@ const buildOperation = (route: Route): Json => ({
         { description: route.summary, content: responseContent(route) },
       ]),
     ),
-    default: { description: 'What went wrong, in one sentence.', content: jsonContent(schemaRef('Error')) },
+    default: { description: 'What went wrong, in one sentence.', content: jsonContent({ Error: errorJsonSchema }) },
   },
 });
 
 /** `POST /api/tasks/{id}/cancel` → `postTasksIdCancel` */
 const toOperationId = ({ method, path }: Route): string =>
-  method +
+  method.toLowerCase() +
   path
     .replace(/^\/api/, '')
     .replaceAll(/\.json$|[{}]/g, '')
@@ -75,23 +79,25 @@ function buildParameters({ path, query, headers = {} }: Route): readonly Json[] 
 const idParameterDescription =
   'An issue or pull request (`7`, `acme/widgets#7` or a URL, percent-encoded), or a task id or its beginning.';
 
-const responseContent = ({ response: schemaOrMediaType }: Route): Json =>
-  schemaOrMediaType in schemas
-    ? jsonContent(schemaRef(schemaOrMediaType as SchemaName))
-    : { [schemaOrMediaType]: { schema: { type: schemaTypeFor(schemaOrMediaType) } } };
-const schemaTypeFor = (type: string): string => (type === 'application/json' ? 'object' : 'string');
-
-const jsonContent = (schema: Json): Json => ({ 'application/json': { schema } });
-const anyOf = ([first, ...others]: readonly SchemaName[]): Json =>
-  first !== undefined && others.length === 0
-    ? schemaRef(first)
-    : { anyOf: [first, ...others].map((name) => name && schemaRef(name)) };
-const schemaRef = (name: SchemaName): Json => ({ $ref: schemaUri(name) });
+const jsonContent = (schemas: NamedSchemas): Json => {
+  const anyOf = Object.keys(schemas).map((name) => ({ $ref: schemaUri(name) }));
+  return { 'application/json': { schema: anyOf.length > 1 ? { anyOf } : anyOf[0] } };
+};
+const responseContent = ({ response }: Route): Json =>
+  typeof response === 'string'
+    ? { [response]: { schema: { type: response === 'application/json' ? 'object' : 'string' } } }
+    : jsonContent(response);
 const schemaUri = (name: string): string => `#/components/schemas/${name}`;
+
+/** The schemas of all requests and responses. */
+export const namedSchemas: NamedSchemas = Object.assign(
+  { Error: errorJsonSchema },
+  ...httpRoutes.flatMap(({ body, response }) => (typeof response === 'string' ? [body] : [body, response])),
+);
 
 function buildComponentSchemas(): Json {
   const registry = z.registry<{ id: string }>();
-  for (const [id, schema] of Object.entries(schemas)) registry.add(schema, { id });
+  for (const [id, schema] of Object.entries(namedSchemas)) registry.add(schema, { id });
   // With `io: 'input'`, the generated schemas mark fields with a default as optional, and allow additional fields in
   // responses.
   const generated = z.toJSONSchema(registry, { io: 'input', uri: schemaUri });

@@ -1,13 +1,13 @@
 import { Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import type { HttpAddress } from '../../home/address.ts';
-import { errorResponse } from '../app.ts';
+import { errorResponse } from '../errors.ts';
+import { httpRoutes, patternOf } from '../routes.ts';
 import type { RequestHandler } from '../server.ts';
 import { createDefaultRateLimiters, rejectCrossOrigin, requireToken } from './guard.ts';
 import { type HttpListener, listenOn } from './listen.ts';
 import { addStatusPageRoutes } from './page/routes.ts';
 import { PageAuthenticator } from './page/sign-in.ts';
-import { routes } from './routes.ts';
 
 export interface HttpOptions {
   readonly address: HttpAddress;
@@ -44,9 +44,8 @@ export async function openHttpApi({
   const authenticator = new PageAuthenticator(token);
   addStatusPageRoutes(app, { authenticator, controlHandler, anonymousLimiter: rateLimiters.withoutToken });
   app.use(requireToken(token, rateLimiters));
-  for (const { method, path } of routes) {
-    app.on(method.toUpperCase(), path.replaceAll(/\{(\w+)\}/g, ':$1'), async (c) => (await controlHandler)(c.req.raw));
-  }
+  for (const route of httpRoutes)
+    app.on(route.method, patternOf(route), async (c) => (await controlHandler)(c.req.raw));
   app.notFound((c) =>
     errorResponse(c, 'not-found', `there is no ${c.req.method} ${c.req.path}: see /api/openapi.json`),
   );

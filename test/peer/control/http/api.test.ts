@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ControlAppDeps, stubControlDeps } from '../../../../src/peer/control/app.ts';
-import { routes } from '../../../../src/peer/control/http/routes.ts';
 import { openHttpApi } from '../../../../src/peer/control/http/server.ts';
 import { loadApiToken } from '../../../../src/peer/control/http/token.ts';
 import { TokenBucket } from '../../../../src/peer/control/http/token-bucket.ts';
+import { httpRoutes } from '../../../../src/peer/control/routes.ts';
 import { type HttpAddress, isLoopback, parseHttpAddress } from '../../../../src/peer/home/address.ts';
 import { assign, endAttempt, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
@@ -117,7 +117,7 @@ it.each(['office', 'office.local', 'office.example.org'])(
 
 it('a page of another site gets 403 for every path, and none of its commands reaches the peer', async () => {
   const headers = { origin: 'https://evil.example' };
-  const asked = [...routes, { method: 'options', path: '/api/tasks' }, { method: 'get', path: '/nothing' }];
+  const asked = [...httpRoutes, { method: 'options', path: '/api/tasks' }, { method: 'get', path: '/nothing' }];
   for (const { method, path } of asked) {
     const response = await served.ask(path.replace('{id}', view.task.id), { method: method.toUpperCase(), headers });
     expect([...response.headers.keys()].filter((name) => name.startsWith('access-control'))).toEqual([]);

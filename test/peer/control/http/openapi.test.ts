@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { stubControlDeps } from '../../../../src/peer/control/app.ts';
 import { buildOpenApiDocument } from '../../../../src/peer/control/http/openapi.ts';
-import { routes } from '../../../../src/peer/control/http/routes.ts';
+import { httpRoutes } from '../../../../src/peer/control/routes.ts';
 import { stubWatchService } from '../../../../src/peer/control/watches.ts';
 import { assign, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
@@ -57,10 +57,10 @@ const document = JSON.parse(JSON.stringify(buildOpenApiDocument('1.0.0'))) as {
 const refs = Object.fromEntries(
   Object.entries(document.components.schemas).map(([name, schema]) => [`#/components/schemas/${name}`, schema]),
 );
-const operations = routes.map(({ method, path }) => {
-  const operation = document.paths[path]?.[method];
+const operations = httpRoutes.map(({ method, path }) => {
+  const operation = document.paths[path]?.[method.toLowerCase()];
   if (operation === undefined) throw new Error(`${method} ${path} is not in the document`);
-  return { method: method.toUpperCase(), path, operation };
+  return { method, path, operation };
 });
 
 /** Forbids fields that the document does not name, since JSON Schema allows them by default. */

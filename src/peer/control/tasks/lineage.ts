@@ -1,7 +1,7 @@
-import { type ContinuedBranch, existingBranchOf } from '../../protocol/record.ts';
-import type { TaskView } from '../core/step/io.ts';
-import { workIdOf } from '../core/tasks/sessions.ts';
-import type { View } from '../core/view.ts';
+import { type ContinuedBranch, existingBranchOf } from '../../../protocol/record.ts';
+import type { TaskView } from '../../core/step/io.ts';
+import { workIdOf } from '../../core/tasks/sessions.ts';
+import type { View } from '../../core/view.ts';
 
 /** The tasks of one piece of work, oldest first: its rounds, and all that added to its branch or pull request. */
 export interface Lineage {

@@ -1,9 +1,9 @@
-import { computeBid, decline, groupDeclines } from '../../election/placement.ts';
-import type { Decline } from '../../protocol/bids.ts';
-import type { Cause } from '../../protocol/causes.ts';
-import type { Advert } from '../../protocol/mesh/hello.ts';
-import type { Repository } from '../../protocol/record.ts';
-import type { PeerView, Stall, TaskView } from '../core/step/io.ts';
+import { computeBid, decline, groupDeclines } from '../../../election/placement.ts';
+import type { Decline } from '../../../protocol/bids.ts';
+import type { Cause } from '../../../protocol/causes.ts';
+import type { Advert } from '../../../protocol/mesh/hello.ts';
+import type { Repository } from '../../../protocol/record.ts';
+import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';
 
 /**
  * Returns the task's stall: the reason why no PC takes the task. The mesh reports a stall only after several seconds

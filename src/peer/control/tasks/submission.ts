@@ -1,20 +1,20 @@
-import type { Context } from 'hono';
-import { z } from 'zod';
-import { type Draft, localDraftSchema } from '../../protocol/record.ts';
-import { hostIdSchema, type PeerId, type TaskId } from '../../protocol/values/ids.ts';
-import type { Reply } from '../core/step/io.ts';
-import type { PeerService } from '../service.ts';
-import { waitUntil } from '../wait-until.ts';
-import { foundTaskJson } from './json.ts';
-import { type FoundTask, findTaskById } from './lookup.ts';
+import type { Draft } from '../../../protocol/record.ts';
+import { hostIdSchema, type PeerId, type TaskId } from '../../../protocol/values/ids.ts';
+import type { Reply } from '../../core/step/io.ts';
+import type { PeerService } from '../../service.ts';
+import { waitUntil } from '../../wait-until.ts';
+import { foundTaskJson } from '../json.ts';
+import { type FoundTask, findTaskById } from '../lookup.ts';
+import type { TaskRequest } from '../schemas.ts';
 import { predictStall } from './stall.ts';
 
 /**
- * The body of `POST /api/tasks` as the CLI sends it. Kept out of `schemas.ts`, which every command loads, because the
- * task record schemas are slow to build.
+ * Turns a user's request into a task draft. `notes` holds notices for the user, not notes for the agent.
+ * @throws ControlError
  */
-export const submissionSchema = z.strictObject({ draft: localDraftSchema, again: z.boolean().default(false) });
-export type Submission = { readonly draft: Draft; readonly again?: boolean };
+export type CreateDraft = (
+  request: TaskRequest,
+) => Promise<{ readonly draft: Draft; readonly notes: readonly string[] }>;
 
 const taskArrivalTimeoutMs = 5_000;
 
@@ -39,17 +39,6 @@ export async function submitReplyJson(
 ) {
   const task = 'task' in reply ? await waitForTask(service, reply.task) : requestedTask;
   return { ...reply, ...(task !== null && { view: foundTaskJson(service.view(), withPredictedStall(task, service)) }) };
-}
-
-export async function createSubmitResponse(
-  c: Context,
-  service: PeerService,
-  reply: Reply | NoteSentReply,
-  notes: readonly string[] = [],
-  requestedTask: FoundTask | null = null,
-): Promise<Response> {
-  const body = { ...(await submitReplyJson(service, reply, requestedTask)), ...(notes.length > 0 && { notes }) };
-  return c.json(body, reply.type === 'submitted' ? 201 : 200);
 }
 
 const withPredictedStall = (task: FoundTask, service: PeerService): FoundTask =>

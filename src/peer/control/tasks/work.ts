@@ -1,58 +1,47 @@
-import type { Hono } from 'hono';
-import type { z } from 'zod';
-import { messageOf } from '../../base/exit.ts';
-import type { SavedWork } from '../../protocol/checkpoint.ts';
-import { existingBranchOf, handoverOf, isSupportedDraft } from '../../protocol/record.ts';
-import { formatUserTakeoverReason } from '../../protocol/resolution.ts';
-import { isTerminal } from '../../protocol/state.ts';
-import { type PeerId, shortPeerId, shortTaskId, type TaskId, taskIdSchema, wallMs } from '../../protocol/values/ids.ts';
-import { joinWords, toIsoTime } from '../../view/cause-text.ts';
-import { CheckpointError } from '../checkpoints/folder.ts';
-import type { TaskView } from '../core/step/io.ts';
-import { savedWorkOf } from '../core/tasks/saved-work.ts';
-import type { PeerService } from '../service.ts';
-import { waitUntil } from '../wait-until.ts';
-import { ControlError, readJsonBody, validateRequest } from './errors.ts';
+import { messageOf } from '../../../base/exit.ts';
+import type { SavedWork } from '../../../protocol/checkpoint.ts';
+import { existingBranchOf, handoverOf, isSupportedDraft } from '../../../protocol/record.ts';
+import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
+import { isTerminal } from '../../../protocol/state.ts';
+import {
+  type PeerId,
+  shortPeerId,
+  shortTaskId,
+  type TaskId,
+  taskIdSchema,
+  wallMs,
+} from '../../../protocol/values/ids.ts';
+import { joinWords, toIsoTime } from '../../../view/cause-text.ts';
+import { CheckpointError } from '../../checkpoints/folder.ts';
+import type { TaskView } from '../../core/step/io.ts';
+import { savedWorkOf } from '../../core/tasks/saved-work.ts';
+import type { PeerService } from '../../service.ts';
+import { waitUntil } from '../../wait-until.ts';
+import { ControlError, validateRequest } from '../errors.ts';
+import type { Handlers, RouteRequest } from '../routes.ts';
+import type { LineageJson, TakeOverReply, WorkJson } from '../work-schemas.ts';
 import { findLineage, type Lineage } from './lineage.ts';
 import { bindLocalPathToThisPc, submitReplyJson, waitForTask } from './submission.ts';
-import {
-  handoverRequestSchema,
-  type LineageJson,
-  type TakeOverReply,
-  takeOverRequestSchema,
-  type WorkJson,
-} from './work-schemas.ts';
 
 /** Allows a few seconds for the agent to stop, and a few more to pack and copy a large checkpoint. */
 const takeOverTimeoutMs = 45_000;
 const takeOverRetryMs = 1_000;
 const fetchTimeoutMs = 10 * 60_000;
 
-/**
- * Adds the routes that move work between a user's clone and the mesh. The routes require full task ids, not prefixes.
- */
-export function addWorkRoutes(app: Hono, service: PeerService): void {
-  app.get('/api/tasks/:id/work', async (c) => {
-    const lineage = requireLineage(service, c.req.param('id'));
+export const workHandlers = (service: PeerService): Handlers => ({
+  work: async ({ id }) => {
+    const lineage = requireLineage(service, id);
     const { repository } = lineage.newest.task.body;
-    const work = await loadWork(service, lineage);
-    return c.json({ repository, work, lineage: lineageJson(lineage) } satisfies WorkJson);
-  });
-  app.get('/api/tasks/:id/lineage', (c) => c.json(lineageJson(requireLineage(service, c.req.param('id')))));
-  app.post('/api/tasks/:id/take', async (c) => {
-    const request = validateRequest(takeOverRequestSchema, await readJsonBody(c));
-    const { task } = requireTaskView(service, c.req.param('id'));
-    return c.json({ type: await takeOver(service, task.id, request) } satisfies TakeOverReply);
-  });
-  // An older peer lacks this route. It would ignore the branch that a draft continues.
-  app.get('/api/handovers', (c) => c.json({}));
-  app.post('/api/handovers', async (c) =>
-    c.json(await handOver(service, validateRequest(handoverRequestSchema, await readJsonBody(c)))),
-  );
-}
+    return { repository, work: await loadWork(service, lineage), lineage: lineageJson(lineage) } satisfies WorkJson;
+  },
+  lineage: ({ id }) => lineageJson(requireLineage(service, id)),
+  take: async ({ id, body }) => ({ type: await takeOver(service, requireTaskView(service, id).task.id, body) }),
+  handoverSupport: () => ({}),
+  handOver: ({ body }) => handOver(service, body),
+});
 
 function requireTaskView(service: PeerService, id: string): TaskView {
-  const view = service.view().task(validateRequest(taskIdSchema, id));
+  const view = service.view().task(validateRequest(id, taskIdSchema));
   if (view === null) throw new ControlError('conflict', 'the task ended too long ago: its work is no longer known');
   if (isSupportedDraft(view.task.body)) return view;
   throw new ControlError('conflict', 'only a newer version of issue-mesh knows this kind of task: run `peer update`');
@@ -144,7 +133,7 @@ function namesOf(service: PeerService, peers: readonly PeerId[]): string[] {
 async function takeOver(
   service: PeerService,
   task: TaskId,
-  { by, cancel }: z.infer<typeof takeOverRequestSchema>,
+  { by, cancel }: RouteRequest<'take'>['body'],
 ): Promise<TakeOverReply['type']> {
   const currentPhase = () => requireTaskView(service, task).state.phase.name;
   if (cancel && currentPhase() === 'open')
@@ -169,7 +158,7 @@ async function takeOver(
  * Submits a task that continues a user's local work, and copies that work to the peers that store the task. The task's
  * first worker waits for the copy.
  */
-async function handOver(service: PeerService, { draft, again, file }: z.infer<typeof handoverRequestSchema>) {
+async function handOver(service: PeerService, { draft, again, file }: RouteRequest<'handOver'>['body']) {
   const blob = handoverOf(draft)?.blob;
   if (blob === undefined) throw new ControlError('bad-request', 'draft.source.handover: name the work');
   const reply = await service.sendCommand({ type: 'submit', draft: bindLocalPathToThisPc(draft, service.self), again });

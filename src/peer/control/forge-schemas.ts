@@ -1,0 +1,76 @@
+import { z } from 'zod';
+import { knownRepositorySchema } from '../../protocol/record.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
+
+export const issueRequestSchema = z.strictObject({
+  owner: z.string(),
+  name: z.string(),
+  number: z.int().positive(),
+  allComments: z.boolean(),
+});
+export const repositoryNameSchema = z.strictObject({ owner: z.string(), name: z.string() });
+export const pullRequestSchema = z.union([
+  repositoryNameSchema.extend({ number: z.int().positive() }),
+  repositoryNameSchema.extend({ branch: z.string() }),
+]);
+/** A task's target: a repository, a base branch and a subfolder. */
+export const targetRequestSchema = z.strictObject({
+  repository: knownRepositorySchema,
+  base: z.string().nullable(),
+  path: z.string().nullable(),
+});
+
+export const issueSchema = z.object({
+  repository: z.object({ owner: z.string(), name: z.string() }),
+  key: z.string().transform((key) => key as TaskKey),
+  number: z.int(),
+  title: z.string(),
+  text: z.string(),
+  truncated: z.boolean(),
+  /** The number of omitted comments by strangers (users without write access). */
+  strangers: z.int(),
+  labels: z.array(z.string()),
+  url: z.string(),
+  author: z.string(),
+  state: z.enum(['open', 'closed']),
+  branch: z.string().exactOptional(),
+  blockedBy: z.array(z.string()).exactOptional(),
+  /** The open pull requests that will close this issue when merged. */
+  solvedBy: z.array(z.string()).exactOptional(),
+});
+/** The result of checking a task's target: its repository, base branch and folder. */
+export const targetCheckSchema = z.discriminatedUnion('type', [
+  /** The target exists. */
+  z.object({ type: z.literal('there'), note: z.string().exactOptional() }),
+  /**
+   * `hidden`: the repository was not found, but may be private. `unasked`: the check was inconclusive, for example
+   * after a timeout.
+   */
+  z.object({ type: z.enum(['hidden', 'unasked']), reason: z.string() }),
+]);
+export const loginSchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('none') }),
+  z.object({ type: z.literal('valid'), login: z.string() }),
+  z.object({ type: z.literal('refused'), reason: z.string() }),
+]);
+/** A GitHub permission, such as `contents: write`. `what` is the action that needs it, such as "push". */
+const permissionSchema = z.object({ what: z.string(), permission: z.string() });
+/**
+ * The permissions that the peer's login lacks (`missing`), and those that GitHub cannot confirm (`unknown`). Null if
+ * the peer has no login.
+ */
+export const permissionReportSchema = z
+  .object({ missing: z.array(permissionSchema), unknown: z.array(permissionSchema) })
+  .nullable();
+
+export const branchPullSchema = z
+  .object({
+    number: z.int(),
+    url: z.string(),
+    branch: z.string(),
+    base: z.string(),
+    isOpen: z.boolean(),
+    isInFork: z.boolean(),
+    isIntegrationBranch: z.boolean(),
+  })
+  .nullable();

@@ -1,0 +1,241 @@
+import type { Context } from 'hono';
+import { z } from 'zod';
+import type { Draft } from '../../protocol/record.ts';
+import { costsJsonSchema, costsQuerySchema } from '../../view/costs.ts';
+import { taskJsonSchema } from '../../view/task-json.ts';
+import * as forge from './forge-schemas.ts';
+import * as mesh from './mesh-schemas.ts';
+import * as schemas from './schemas.ts';
+import * as watch from './watch-schemas.ts';
+import * as work from './work-schemas.ts';
+
+/**
+ * What a request over TCP needs. Each level includes those before it: nothing, a sign-in to the page, a sign-in that may
+ * act, the API token.
+ */
+export const AccessLevels = ['public', 'read', 'write', 'token'] as const;
+export type Access = (typeof AccessLevels)[number];
+
+/** Schemas by their names in the OpenAPI document. A value must match one of them. */
+export type NamedSchemas = Readonly<Record<string, z.ZodType>>;
+
+export interface Route {
+  readonly method: 'GET' | 'POST';
+  /** In OpenAPI syntax: `/api/tasks/{id}`. */
+  readonly path: string;
+  /** Absent if only the control socket serves the route. */
+  readonly access?: Access;
+  readonly summary?: string;
+  readonly body?: NamedSchemas;
+  readonly query?: z.ZodObject;
+  /** The media type, if the response has no schema. */
+  readonly response: NamedSchemas | `text/${string}` | 'application/json';
+  /** Defaults to 200. */
+  readonly successStatuses?: readonly number[];
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const get = <const More extends Omit<Route, 'method' | 'path'>>(path: string, more: More) =>
+  ({ method: 'GET', path, ...more }) as const;
+const post = <const More extends Omit<Route, 'method' | 'path'>>(path: string, more: More) =>
+  ({ method: 'POST', path, ...more }) as const;
+
+/** Every route of the control API. The server, the client, the guard and the OpenAPI document all read this table. */
+export const routes = {
+  health: get('/health', {
+    access: 'public',
+    summary: 'Whether the peer is up. Needs no token.',
+    response: { Health: schemas.healthSchema },
+  }),
+  status: get('/api/cluster/status', {
+    access: 'read',
+    summary: 'The mesh as this peer sees it.',
+    response: { Status: schemas.statusJsonSchema },
+  }),
+  peers: get('/api/peers', {
+    access: 'read',
+    summary: 'The same without the tasks.',
+    response: { Peers: schemas.peersJsonSchema },
+  }),
+  node: get('/api/node/info', { access: 'token', summary: 'This peer.', response: { Node: schemas.nodeJsonSchema } }),
+  tasks: get('/api/tasks', {
+    access: 'token',
+    summary: 'All tasks that this peer knows.',
+    response: { Tasks: z.array(taskJsonSchema) },
+  }),
+  submit: post('/api/tasks', {
+    access: 'write',
+    summary: 'Submits an issue or a prompt. Returns the existing task if there is one, unless `again` is true.',
+    body: { TaskRequest: schemas.taskRequestSchema, Submission: work.submissionSchema },
+    response: { Submitted: schemas.submitReplySchema },
+    successStatuses: [200, 201],
+  }),
+  task: get('/api/tasks/{id}', { access: 'token', summary: 'One task.', response: { Task: taskJsonSchema } }),
+  log: get('/api/tasks/{id}/log', {
+    access: 'read',
+    summary: 'What the agent printed, in pieces: continue at `nextOffset`.',
+    query: schemas.logQuerySchema,
+    response: { Log: schemas.logReplySchema },
+  }),
+  costs: get('/api/costs', {
+    access: 'token',
+    summary: 'What agents have cost, by day, repository, PC and agent. Days are in UTC.',
+    query: costsQuerySchema,
+    response: { Costs: costsJsonSchema },
+  }),
+  cancel: post('/api/tasks/{id}/cancel', {
+    access: 'write',
+    summary: 'Cancels a task.',
+    response: { Cancelled: schemas.cancelReplySchema },
+  }),
+  retry: post('/api/tasks/{id}/retry', {
+    access: 'write',
+    summary: 'Starts the next round of a task that has ended, or passes words on to the agent that works on it.',
+    body: { Retry: schemas.retryRequestSchema },
+    response: { Submitted: schemas.submitReplySchema },
+    successStatuses: [200, 201],
+  }),
+  adopt: post('/api/tasks/{id}/adopt', {
+    access: 'token',
+    summary: 'Continues a task after most of its electors are gone for good.',
+    response: { Adopted: schemas.adoptReplySchema },
+  }),
+  dismiss: post('/api/tasks/{id}/dismiss', {
+    access: 'write',
+    summary: 'Nothing more is to be done about a task that has failed or asks a question.',
+    response: { Dismissed: schemas.dismissReplySchema },
+  }),
+  watches: get('/api/watches', {
+    access: 'token',
+    summary: 'The repositories whose issues start work by themselves.',
+    response: { Watches: watch.watchesJsonSchema },
+  }),
+  watch: post('/api/watches', {
+    access: 'token',
+    summary: 'Watches a repository, or changes how. Nothing is changed if this PC cannot watch it.',
+    body: { WatchRequest: watch.watchRequestSchema },
+    response: { Watched: watch.watchReplySchema },
+  }),
+  unwatch: post('/api/unwatch', {
+    access: 'token',
+    summary: 'Ends the watch of a repository. Tasks that it started continue.',
+    body: { UnwatchRequest: watch.unwatchRequestSchema },
+    response: { Unwatched: watch.unwatchReplySchema },
+  }),
+  pause: post('/api/pause', {
+    access: 'token',
+    summary: 'This PC takes no more work.',
+    body: { PauseRequest: schemas.pauseRequestSchema },
+    response: { Work: schemas.pauseReplySchema },
+  }),
+  resume: post('/api/resume', {
+    access: 'token',
+    summary: 'This PC takes work again.',
+    response: { Work: schemas.pauseReplySchema },
+  }),
+  stop: post('/api/stop', {
+    access: 'token',
+    summary: 'Hands over what runs on this PC, then ends the peer.',
+    response: { Stopping: schemas.stopReplySchema },
+    successStatuses: [202],
+  }),
+  restart: post('/api/restart', {
+    access: 'token',
+    summary: 'Hands over what runs on this PC, then starts the peer again with the same options.',
+    response: { Stopping: schemas.stopReplySchema },
+    successStatuses: [202],
+  }),
+  events: get('/api/events', {
+    access: 'read',
+    summary:
+      'Changes as server-sent events. After `hello`, load the state. No later event is missed. `task` carries a Task.',
+    headers: {
+      'Last-Event-ID': 'The last event that you received. You get what followed, or `hello` if it was too much.',
+    },
+    response: 'text/event-stream',
+  }),
+  metrics: get('/metrics', { access: 'token', summary: "Metrics in Prometheus' text format.", response: 'text/plain' }),
+  openApi: get('/api/openapi.json', { access: 'token', summary: 'This document.', response: 'application/json' }),
+
+  // These move work between a user's clone and the mesh. They name local files, and take only whole task ids.
+  work: get('/api/tasks/{id}/work', { response: { SavedWork: work.workJsonSchema } }),
+  lineage: get('/api/tasks/{id}/lineage', { response: { Lineage: work.lineageSchema } }),
+  take: post('/api/tasks/{id}/take', {
+    body: { Take: work.takeOverRequestSchema },
+    response: { Taken: work.takeOverReplySchema },
+  }),
+  // An older peer lacks this route. It would ignore the branch that a draft continues.
+  handoverSupport: get('/api/handovers', { response: 'application/json' }),
+  handOver: post('/api/handovers', {
+    body: { Handover: work.handoverRequestSchema },
+    response: { HandedOver: work.handoverReplySchema },
+  }),
+
+  // The API token must not be enough to admit a PC or a phone, or to replace the program.
+  members: get('/api/members', { response: { Members: mesh.membersSchema } }),
+  invite: post('/api/invitations', { response: { Invitation: mesh.invitationSchema } }),
+  removeMember: post('/api/members/remove', {
+    body: { Removal: mesh.removalRequestSchema },
+    response: { Removed: mesh.removalResultSchema },
+  }),
+  rollout: get('/api/update', { response: { Rollout: mesh.rolloutSchema } }),
+  update: post('/api/update', {
+    body: { Update: mesh.updateRequestSchema },
+    response: { Rollout: mesh.rolloutSchema },
+  }),
+  pageLink: post('/api/page-link', { response: { PageLink: schemas.pageLinkSchema } }),
+
+  // Commands use the peer's login at the forge, because their own shell may have no token.
+  forgeLogin: get('/api/github/login', { response: { Login: forge.loginSchema } }),
+  forgeIssue: post('/api/github/issue', {
+    body: { IssueQuery: forge.issueRequestSchema },
+    response: { Issue: forge.issueSchema },
+  }),
+  forgePull: post('/api/github/pull', {
+    body: { PullQuery: forge.pullRequestSchema },
+    response: { Pull: forge.branchPullSchema },
+  }),
+  forgeRights: post('/api/github/rights', {
+    body: { Repository: forge.repositoryNameSchema },
+    response: { Permissions: forge.permissionReportSchema },
+  }),
+  forgeTarget: post('/api/github/place', {
+    body: { Target: forge.targetRequestSchema },
+    response: { TargetCheck: forge.targetCheckSchema },
+  }),
+} satisfies Record<string, Route>;
+
+export type RouteName = keyof typeof routes;
+
+/** The routes that are also served over TCP. */
+export const httpRoutes = Object.values<Route>(routes).filter(({ access }) => access !== undefined);
+
+/** A route's path in the syntax of Hono: `/api/tasks/:id`. */
+export const patternOf = ({ path }: Route): string => path.replace('{id}', ':id');
+
+type Field<Name extends RouteName, Key extends string> =
+  (typeof routes)[Name] extends Record<Key, infer Value> ? Value : never;
+type OneOf<Schemas> = Schemas extends NamedSchemas ? Schemas[keyof Schemas] : z.ZodUnknown;
+
+/** A request after validation, as its handler gets it. */
+export interface RouteRequest<Name extends RouteName> {
+  /** The `{id}` of the path. */
+  readonly id: string;
+  readonly body: z.output<OneOf<Field<Name, 'body'>>>;
+  readonly query: z.output<Field<Name, 'query'>>;
+}
+
+/** The type `Draft` also allows the values of newer versions. The peer refuses those. */
+type WithAnyDraft<Body> = Body extends { draft: unknown } ? Omit<Body, 'draft'> & { draft: Draft } : Body;
+
+/** A request as a client sends it. */
+export interface RouteInput<Name extends RouteName> {
+  readonly id?: string;
+  readonly body?: WithAnyDraft<z.input<OneOf<Field<Name, 'body'>>>>;
+  readonly query?: Partial<RouteRequest<Name>['query']>;
+}
+
+export type RouteReply<Name extends RouteName> = z.output<OneOf<Field<Name, 'response'>>>;
+
+/** A handler returns the JSON of its reply, or a `Response` if the route answers with text. */
+export type Handlers = { readonly [Name in RouteName]?: (request: RouteRequest<Name>, c: Context) => unknown };

@@ -1,0 +1,112 @@
+import type { Context } from 'hono';
+import { handoverOf, localDraftSchema } from '../../../protocol/record.ts';
+import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
+import { toIsoTime } from '../../../view/cause-text.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
+import type { PeerService } from '../../service.ts';
+import { ControlError, validateRequest } from '../errors.ts';
+import { foundTaskJson, tasksJson } from '../json.ts';
+import {
+  describeCandidates,
+  describeMissingTask,
+  type FoundTask,
+  findTask,
+  findTaskToCancel,
+  findTaskToRetry,
+} from '../lookup.ts';
+import type { Handlers } from '../routes.ts';
+import { type RetryResult, retryTask } from './retry.ts';
+import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson } from './submission.ts';
+
+const logChunkBytes = 256 * 1024;
+
+export function taskHandlers(service: PeerService, createDraft: CreateDraft): Handlers {
+  const respond = async (c: Context, { reply, notices = [] }: RetryResult, requestedTask?: FoundTask) => {
+    if (reply.type === 'submitted') c.status(201);
+    return { ...(await submitReplyJson(service, reply, requestedTask)), ...(notices.length > 0 && { notes: notices }) };
+  };
+  return {
+    tasks: () => tasksJson(service.view()),
+    task: ({ id }) => foundTaskJson(service.view(), requireTask(service, id)),
+    log: async ({ id, query: { attempt = null, offset } }) => {
+      const { task } = identify(requireTask(service, id));
+      const chunk = await service.readLog({ task, attempt, offset, limitBytes: logChunkBytes });
+      const times = 'times' in chunk ? chunk.times?.map(({ line, at }) => ({ line, at: toIsoTime(at) })) : undefined;
+      return { ...chunk, times };
+    },
+    submit: async ({ body }, c) => {
+      const built = 'draft' in body ? { draft: body.draft, notes: [] } : await createDraft(body);
+      // This is the only place where user input is validated against the task limits.
+      const draft = bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self);
+      if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
+      const reply = await service.sendCommand({ type: 'submit', draft, again: body.again });
+      return respond(c, { reply, notices: built.notes });
+    },
+    retry: async ({ id, body }, c) => {
+      const found = requireTask(service, id, body.answer === undefined ? findTaskToRetry : findTask);
+      if (found.type === 'found') return respond(c, await retryTask(service, found.view, body), found);
+      const reason = 'it ended too long ago, and its prompt is no longer stored';
+      throw new ControlError('conflict', `${reason}: submit it with --again`);
+    },
+    cancel: async ({ id }) => {
+      const { task, title } = identify(requireTask(service, id, findTaskToCancel));
+      return { ...(await service.sendCommand({ type: 'cancel', task, reason: 'cancelled by a person' })), task, title };
+    },
+    adopt: async ({ id }) => {
+      const { task, title } = identify(requireTask(service, id));
+      return { ...(await service.sendCommand({ type: 'adopt', task })), task, title };
+    },
+    dismiss: async ({ id }) => {
+      const task = foundTaskJson(service.view(), requireTask(service, id, findTaskToRetry));
+      const refusal = findDismissRefusal(task);
+      if (refusal !== null) throw new ControlError('conflict', refusal);
+      const resolution = { state: 'dismissed', at: wallMs(Date.now()), by: service.name } as const;
+      await service.sendCommand({ type: 'resolve', task: task.id, resolution });
+      return { type: 'dismissed', task: task.id, title: task.title };
+    },
+  };
+}
+
+/** Returns why the task cannot be dismissed, or null if it can. */
+function findDismissRefusal({ status, pruned, retriedAs, result, repository }: TaskJson): string | null {
+  if (pruned) return 'it ended too long ago to need anybody';
+  const successorId = retriedAs?.slice(0, 8);
+  switch (status) {
+    case 'failed':
+    case 'needs-answer':
+    case 'dismissed':
+      return null;
+    case 'waiting':
+    case 'working':
+    case 'newer':
+      return 'it has not ended: `peer cancel` ends it';
+    case 'cancelled':
+      return 'it was cancelled, and needs nobody';
+    case 'merged':
+      return 'its work was merged, and needs nobody';
+    case 'closed':
+      return 'its work was turned down, and needs nobody';
+    case 'continued':
+      return successorId === undefined
+        ? 'a person has taken it over'
+        : `it was retried as ${successorId}: \`peer dismiss ${successorId}\``;
+    case 'in-review':
+      if (result?.pullRequest) return 'merge or close its pull request on GitHub';
+      return repository.startsWith('/') ? `merge or delete its branch, ${result?.branch}` : null;
+  }
+}
+
+/** Finds the task that a request names. @throws ControlError */
+function requireTask(service: PeerService, reference: string, find = findTask): FoundTask {
+  const found = find(service.view(), reference);
+  if (found.type === 'none') throw new ControlError('not-found', describeMissingTask(service.view(), reference));
+  if (found.type !== 'several') return found;
+  const list = describeCandidates(service.view(), found.candidates, reference);
+  const error = new ControlError('ambiguous', `${reference} matches several tasks: ${list}: give one of these ids`);
+  throw Object.assign(error, { candidates: found.candidates });
+}
+
+const identify = (found: FoundTask): { readonly task: TaskId; readonly title: string } =>
+  found.type === 'found'
+    ? { task: found.view.task.id, title: found.view.task.body.title }
+    : { task: found.tombstone.task, title: found.tombstone.title };
