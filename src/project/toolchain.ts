@@ -5,7 +5,7 @@ import { readFileHead } from '../base/files/inspect.ts';
 import { run } from '../base/run.ts';
 import type { Obstacle } from '../protocol/causes.ts';
 import { findExecutable, isExecutable } from '../sandbox/processes/search-path.ts';
-import type { Sandbox } from '../sandbox/sandbox.ts';
+import { type Sandbox, withConfine } from '../sandbox/sandbox.ts';
 import type { Tree } from './tree.ts';
 
 /** The local installations of the language versions that a repository pins, for example in `.nvmrc`. */
@@ -137,21 +137,13 @@ async function isPathVersionCompatible({ executable }: Language, pinnedVersion: 
 /** Wraps a sandbox so that the toolchain comes first on the PATH of every command. */
 export function withToolchain(sandbox: Sandbox, { binFolders }: Toolchain): Sandbox {
   if (binFolders.length === 0) return sandbox;
-  return {
-    name: sandbox.name,
-    isInPlace: sandbox.isInPlace === true,
-    confine: async (command, needs, paths) => {
-      const { PATH = '' } = command.env;
-      // Run Node scripts with the default Node: the agent's CLI may not work on the repository's older version.
-      const isNodeScript = (await readFileHead(command.file)).startsWith('#!/usr/bin/env node');
-      const node = isNodeScript ? await findExecutable(PATH.split(delimiter), 'node') : null;
-      const launchOverride = node === null ? {} : { file: node, args: [command.file, ...command.args] };
-      const env = { ...command.env, PATH: [...binFolders, PATH].join(delimiter) };
-      return sandbox.confine({ ...command, ...launchOverride, env }, needs, paths);
-    },
-    toSandboxPath: (path, paths) => sandbox.toSandboxPath(path, paths),
-    blockedHosts: () => sandbox.blockedHosts(),
-    countUnroutableDials: async () => (await sandbox.countUnroutableDials?.()) ?? 0,
-    close: () => sandbox.close(),
-  };
+  return withConfine(sandbox, async (command, needs, paths) => {
+    const { PATH = '' } = command.env;
+    // Run Node scripts with the default Node: the agent's CLI may not work on the repository's older version.
+    const isNodeScript = (await readFileHead(command.file)).startsWith('#!/usr/bin/env node');
+    const node = isNodeScript ? await findExecutable(PATH.split(delimiter), 'node') : null;
+    const launchOverride = node === null ? {} : { file: node, args: [command.file, ...command.args] };
+    const env = { ...command.env, PATH: [...binFolders, PATH].join(delimiter) };
+    return sandbox.confine({ ...command, ...launchOverride, env }, needs, paths);
+  });
 }

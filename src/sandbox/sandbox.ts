@@ -92,6 +92,18 @@ export interface Sandbox {
   close(): Promise<void>;
 }
 
+/** Returns the same sandbox with another `confine`, which usually adjusts the command and calls the original. */
+export const withConfine = (sandbox: Sandbox, confine: Sandbox['confine']): Sandbox => ({
+  name: sandbox.name,
+  isInPlace: sandbox.isInPlace === true,
+  publicAccess: sandbox.publicAccess,
+  confine,
+  toSandboxPath: (path, attemptPaths) => sandbox.toSandboxPath(path, attemptPaths),
+  blockedHosts: () => sandbox.blockedHosts(),
+  countUnroutableDials: async () => (await sandbox.countUnroutableDials?.()) ?? 0,
+  close: () => sandbox.close(),
+});
+
 /** `Sandbox.confine`, bound to the paths of one attempt. */
 export type Confine = (command: SupervisedCommand, needs: SandboxNeeds) => Promise<SupervisedCommand>;
 

@@ -6,7 +6,7 @@ import type { Environment } from '../base/process-context.ts';
 import { isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { certificateVariables } from './processes/environment.ts';
-import type { SandboxFactory } from './sandbox.ts';
+import { type SandboxFactory, withConfine } from './sandbox.ts';
 
 /** The settings in config.json for what agents may access and how much of this PC they may use. */
 export interface SharingSettings {
@@ -33,20 +33,13 @@ export async function withSharedAccess(
     ...sandboxes,
     open: (onDenied) => {
       const sandbox = sandboxes.open(onDenied);
-      return {
-        name: sandbox.name,
-        isInPlace: sandbox.isInPlace === true,
-        publicAccess: sandbox.publicAccess,
-        confine: (command, needs, attemptPaths) =>
-          sandbox.confine(
-            { ...command, env: { ...Object.fromEntries(passedEnv), ...command.env }, limits: settings.limits },
-            { ...needs, readablePaths: [...needs.readablePaths, ...readablePaths] },
-            attemptPaths,
-          ),
-        toSandboxPath: (path, attemptPaths) => sandbox.toSandboxPath(path, attemptPaths),
-        blockedHosts: () => sandbox.blockedHosts(),
-        close: () => sandbox.close(),
-      };
+      return withConfine(sandbox, (command, needs, attemptPaths) =>
+        sandbox.confine(
+          { ...command, env: { ...Object.fromEntries(passedEnv), ...command.env }, limits: settings.limits },
+          { ...needs, readablePaths: [...needs.readablePaths, ...readablePaths] },
+          attemptPaths,
+        ),
+      );
     },
   };
 }

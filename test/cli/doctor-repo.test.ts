@@ -54,6 +54,15 @@ it.skipIf((await whyNoSandbox()) !== null)('does not advise `allowHosts` for the
   expect(stdout).not.toContain('"allowHosts"');
 });
 
+it.skipIf((await whyNoSandbox()) !== null)(
+  'names the sandbox if a test waits for a connection to time out',
+  async () => {
+    const dial = 'require("net").connect(9, "192.0.2.1").on("error", () => process.exit(1))';
+    const { stdout } = await rehearse(repositoryWith({ Makefile: `test:\n\t@node -e '${dial}'\n` }));
+    expect(stdout).toContain('an address to which the sandbox has no route');
+  },
+);
+
 it('says that a repository without tests cannot be verified', async () => {
   const { code, stdout } = await rehearse(repositoryWith({ 'a.md': '' }));
   expect([code, stdout]).toEqual([0, expect.stringMatching(/! +test +none were found/)]);
