@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { person, personPushes } from '../agents/support.ts';
-import { agent, committed, runAgent, show, signal, useWorkspaces } from './support.ts';
+import { agent, committed, show, signal, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
 const ci = '.github/workflows/ci.yml';
@@ -26,18 +26,13 @@ describe('changes to workflows', () => {
     ['a file in their place', 'rm -r .github; echo x > .github'],
     ['a name that is not UTF-8', `printf x > "$(printf '.github/workflows/\\377.yml')"`],
     ['those of other forges', 'echo x > .gitlab-ci.yml; mkdir .circleci; echo x > .circleci/config.yml'],
-  ])('are left out, and undone in the clone: %s', async (_, script) => {
+  ])('are left out: %s', async (_, script) => {
     personPushes(at.folder, { [ci]: 'on: pull_request\n' });
     const workspace = await at.open();
     agent(workspace, `echo b > a.txt; ${script}`);
     const { commit, excludedChanges } = await publishable(workspace);
     expect(changesOf(workspace, commit)).toBe('M\ta.txt');
     expect(excludedChanges?.files).not.toEqual([]);
-    expect(runAgent(workspace.clone, `cat ${ci}; ls .github/workflows; ls -A`).split('\n')).toEqual([
-      'on: pull_request',
-      'ci.yml',
-      ...['.git', '.github', '.gitignore', 'a.txt', 'packages', ''],
-    ]);
   });
 
   test('are saved as a patch that restores them', async () => {

@@ -8,6 +8,7 @@ import { isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts'
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
@@ -290,8 +291,10 @@ export class WorkLoop {
       return snapshot;
     }
     const { commit } = snapshot;
-    await this.#excludeWorkflows(commit);
-    const verdict = await this.#runTests(await tests.readChange(commit, this.#signal));
+    const verdict = await this.#runTests(
+      commit,
+      await tests.readChange(await this.#excludeWorkflows(commit), this.#signal),
+    );
     for (const line of [...describeChecks(verdict), describeVerdict(verdict)]) reportProgress(line);
     return { type: 'finished', summary, commit, verdict };
   }
@@ -305,28 +308,28 @@ export class WorkLoop {
     return { type: 'complaint', complaint: problem };
   }
 
-  /** Removes workflow changes before the tests run, so that the tests see exactly what is published. */
-  async #excludeWorkflows(agentCommit: SnapshotCommit): Promise<void> {
+  /** Returns the commit as it will be published, which is what the checks must see. */
+  async #excludeWorkflows(agentCommit: SnapshotCommit): Promise<CommitId> {
     const { job, workspace, checkpointer, reportProgress, onEvent } = this.#deps;
     const { commit, excludedChanges } = await workspace.removeWorkflowChanges(agentCommit, this.#signal);
-    if (excludedChanges === null) return;
+    if (excludedChanges === null) return agentCommit;
     reportProgress(
       `changes to workflows are not published without --allow-workflows: ${excludedChanges.files.join(', ')}`,
     );
     for (const line of excludedChanges.patch.split('\n')) onEvent({ type: 'output', line, stream: 'stdout' });
-    if (commit !== null) return;
+    if (commit !== null) return commit;
     // The agent changed only workflows. Save the work, so that a retry with `--allow-workflows` can publish it.
     await checkpointer.save(agentCommit, true);
     throw createWorkflowsOnlyError(job.task.id);
   }
 
   /** Runs the tests. Reuses the previous verdict if the content has not changed since. */
-  async #runTests(change: ChangeUnderTest): Promise<Verdict> {
+  async #runTests(agentCommit: SnapshotCommit, change: ChangeUnderTest): Promise<Verdict> {
     const { tests, checkpointer } = this.#deps;
     const lastTested = this.#lastTested;
     this.#isStuck = lastTested?.content === change.contentHash;
     if (change.plan?.checks.length) {
-      await checkpointer.save(change.target.commit);
+      await checkpointer.save(agentCommit);
       this.#isCheckpointCurrent = true;
       await this.#discardEarlyFetch();
     }

@@ -58,7 +58,7 @@ export type PublishableCommit =
   | { readonly commit: null; readonly excludedChanges: ExcludedChanges };
 
 /**
- * Returns the commit without its workflow changes, and reverts those changes in the clone.
+ * Returns the commit without its workflow changes.
  *
  * Checkpoints (saved work) still contain the changes, so a peer that takes over after a crash reports the same patch.
  *
@@ -75,7 +75,7 @@ export async function excludeWorkflowChanges(
   const indexOptions = withWorkTree(options, clone, join(scratch, 'workflows-index'));
   await git(['read-tree', commit], indexOptions);
   const paths = workflowPaths.filter((path) => files.some((file) => `${file}/`.startsWith(`${path}/`)));
-  await git(['restore', `--source=${parents.at(-1)}`, '--staged', '--worktree', '--', ...paths], indexOptions);
+  await git(['restore', `--source=${parents.at(-1)}`, '--staged', '--', ...paths], indexOptions);
   const tree = (await git(['write-tree'], indexOptions)).stdout;
   const excludedChanges = { files, patch: await readPatch(tree, commit, options) };
   if (tree === (await git(['rev-parse', `${remoteBase}^{tree}`], options)).stdout)

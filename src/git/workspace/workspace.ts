@@ -252,10 +252,7 @@ export class Workspace {
     return movedWork.commit as SnapshotCommit;
   }
 
-  /**
-   * Returns the commit without its CI workflow changes, unless the task allows them. Also reverts those changes in the
-   * clone, so that the tests run on what is published.
-   */
+  /** Returns the commit without its CI workflow changes, unless the task allows them. */
   async removeWorkflowChanges(commit: SnapshotCommit, signal: AbortSignal): Promise<PublishableCommit> {
     if (this.#context.task.body.allowWorkflows || commit === this.#workflowFreeCommit)
       return { commit, excludedChanges: null };

@@ -36,21 +36,12 @@ test.each([
   ['that were there before', { 'test.sh': '. build/check.sh\n' }, 'echo b > b.txt'],
 ])('tests %s go back to the agent if they pass only with an ignored file', async (_, files, change) => {
   pc.personPushes({ '.gitignore': 'build/\n', ...files });
-  const agent = `${counted} mkdir -p build; echo true > build/check.sh; ${change}
+  const agent = `${counted} cat >&2; mkdir -p build; echo true > build/check.sh; ${change}
     [ $n = 1 ] || git add -f build/check.sh`;
   const { job, published, log } = start({ executor: agent, body: { verify: 'sh -e test.sh' } });
   expect(await published()).toMatchObject({ verified: true });
   expect(pc.filesOf(job.task)).toContain('build/check.sh');
-  expect(await log()).toContain('`sh -e test.sh` passes only with files that git ignores');
-});
-
-test('tests pass even if they need ignored files that a build makes from the sources', async () => {
-  pc.personPushes({ '.gitignore': 'build/\n', 'src/app.ts': '', 'test.sh': '. build/app.js\n' });
-  const agent = 'mkdir -p build; echo true > build/app.js; echo b > b.txt';
-  const { job, published, log } = start({ executor: agent, body: { verify: 'sh -e test.sh' } });
-  expect(await published()).toMatchObject({ verified: true });
-  expect(pc.filesOf(job.task)).toContain('b.txt');
-  expect(await log()).not.toContain('git ignores');
+  expect(await log()).toContain('no file that git ignores: move such a file, or add it with `git add --force`');
 });
 
 test('tests may remove an ignored file that the work mentions', async () => {
