@@ -12,7 +12,7 @@ const task = taskOf('a');
 const unchecked = { verified: null, review: null };
 
 /** What every forge must do, whatever it is made of. `open` gets a bare repository with one commit on `main`. */
-export function forgeContract(
+export function branchesContract(
   name: string,
   open: (bare: string) => Promise<{ readonly forge: Forge; close(): Promise<void> }>,
 ): void {

@@ -6,11 +6,11 @@ import { GitForge } from '../../../src/forge/git/git-forge.ts';
 import { startGitServer } from '../../support/git-server.ts';
 import { makeBareRepository } from '../../support/repository.ts';
 import { taskOf } from '../commits.ts';
-import { forgeContract } from '../contract/branches.ts';
+import { branchesContract } from '../contract/branches.ts';
 
-forgeContract('a repository on this PC', async (bare) => ({ forge: new GitForge(bare), close: async () => {} }));
+branchesContract('a repository on this PC', async (bare) => ({ forge: new GitForge(bare), close: async () => {} }));
 
-forgeContract('a git server', async (bare) => {
+branchesContract('a git server', async (bare) => {
   const server = await startGitServer({ root: dirname(bare) });
   return { forge: new GitForge(`${server.origin}/origin.git`), close: server.close };
 });

@@ -5,12 +5,12 @@ import { commitIdSchema } from '../../../src/protocol/values/ids.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
 import { branchesOf, git } from '../../support/repository.ts';
 import { taskOf } from '../commits.ts';
-import { forgeContract } from '../contract/branches.ts';
+import { branchesContract } from '../contract/branches.ts';
 import { branch, event, name, Setup } from './setup.ts';
 
 const task = taskOf('a');
 
-forgeContract('GitHub', async (gitDir) => {
+branchesContract('GitHub', async (gitDir) => {
   const github = await startFakeGitHub({ repositories: [{ ...name, gitDir }], tokens: ['good-token'] });
   const { apiUrl, serverUrl } = github;
   const env = { GITHUB_API_URL: apiUrl, GITHUB_SERVER_URL: serverUrl, GITHUB_TOKEN: 'good-token' };

@@ -137,6 +137,19 @@ export class People {
     return repository.addComment(about, { author: by, body }).id;
   }
 
+  editIssue(number: number, body: string, by: string, slug?: string): void {
+    const repository = this.#find(slug);
+    const issue = repository.issue(number);
+    Object.assign(issue, { body, edits: [...issue.edits, { by, at: repository.time() }] });
+  }
+
+  /** Somebody adds a required check to the protection of the branches. */
+  requireCheck(name: string, slug?: string): void {
+    const repository = this.#find(slug);
+    const checks = [...repository.protectedChecks, name];
+    Object.assign(repository, { protectedChecks: checks, requiredChecks: checks });
+  }
+
   editComment(id: number, body: string, slug?: string): void {
     this.#find(slug).editComment(id, body);
   }
