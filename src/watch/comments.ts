@@ -5,8 +5,11 @@ import type { Tracker } from '../forge/tracker.ts';
 
 /** Posts `body`, which contains `marker`, unless a PC of the mesh has done so. @throws ForgeError */
 export async function postOnce(tracker: Tracker, issue: number, marker: string, body: string): Promise<void> {
-  const comments = await tracker.listComments(issue);
-  if (!comments.some((comment) => comment.body.includes(marker))) await tracker.postComment(issue, body);
+  const findFirst = async () => (await tracker.listComments(issue)).find((comment) => comment.body.includes(marker));
+  if ((await findFirst()) !== undefined) return;
+  const id = await tracker.postComment(issue, body);
+  // Two PCs may both poll for a moment. Each keeps the oldest comment.
+  if (((await findFirst())?.id ?? id) !== id) await tracker.deleteComment(id);
 }
 
 /** Whether text from `source` may appear in a repository. Text from a private one must not reach a public one. */

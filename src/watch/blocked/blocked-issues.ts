@@ -1,7 +1,8 @@
+import { nullOn } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, type RepositoryName, referenceTo } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../../forge/text/marker.ts';
-import { type ClosingPull, type Comment, loginOf, type Tracker } from '../../forge/tracker.ts';
+import type { ClosingPull, Comment, Tracker } from '../../forge/tracker.ts';
 import { isBranchForIssue } from '../../protocol/record.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
@@ -136,7 +137,8 @@ export class BlockedIssues {
 
   /** The mesh comments as a bot or as a user with write access. The hidden marker is no proof: anyone can copy it. */
   async #isOwnProgressComment({ body, by }: Comment): Promise<boolean> {
-    return isProgressComment(body) && by !== null && (loginOf(by).endsWith('[bot]') || this.#writers.has(by.login));
+    if (!isProgressComment(body) || by === null) return false;
+    return by.isBot || (await nullOn(['forbidden'], this.#writers.has(by.login))) === true;
   }
 }
 

@@ -62,7 +62,7 @@ export interface FollowUpContext {
 /** Debounce: wait this long after the last review comment, because reviewers often write several in a row. */
 const reviewDebounceMs = 2 * 60_000;
 /** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
-const maxRepliesPerThread = 5;
+export const maxRepliesPerThread = 5;
 /** Maximum number of consecutive commits to fix checks. After that, a user must step in. */
 export const maxCheckFixes = 3;
 
@@ -76,15 +76,26 @@ export function findNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed
   return needs.find(({ key }) => !context.isHandled(key)) ?? null;
 }
 
-function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+/** Lists the threads in which a comment waits for the mesh's answer. */
+function listThreadRequests(pull: OpenPull, context: FollowUpContext) {
   const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
   const isTrusted = (comment: AuthoredComment): boolean =>
     !isForOtherBot(comment) && isTrustedComment(comment, context);
-  const threadRequests = groupIntoThreads(pull.comments, isTrusted)
-    .flatMap((thread) => {
-      const request = findOpenRequest(thread, isTrusted);
-      return request === null ? [] : [{ thread, request }];
-    })
+  return groupIntoThreads(pull.comments, isTrusted).flatMap((thread) => {
+    const request = findOpenRequest(thread, isTrusted);
+    const isExhausted = thread.comments.filter(isMeshReply).length >= maxRepliesPerThread;
+    return request === null ? [] : [{ thread, request, isExhausted }];
+  });
+}
+
+/** Returns the requests that get no answer, because the mesh has replied too often in their thread. */
+export const listExhaustedThreads = (pull: OpenPull, context: FollowUpContext): readonly LineComment[] =>
+  listThreadRequests(pull, context).flatMap(({ request, isExhausted }) => (isExhausted ? request : []));
+
+function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+  const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
+  const threadRequests = listThreadRequests(pull, context)
+    .filter(({ isExhausted }) => !isExhausted)
     .slice(0, Limits.reviewThreads);
   const reviews = pull.reviews
     .filter((comment) => !isNonActionable(comment.body) && !isMeshPullComment(comment.body) && !isForOtherBot(comment))
@@ -148,8 +159,8 @@ const createBotMentionMatcher =
     bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
 
 /**
- * Returns the latest comment that requests work and follows the mesh's last reply. Returns null if the mesh has replied
- * `maxRepliesPerThread` times, or if another user has since answered that comment.
+ * Returns the latest comment that requests work and follows the mesh's last reply. Returns null if another user has
+ * since answered that comment.
  */
 function findOpenRequest(
   { comments }: ReviewThread,
@@ -163,9 +174,7 @@ function findOpenRequest(
   });
   const request = comments[requestIndex];
   const isAnsweredByAnotherUser = comments.slice(requestIndex + 1).some(({ by }) => by !== request?.by);
-  return request === undefined || isAnsweredByAnotherUser || comments.filter(isMeshReply).length >= maxRepliesPerThread
-    ? null
-    : request;
+  return request === undefined || isAnsweredByAnotherUser ? null : request;
 }
 
 const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isMeshPullComment(body);

@@ -2,12 +2,13 @@ import { isTransient } from '../../base/retry.ts';
 import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
-import { isProgressComment } from '../../forge/text/marker.ts';
+import { isProgressComment, onceMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import { parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { postOnce } from '../comments.ts';
 import type { Clock } from '../intake/watcher.ts';
 import { Writers } from '../writers.ts';
 import {
@@ -25,7 +26,7 @@ import {
   type ReportSnapshot,
   type ReportStep,
 } from './plan.ts';
-import type { ReportedTask } from './progress-text.ts';
+import { formatNotice, type ReportedTask } from './progress-text.ts';
 
 /**
  * How long to wait after a restart before reporting on older tasks. The state of those tasks is stale until this PC has
@@ -58,6 +59,8 @@ type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
  * Maintains one progress comment on each issue that the mesh works on. Any PC can find the comment by its hidden marker
  * and update it. To keep outsiders from planting a fake, the comment's author must be this PC's account or have write
  * access.
+ *
+ * A forge notifies nobody of an edit. So a question or a failure also gets a comment of its own, called a notice.
  */
 export class ProgressComments {
   readonly #server: ForgeServer;
@@ -66,6 +69,8 @@ export class ProgressComments {
   readonly #startedAt: WallMs;
   readonly #trackedIssues = new Map<string, TrackedIssue>();
   readonly #repositories = new Map<string, ReportSnapshot['repository']>();
+  /** The failed tasks whose notice is posted, or is being posted. */
+  readonly #noticedTasks = new Map<string, true>();
   #isClosed = false;
   /** The forge login that this PC comments as. Fetched lazily. */
   #login: string | null = null;
@@ -126,6 +131,7 @@ export class ProgressComments {
       return;
     // Update sequentially: the forge throttles clients that write many comments at once.
     for (const trackedIssue of trackedIssues) await this.#update(trackedIssue);
+    for (const reportedTask of latestRounds(tasks)) await this.#postNotice(repository, reportedTask);
   }
 
   /** Makes the next report refetch the comments, because another PC may have changed them. */
@@ -149,6 +155,24 @@ export class ProgressComments {
     const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
     // A merge into a non-default branch leaves the issue open, so its comment needs a final update.
     return task.state === 'open' || pull?.state === 'open' || isRecent || (base != null && this.#isJustMerged(task));
+  }
+
+  /** If the task has failed and needs a person, says so on its issue. A follow-up says it on its pull request. */
+  async #postNotice(repository: WatchedRepository, reportedTask: ReportedTask): Promise<void> {
+    const { task } = reportedTask;
+    if (task.state !== 'failed' || task.resolution || this.#noticedTasks.has(task.id) || this.#isClosed) return;
+    const place = this.#shouldReport(repository, reportedTask) ? parseIssueKey(task.key) : parsePullKey(task.key);
+    const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
+    if (place?.repository !== watchKeyOf(repository) || !isRecent || this.#mayBeStale(reportedTask)) return;
+    setBounded(this.#noticedTasks, task.id, true, maxTrackedIssues);
+    const marker = onceMarker(`notice ${task.id}`);
+    try {
+      const { tracker } = this.#server.repository(repository);
+      await postOnce(tracker, place.number, marker, `${marker}\n${formatNotice(reportedTask)}`);
+    } catch (error) {
+      if (!(error instanceof ForgeError)) throw error;
+      if (isTransient(error) || error.code === 'unauthorized') this.#noticedTasks.delete(task.id);
+    }
   }
 
   #isJustMerged({ resolution }: ReportedTask['task']): boolean {

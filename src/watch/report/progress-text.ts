@@ -36,6 +36,17 @@ export function formatProgress(reportedTask: ReportedTask, nameOf: WorkerNameLoo
   return `**issue-mesh** ${formatState(reportedTask, nameOf)}${formatIssueStaysOpenNotice(reportedTask, defaultBranch)}\n\n<sub>${details.join(', ')}</sub>${failures.join('')}`;
 }
 
+/**
+ * Formats the comment that tells a person about a failed task or its question. It mentions the person who asked for the
+ * work, because a label does not subscribe them to the issue.
+ */
+export function formatNotice(reportedTask: ReportedTask): string {
+  const { task } = reportedTask;
+  const text = parsePullKey(task.key) === null ? formatState(reportedTask, null) : formatFollowUpFailure(task, null);
+  const login = task.trigger?.by ?? '';
+  return `**issue-mesh** ${text}${/^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : ''}`;
+}
+
 function formatIssueStaysOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
   if (pull?.state !== 'merged' || base === null || base === defaultBranch) return '';
   return `\n\nIt is merged into \`${base.replaceAll('`', "'")}\`. Only a merge into the default branch closes an issue, so close this one when you are ready. Issues that it blocks do not wait for that.`;
@@ -102,15 +113,16 @@ const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {
   conflict: 'resolve the conflicts of',
 };
 
-/** Describes a failed follow-up. `branch` is the head branch of the pull request. */
-function formatFollowUpFailure({ id, key, question, reason }: TaskJson, branch: string): string {
+/** Describes a failed follow-up. `branch` is the head branch, or null on the pull request itself. */
+function formatFollowUpFailure({ id, key, question, reason }: TaskJson, branch: string | null): string {
   const pull = parsePullKey(key);
   if (pull === null) return '';
   const { number, event } = pull;
   const shortId = id.slice(0, 8);
   if (question !== null)
     return `asks about #${number}: ${sanitizeLine(question)}\n\nTo answer, run \`peer answer ${shortId} TEXT\`.`;
-  const manualAlternative = event.kind === 'review' ? 'write another review' : `push your own commit to \`${branch}\``;
+  const push = `push your own commit${branch === null ? '' : ` to \`${branch}\``}`;
+  const manualAlternative = event.kind === 'review' ? 'write another review' : push;
   return `could not ${followUpGoals[event.kind]} #${number}: ${sanitizeLine(reason ?? '')}\n\nTo try again, run \`peer retry ${shortId}\`. Or ${manualAlternative}.`;
 }
 

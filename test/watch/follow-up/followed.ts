@@ -19,6 +19,7 @@ export class Followed implements AsyncDisposable {
   readonly github: FakeGitHub;
   readonly pull: number;
   readonly tasks: (FollowUpTask & FollowUpDraft)[] = [];
+  isBudgetSpent = false;
   told: PullRequestStatus | undefined;
   readonly warnings: string[] = [];
   readonly #folder: string;
@@ -51,6 +52,7 @@ export class Followed implements AsyncDisposable {
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
         listFollowUps: () => this.tasks,
         submitFollowUp: async (_, draft) => {
+          if (this.isBudgetSpent) return 'budget-spent';
           this.tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] });
           return 'done';
         },

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
@@ -8,6 +8,7 @@ import { ProgressComments } from '../../../src/watch/report/progress-comments.ts
 import type { ReportedTask } from '../../../src/watch/report/progress-text.ts';
 import { name as repository, Setup } from '../../forge/github/setup.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
+import { git } from '../../support/repository.ts';
 import { reportBlocked } from '../blocked/report-blocked.ts';
 
 const worker = 'w' as PeerId;
@@ -44,7 +45,7 @@ class TestClock {
 /** A task for issue 7 that a label started. */
 function reported(
   phase: TaskState['phase'],
-  { round = 1, byHand = false, stalled = null as TaskView['stalled'] } = {},
+  { round = 1, byHand = false, stalled = null as TaskView['stalled'], key = 'github:acme/widgets#7' } = {},
 ): ReportedTask {
   const trigger = { event: 'label', by: 'bob', at: wallMs(1_000) } as const;
   const source: TaskSource = {
@@ -59,7 +60,7 @@ function reported(
   const view = makeView(
     'Fix it',
     { state: { ...initialState, phase, attempts }, stalled },
-    { key: 'github:acme/widgets#7' as TaskKey, round, source, repository: { type: 'github', ...repository } },
+    { key: key as TaskKey, round, source, repository: { type: 'github', ...repository } },
     1_000_000,
   );
   return { task: taskJson(view), pull: null, failedFollowUps: [] };
@@ -75,8 +76,18 @@ async function start(repository = {}) {
   const quota = { nextRequestAt: wallMs(0) };
   const poller = (token?: string, startedAt = wallMs(0)) =>
     new ProgressComments(setup.api(token), clock, startedAt, () => quota.nextRequestAt);
-  const texts = () => setup.github.comments(7).map(({ body }) => /\*\*issue-mesh\*\* (.*)/.exec(body)?.[1] ?? body);
-  return { setup, clock, quota, poller, texts };
+  const isNotice = ({ body }: { body: string }): boolean => body.startsWith('<!-- issue-mesh: notice ');
+  const notices = (number = 7) =>
+    setup.github
+      .comments(number)
+      .filter(isNotice)
+      .map(({ body }) => body.replace(/^.*\n/, ''));
+  const texts = () =>
+    setup.github
+      .comments(7)
+      .filter((comment) => !isNotice(comment))
+      .map(({ body }) => /\*\*issue-mesh\*\* (.*)/.exec(body)?.[1] ?? body);
+  return { setup, clock, quota, poller, texts, notices };
 }
 
 test('one comment follows the work, edited at most every five seconds', async () => {
@@ -248,4 +259,60 @@ test('a comment that a person deleted is not written again until the next reques
   await clock.pass(5_000);
   await reader.report(name, [working], nameOf);
   expect(setup.github.requests).toHaveLength(requests);
+});
+
+describe('a person gets a comment of its own', () => {
+  const failed = reported({ name: 'failed', reason: 'no' });
+
+  test.each([
+    ['a failure', failed, /^\*\*issue-mesh\*\* failed: no\n\nTo try again.*\n\n@bob$/],
+    ['a question', reported({ name: 'failed', reason: 'asks', question: 'Oil, @eve?' }), /asks: Oil, .*@bob$/s],
+  ])('about %s once, whichever PCs poll, and also after a restart', async (_, task, text) => {
+    const { setup, clock, poller, notices } = await start();
+    await using _setup = setup;
+    const first = poller();
+    await first.report(name, [working], nameOf);
+    expect(notices()).toEqual([]);
+    await Promise.all([first, first, poller()].map((one) => one.report(name, [task], nameOf)));
+    const restarted = poller(undefined, clock.now());
+    await clock.pass(30_000);
+    await restarted.report(name, [task], nameOf);
+    expect(notices()).toEqual([expect.stringMatching(text)]);
+    const requests = setup.github.requests.length;
+    await restarted.report(name, [task], nameOf);
+    expect(setup.github.requests).toHaveLength(requests);
+  });
+
+  test('about each round that fails, but not about one that was retried, finished elsewhere, or is old', async () => {
+    const { setup, clock, poller, notices } = await start();
+    await using _ = setup;
+    await poller().report(name, [failed, reported({ name: 'open' }, { round: 2 })], nameOf);
+    await poller().report(name, [failed, done], nameOf);
+    expect(notices()).toEqual([]);
+    await poller().report(name, [failed], nameOf);
+    await poller().report(name, [failed, reported({ name: 'failed', reason: 'still' }, { round: 2 })], nameOf);
+    await clock.pass(25 * 3_600_000);
+    await poller().report(name, [reported({ name: 'failed', reason: 'old' }, { round: 3 })], nameOf);
+    expect(notices()).toEqual([expect.stringContaining('failed: no'), expect.stringContaining('failed: still')]);
+  });
+
+  test('about a failed follow-up on its pull request, even if the first try meets an outage', async () => {
+    const { setup, poller, notices } = await start();
+    await using _ = setup;
+    git(setup.bare, 'branch', 'work', 'main');
+    const pull = setup.github.openPull({ title: 'Work', head: 'work', base: 'main' });
+    const followUp = reported(
+      { name: 'failed', reason: 'no' },
+      { byHand: true, key: `github:acme/widgets!${pull}:review:1` },
+    );
+    const comments = poller();
+    setup.github.plan('issues/create-comment', { type: 'answer', status: 502 });
+    await comments.report(name, [followUp], nameOf);
+    expect(notices(pull)).toEqual([]);
+    await comments.report(name, [followUp], nameOf);
+    expect([notices(), notices(pull)]).toEqual([
+      [],
+      [expect.stringContaining(`could not answer the review of #${pull}: no`)],
+    ]);
+  });
 });

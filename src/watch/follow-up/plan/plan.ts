@@ -8,6 +8,8 @@ import {
   type FollowUpNeed,
   findNeed,
   hasExhaustedCheckFixes,
+  listExhaustedThreads,
+  maxRepliesPerThread,
   toPullSource,
 } from '../pull-to-task.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
@@ -22,6 +24,7 @@ import {
 } from './merge-blockers.ts';
 import {
   commentOnce,
+  formatCodeSpans,
   type PlanInput,
   type PullAction,
   type PullCache,
@@ -102,6 +105,10 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
   const giveUpStep = hasExhaustedCheckFixes(pull, context) ? planGiveUp(input, context) : null;
   if (giveUpStep !== null) return giveUpStep;
   const pullWithUnhandledComments = withoutHandledComments(input);
+  const threadStep = listExhaustedThreads(pullWithUnhandledComments, context)
+    .map(({ thread, path }) => commentOnce(input, `gave up thread ${thread}`, exhaustedThreadText(path)))
+    .find((action) => action !== null);
+  if (threadStep !== undefined) return threadStep;
   const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
   const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep);
   // Reviews are debounced. Search again with a far-future `now` to find a review that is still in its debounce period.
@@ -114,6 +121,9 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
       : null)
   );
 }
+
+const exhaustedThreadText = (path: string): string =>
+  `**issue-mesh** has replied ${maxRepliesPerThread} times in a thread on ${formatCodeSpans([path])}, the limit. Decide it yourself, or start a new thread.`;
 
 /**
  * Whether a user with write access has vouched for the head commit. In a fork, an outsider can push after the work was
@@ -149,18 +159,19 @@ function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null 
   return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;
 }
 
-function planSubmit(
-  { pull, trackedPull, tasks }: PlanInput,
-  need: FollowUpNeed,
-  failures: readonly FailedCheck[] = [],
-): PullAction {
+function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly FailedCheck[] = []): PullAction {
+  const { pull, trackedPull, tasks } = input;
   const { key } = need;
-  if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps)
-    return {
-      type: 'warn',
-      id: key,
-      problem: `it has had ${maxFollowUps} follow-ups, the limit: a person must continue`,
-    };
+  if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps) {
+    const problem = `has had ${maxFollowUps} follow-ups, the limit: a person must continue`;
+    return (
+      commentOnce(input, 'follow-up limit', `This pull request ${problem}.`) ?? {
+        type: 'warn',
+        id: key,
+        problem: `it ${problem}`,
+      }
+    );
+  }
   const source = { ...toPullSource(pull, need), ...(trackedPull.task === null && { adopted: true as const }) };
   const draft = {
     key,
