@@ -6,6 +6,7 @@ import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { statusJson, taskJson, tombstoneJson } from '../../src/peer/control/json.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
+import { type PackedChecks, packCheck } from '../../src/protocol/checks.ts';
 import { assign, recordCheckpoint } from '../../src/protocol/state.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
@@ -310,4 +311,14 @@ it('what happened to a task is shown on the reader’s clock, with the date if t
     'Jun 08 13:00  waits      no PC',
     'Jun 08 2027   waits      no PC',
   ]);
+});
+
+it('shows the checks of a result as a table, also those that only a later version knows', () => {
+  const checks: PackedChecks = [packCheck('npm run lint', 'failed'), packCheck('scan', 'ci-only', 'action'), ['x', 99]];
+  const result = { branch: 'b', commit: null, pullRequest: null, verified: false, checks, omittedChecks: 2 };
+  const task = taskJson(makeView('Fix it', { state: endedAs({ type: 'done', result }) }));
+  expect(task.result?.checks?.[1]).toEqual({ command: 'scan', result: 'ci-only', reason: 'action' });
+  expect(describeTask(task, nameOf)).toMatch(
+    /^CHECK +RESULT\nnpm run lint +fails\nscan +only CI can run it: it is an action\nx +only a later version.*\n2 more +see `peer logs/m,
+  );
 });
