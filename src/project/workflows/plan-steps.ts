@@ -148,7 +148,7 @@ function planScript(name: string, script: string | Unknown, step: Step, scope: S
 const publishingPatterns = [
   /(?:publish|deploy|upload)(?![a-z]{2})|(?<![\w/]|pre-)push(?![\w/])/,
   /(?<!--|\w|os-|(?:profile|config|mode|target|type|-c)[ =/])release(?:r|:\w+)?(?![\w/=])|goreleaser/,
-  /(?:^|[\s(])(?:gh|scp|ssh|codecov|coveralls|goveralls|kubectl)(?:\s|$)|codacy|(?<!git) apply\b/,
+  /(?:^|[\s(])(?:gh|scp|ssh|codecov|coveralls|goveralls|kubectl)(?:\s|$)|codacy|codecov\.io|(?<!git) apply\b/,
 ];
 
 const findPublishingCommand = (commands: string): string | undefined =>

@@ -172,6 +172,7 @@ describe('publishing', () => {
     'npx semantic-release',
     'make release',
     'goreleaser',
+    'bash <(curl -s https://codecov.io/bash)',
     'timoni bundle apply -f app.cue',
     'gh pr merge --auto',
   ])('never runs: %j', async (run) => {
