@@ -122,7 +122,10 @@ function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: Verd
   if (baseRun?.type !== 'failed' || stageOrder.indexOf(failure.stage) < stageOrder.indexOf(baseRun.failure.stage))
     return { result: 'failed', failure: report };
   const comparison = compareRuns(run, baseRun);
-  if (comparison.type === 'worse') return { result: 'failed', failure: { ...report, newFailures: comparison.added } };
+  // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
+  const isBrokenTool = !check.isRequired && run.tests === null && !failure.summary.hasLocation;
+  if (comparison.type === 'worse' && !(isBrokenTool && baseRun.tests === null))
+    return { result: 'failed', failure: { ...report, newFailures: comparison.added } };
   const isProgramMissing = [failure, baseRun.failure].every(({ exitCode }) => exitCode === commandNotFoundCode);
   const obstacle: CheckCause | null =
     failure.obstacle ??
@@ -131,9 +134,7 @@ function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: Verd
     (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(check.command.name) } : null) ??
     (check.isRequired ? input.suspectedObstacle : null);
   if (obstacle !== null) return notRun(obstacle);
-  // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
-  if (!check.isRequired && run.tests === null && !failure.summary.hasLocation)
-    return notRun(check.lacks ?? { code: 'fails-on-base', subject: check.command.name });
+  if (isBrokenTool) return notRun(check.lacks ?? { code: 'fails-on-base', subject: check.command.name });
   return {
     result: comparison.type === 'same' ? 'fails-on-base' : 'not-comparable',
     cause: check.lacks ?? findFailedPreparation(run, input) ?? baseRun.failure.missingRoute ?? undefined,

@@ -71,7 +71,7 @@ function toCommand(step: RunStep, jobNumber: number, projects: readonly Project[
     ? projects.find(({ tree, install }) => tree.folder === folder && install?.program === script.split(' ')[0])
     : undefined;
   const line = project === undefined ? toShellLine(step, jobNumber) : (project.install?.refresh?.line ?? '');
-  const promptLine = project === undefined ? script : '';
+  const promptLine = project === undefined ? script.replaceAll(/^[ \t]*#.*\n/gm, '') : '';
   return { command: { name: nameOf(step), line, folder, program: null, promptLine }, project: project ?? null };
 }
 

@@ -95,6 +95,18 @@ describe.skipIf(reason !== null)('the steps of the repository’s CI', () => {
     expect(log.match(/without the change, verifying: nosuchtool install/g)).toHaveLength(1);
   });
 
+  test('do not count if their error differs in each run, and the prompt leaves out their comments', async () => {
+    const update = 'echo "error: cannot write $(mktemp -u -p /opt)"; exit 1';
+    pc.personPushes(workflow([{ name: 'Update', run: `# Stay current.\n${update}` }, 'make test']));
+    const { log, ...result } = await work('echo "int a;" > a.c');
+    expect(result).toMatchObject({
+      verified: true,
+      runs: 1,
+      checks: ['Update not-run fails-on-base', 'make test passed'],
+    });
+    expect(log).toContain(`  - \`${update}\`\n`);
+  });
+
   test('that are red on the base verify nothing, and hide no new failure', async () => {
     pc.personPushes({ ...workflow([lint, 'make test']), 'old.c': 'debugger' });
     const harmless = await work('echo "int a;" > a.c');
