@@ -177,6 +177,8 @@ export const taskJsonSchema = z.object({
     .nullable(),
   /** The agent's open question. Null if it asked none, or if the question was answered. */
   question: z.string().nullable(),
+  /** The agent's whole plan, in Markdown. It waits for approval while `question` is set. */
+  plan: z.string().exactOptional(),
   /** Set if a user has marked the task as needing no further work. */
   dismissed: z.literal(true).exactOptional(),
   /**

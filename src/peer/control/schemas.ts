@@ -89,6 +89,8 @@ export const taskRequestSchema = z
     /** The command that tests the result. */
     verify: boundedTextSchema(2_000).exactOptional(),
     allowWorkflows: z.boolean().exactOptional(),
+    /** Whether the agent presents a plan first, and changes nothing until a person approves it. */
+    plan: z.boolean().exactOptional(),
     model: modelSchema.exactOptional(),
     /** Whether the agent may also read comments by users without write access. */
     allComments: z.boolean().exactOptional(),
@@ -127,6 +129,8 @@ export const retryRequestSchema = z.strictObject({
    * receives them as a note.
    */
   words: boundedTextSchema(Limits.answer).exactOptional(),
+  /** Approves the task's plan. An `answer` without it corrects the plan, and the agent presents a new one. */
+  approve: z.boolean().exactOptional(),
 });
 export type RetryRequest = z.input<typeof retryRequestSchema>;
 
