@@ -18,7 +18,7 @@ export const attemptPaths = (root: string) => ({
   sessionDir: join(root, 'session'),
   /** The bare repository from which the finished commit is pushed. */
   publishDir: join(root, 'publish.git'),
-  /** Path prefix of the packfiles that back up files changed by tests. The packfiles hold the original versions. */
+  /** Path prefix of the packfiles with the original versions of the files that the setup has changed. */
   originalsPackPrefix: join(root, 'before'),
   /** The bare repository into which an earlier attempt's saved work is unpacked. */
   savedWorkDir: join(root, 'saved.git'),
@@ -112,31 +112,6 @@ export async function removeFolderInBackground(path: string, trashDir: string): 
 }
 
 /**
- * Moves `paths` from the clone to `holdingDir`, runs `action`, and moves them back. Skips files that no longer exist.
- * Also skips paths that lead out of the clone through a symlink, because they could be the user's own files.
- */
-export async function withFilesMovedAside<T>(
-  clone: string,
-  paths: readonly string[],
-  holdingDir: string,
-  action: () => Promise<T>,
-): Promise<T> {
-  const moves: (readonly [from: string, to: string])[] = [];
-  try {
-    for (const [i, path] of paths.entries()) {
-      const from = join(clone, path);
-      const to = join(holdingDir, String(i));
-      if ((await lstat(from).catch(() => null)) === null || !(await isInsideClone(clone, dirname(from)))) continue;
-      await rename(from, to);
-      moves.push([from, to]);
-    }
-    return await action();
-  } finally {
-    for (const [from, to] of moves) if (await isInsideClone(clone, dirname(from))) await moveBack(to, from);
-  }
-}
-
-/**
  * Whether the folder, or its nearest existing ancestor, resolves to a path inside the clone. A repository can contain
  * symlinks to anywhere.
  */
@@ -164,10 +139,4 @@ export async function findFoldersWithForeignFiles(folder: string): Promise<reado
   });
   const names = stdout.split('\n').map((path) => path.slice(folder.length + 1).split('/', 1)[0] ?? '');
   return [...new Set(names)].filter((name) => name !== '').map((name) => join(folder, name));
-}
-
-/** Moves a file back to its original path. Ignores errors, such as a folder that now occupies the path. */
-async function moveBack(from: string, to: string): Promise<void> {
-  await mkdir(dirname(to), { recursive: true }).catch(() => {});
-  await rename(from, to).catch(() => {});
 }

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { person, personPushes } from '../agents/support.ts';
-import { agent, committed, show, signal, useWorkspaces } from './support.ts';
+import { agent, check, committed, show, signal, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
 
@@ -108,13 +108,11 @@ describe('the commit has exactly the agent’s changes', () => {
     expect(changesOf(workspace, await committed(workspace))).toEqual(['A node_modules/y/index.js']);
   });
 
-  test('and the clone has the same files, since tests run there', async () => {
+  test('and the checks get its files, not those of the clone', async () => {
     const workspace = await at.open();
     agent(workspace, 'git sparse-checkout set junk; git update-index --chmod=+x .gitignore; echo b > b.txt');
-    await committed(workspace);
-    expect(agent(workspace, 'cat packages/web/index.js; test -x .gitignore && echo executable')).toBe(
-      '1\nexecutable\n',
-    );
+    const script = 'cat packages/web/index.js; test -x .gitignore && echo executable';
+    expect(await check(workspace, await committed(workspace), script)).toBe('1\nexecutable\n');
   });
 });
 

@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { person, personPushes } from '../agents/support.ts';
@@ -112,26 +112,5 @@ describe('an agent cannot disturb the peer by', () => {
     agent(workspace, 'echo b > b.txt; rm .git/HEAD; mkfifo .git/HEAD');
     const commit = await committed(workspace);
     expect(show(workspace, 'ls-tree', '--name-only', commit)).toContain('b.txt');
-  });
-});
-
-describe('a link in the place of a folder does not lead the peer to a person’s files', () => {
-  const link = (folder: string): string => `rm -rf junk; ln -s ${folder} junk`;
-
-  test.each([
-    ['before the tests run without ignored files', link, () => 'rm junk'],
-    ['while they run', () => 'true', link],
-  ])('%s', async (_, before, during) => {
-    const own = join(at.folder, 'own');
-    mkdirSync(own);
-    writeFileSync(join(own, 'key'), 'mine');
-    const workspace = await at.open();
-    agent(workspace, `mkdir junk; echo x > junk/key; echo x > junk/other; ${before(own)}`);
-    await workspace.withoutFiles(['junk/key', 'junk/other'], async () => {
-      expect(readdirSync(own)).toEqual(['key']);
-      agent(workspace, `${during(own)}; mkdir -p junk`);
-    });
-    expect(readdirSync(own)).toEqual(['key']);
-    expect(readFileSync(join(own, 'key'), 'utf8')).toBe('mine');
   });
 });

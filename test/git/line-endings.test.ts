@@ -1,8 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { person, personPushes } from '../agents/support.ts';
-import { agent, committed, show, signal, useWorkspaces } from './support.ts';
+import { agent, check, committed, show, signal, useWorkspaces } from './support.ts';
 
 const at = useWorkspaces();
 const lines = Array.from({ length: 9 }, (_, i) => `line ${i}`);
@@ -33,7 +31,7 @@ test.each([
   const numbers = show(workspace, 'diff', '--numstat', base(), made, '--', 'unix.txt', 'windows.cs', 'mixed.txt');
   expect(numbers.split('\n')).toEqual(['1\t0\tmixed.txt', '1\t1\tunix.txt', '1\t1\twindows.cs']);
   // The tests see what is published.
-  expect(readFileSync(join(workspace.clone, 'windows.cs'), 'utf8')).toContain('LINE 3\r\n');
+  expect(await check(workspace, made, 'cat windows.cs')).toContain('LINE 3\r\n');
 });
 
 test('an agent may change them if that is its only change, or its task', async () => {
@@ -54,7 +52,7 @@ test.each(['UTF-16', 'UTF-16LE', 'ISO-8859-1'])(
     agent(workspace, "printf 'grün!\\n\\n' > new.rc; echo b > a.txt");
     const commit = await committed(workspace);
     expect(show(workspace, 'show', `${commit}:new.rc`)).toBe('grün!');
-    expect(agent(workspace, `iconv -f ${encoding} -t UTF-8 new.rc`)).toBe('grün!\n\n');
+    expect(await check(workspace, commit, `iconv -f ${encoding} -t UTF-8 new.rc`)).toBe('grün!\n\n');
     agent(workspace, `printf 'blau\\n' | iconv -f UTF-8 -t ${encoding} > new.rc`);
     expect(show(workspace, 'show', `${await committed(workspace)}:new.rc`)).toBe('blau');
   },

@@ -45,6 +45,12 @@ export async function committed(workspace: Workspace): Promise<SnapshotCommit> {
   return snapshot.commit;
 }
 
+/** Runs a script as a check would, in a view of the commit. */
+export async function check(workspace: Workspace, commit: SnapshotCommit, script: string): Promise<string> {
+  const at = { ...(await workspace.toViewTarget(commit, signal)), isCold: false, signal };
+  return workspace.withView(at, async ({ sandboxPaths }) => runAgent(sandboxPaths.clone, script));
+}
+
 /** Runs git in the repository that a workspace is published from. */
 export const show = ({ publishDir }: Workspace, ...args: readonly string[]): string => person(publishDir, ...args);
 

@@ -301,7 +301,7 @@ export class WorkLoop {
 
   async #checkUnchangedWork(summary: string | null): Promise<CheckedWork> {
     const { isNewWork, workspace, reportProgress } = this.#deps;
-    const files = isNewWork ? await workspace.findUnpublishedFiles(workspace.base.commit, this.#signal) : [];
+    const files = isNewWork ? await workspace.findNeededIgnoredFiles(this.#signal) : [];
     if (files.length === 0) return { type: 'unchanged', summary };
     const problem: WorkProblem = { code: 'only-ignored', files };
     reportProgress(describeWorkProblem(problem));

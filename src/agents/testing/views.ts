@@ -46,6 +46,7 @@ export async function createBasePolicy(
     isNeededFor: (files) => typeof settings.setup === 'string' || files.length >= manyFiles || hasProjectFiles(files),
     watchedBranch: base !== null && context.watchedBranchOf(repository) === base ? base : null,
     isCold,
+    canBuildBesideAgent: typeof settings.setup !== 'string',
     build: runsAgent ? build : null,
   };
 }

@@ -26,7 +26,7 @@ export interface ReadWorkRequest {
   readonly merged: CommitId | null;
   /** The submodules in the clone, as a map from path to mirror folder. */
   readonly submodules: ReadonlyMap<string, string>;
-  /** Changes that tests or tools made to the clone. They are not part of the work. */
+  /** Changes that the setup made to the clone. They are not part of the work. */
   readonly artifacts: Artifacts;
   /** The user's private files that were copied into the clone. They must never be published. */
   readonly lentFiles?: readonly LentFile[] | undefined;

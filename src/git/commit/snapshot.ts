@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { git } from '../git.ts';
-import { gitOutput, joinNul } from '../git-queries.ts';
+import { gitOutput } from '../git-queries.ts';
 import { readTextChanges } from './checks/text-changes.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { commitTree, stripMeshTrailers, trailersOf } from './commit.ts';
@@ -31,7 +31,7 @@ import { writeHistory } from './write-history.ts';
  *
  * 1. `clone-refs.ts`, `objects.ts`: read HEAD and the objects, without running git in the clone.
  * 2. `history.ts`: tell the agent's commits from those of others.
- * 3. `staging/`: stage the files in a private index, without what setup and tests changed.
+ * 3. `staging/`: stage the files in a private index, without what the setup changed.
  * 4. `leftovers.ts`: drop what the agent left by accident.
  * 5. `work-problem.ts`: find what the agent must fix first, such as conflicts.
  * 6. `write-history.ts`, `merge.ts`: write the commits.
@@ -70,9 +70,6 @@ export type WorkSnapshot =
  * - a copy of the index,
  * - the regular object files, which git verifies on import.
  *
- * If a file is committed in a different form than it has on disk (for example,
- * with other line endings), this function overwrites it in the clone. The tests then run on what is published.
- *
  * @param isMirrorCurrent Whether the mirror has everything that the agent may have fetched. If not, the work is
  * squashed.
  * @throws GitError or WorkspaceError
@@ -89,16 +86,6 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
   const workProblem = await findWorkProblem(request, work, textChanges);
   if (workProblem !== null) return { type: 'complaint', complaint: workProblem };
   if (isUnchanged(request, work)) return { type: 'unchanged' };
-  const { indexOptions, divergentPaths } = work.staged;
-  const publishedPaths = new Set(work.staged.files.map(({ path }) => path));
-  const pathsToCheckOut = divergentPaths.filter((path) => publishedPaths.has(path));
-  if (pathsToCheckOut.length > 0) {
-    await git(['update-index', '--no-skip-worktree', '-z', '--stdin'], {
-      ...indexOptions,
-      input: joinNul(pathsToCheckOut),
-    });
-    await git(['checkout-index', '--force', '-z', '--stdin'], { ...indexOptions, input: joinNul(pathsToCheckOut) });
-  }
   const committedWork = await writeHistory(request, work, { isFinished: true, canKeepCommits: isMirrorCurrent });
   const contentProblem = await findContentProblem(request, committedWork, work.staged);
   if (contentProblem !== null) return { type: 'complaint', complaint: contentProblem };
@@ -132,7 +119,7 @@ export async function commitWorkInProgress(
 }
 
 /**
- * Returns the changes to the clone's files since the commit or tree `since`, as artifacts (changes by tests or tools).
+ * Returns the changes to the clone's files since the commit or tree `since`, as artifacts (changes by the setup).
  * `sourceGitDir` is the repository that contains `since`, or null if the mirror does.
  */
 export async function findArtifactsSince(

@@ -69,9 +69,4 @@ export interface StagedWork {
   readonly nestedRepos: readonly GitFileEntry[];
   /** Files with an unresolved conflict but no conflict markers. Each still equals one side of the merge. */
   readonly unresolvedPaths: readonly string[];
-  /**
-   * Files whose staged version differs from the work tree. Possible causes: a mode changed only in the index, a sparse
-   * checkout, or an encoding conversion.
-   */
-  readonly divergentPaths: readonly string[];
 }

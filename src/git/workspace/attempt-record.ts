@@ -51,8 +51,8 @@ const fileVersionSchema = z
   .regex(/^\d+ [0-9a-f]+$/)
   .nullable();
 /**
- * The content of `artifacts.json`. Artifacts are files that setup or tests changed, so they are not the agent's work.
- * `before` is a file's original version, and `left` is its version after setup or tests.
+ * The content of `artifacts.json`. Artifacts are files that the setup changed, so they are not the agent's work.
+ * `before` is a file's original version, and `left` is its version after the setup.
  */
 const artifactsSchema = z.object({
   files: z.array(z.object({ path: z.string(), left: fileVersionSchema, before: fileVersionSchema })),

@@ -66,7 +66,7 @@ export interface WorkspaceContext extends TitledAttempt {
     at: ViewTarget & { readonly isCold: boolean; readonly signal: AbortSignal },
     action: (clone: PristineClone) => Promise<T>,
   ) => Promise<T>;
-  /** Starts to copy what the next `withView` needs, in the background. */
+  /** Starts to copy or build what the next `withView` needs, in the background. */
   readonly prepareView: () => void;
   readonly mirror: Mirror;
   readonly remote: GitRemote;

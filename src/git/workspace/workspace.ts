@@ -25,14 +25,7 @@ import { watchClone } from '../commit/staging/stage.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
-import {
-  attemptPaths,
-  findSkippableFolders,
-  makeReadableForGit,
-  removeFolder,
-  sizeOnDisk,
-  withFilesMovedAside,
-} from '../folders.ts';
+import { attemptPaths, findSkippableFolders, makeReadableForGit, removeFolder, sizeOnDisk } from '../folders.ts';
 import { type Base, findForcePushedTip, type MirrorHandle, readDefaultBase } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
@@ -89,7 +82,7 @@ export class Workspace {
   /** The result of the review. Later commits carry it as a git trailer. */
   reviewTrailer: ReviewTrailer | null;
   readonly #context: WorkspaceContext;
-  /** Files that setup or tests changed. Commits exclude these files, because they are not the agent's work. */
+  /** Files that the setup has changed. Commits exclude these files, because they are not the agent's work. */
   #artifacts = noArtifacts;
   /**
    * The user's private files, such as `.env`, that were copied into the clone for the agent to use. Never published.
@@ -266,29 +259,12 @@ export class Workspace {
     return result;
   }
 
-  /**
-   * Returns the untracked files that the commit seems to need but does not contain. `commit` is the agent's work, or
-   * the base if the agent changed nothing.
-   */
-  async findUnpublishedFiles(commit: CommitId, signal: AbortSignal): Promise<readonly string[]> {
-    const { clone, base } = this;
-    const gitDir = commit === base.commit ? this.#context.mirror.dir : this.publishDir;
-    return this.#withTempDir('unpublished-', (scratch) =>
-      findUnpublishedFiles({
-        clone,
-        gitDir,
-        scratch,
-        base: base.commit,
-        commit,
-        preexistingFiles: this.#preexistingFiles,
-        signal,
-      }),
-    );
-  }
-
-  /** Runs `action` with these files temporarily moved out of the clone. */
-  async withoutFiles<T>(paths: readonly string[], action: () => Promise<T>): Promise<T> {
-    return this.#withTempDir('aside-', (folder) => withFilesMovedAside(this.clone, paths, folder, action));
+  /** Returns the new files that git ignores, but that the base seems to need. For an agent that changed nothing else. */
+  findNeededIgnoredFiles(signal: AbortSignal): Promise<readonly string[]> {
+    const { commit } = this.base;
+    const options = { clone: this.clone, gitDir: this.mirror.dir, base: commit, commit, signal };
+    const preexistingFiles = this.#preexistingFiles;
+    return this.#withTempDir('ignored-', (scratch) => findUnpublishedFiles({ ...options, scratch, preexistingFiles }));
   }
 
   /**
@@ -311,7 +287,9 @@ export class Workspace {
       const savedWorkDir = point.saved === point.base ? null : attemptPaths(root).savedWorkDir;
       const markArtifacts = async () => {
         if (await isUntouched()) return;
-        await this.#markArtifacts(merged?.tree ?? point.saved, merged ? request.publishDir : savedWorkDir, signal);
+        const [since, gitDir] = merged ? [merged.tree, request.publishDir] : [point.saved, savedWorkDir];
+        const afterSetup = this.#snapshotRequest(await mkdtemp(join(scratch, 'after-')), signal);
+        this.#artifacts = await findArtifactsSince(afterSetup, since, gitDir, attemptPaths(root).originalsPackPrefix);
         await writeArtifacts(root, this.#artifacts);
       };
       [this.#preexistingFiles] = await awaitAll([
@@ -320,23 +298,6 @@ export class Workspace {
       ]);
       return result;
     });
-  }
-
-  /** Marks every change in the clone since `commit` as a test artifact, which later commits exclude. */
-  markArtifactsSince(commit: SnapshotCommit, signal: AbortSignal): Promise<void> {
-    return this.#markArtifacts(commit, this.publishDir, signal);
-  }
-
-  /** Marks every change since `treeish`, a commit or tree in `sourceGitDir`, as an artifact. */
-  async #markArtifacts(treeish: string, sourceGitDir: string | null, signal: AbortSignal): Promise<void> {
-    this.#artifacts = await this.#withTempDir('new-', (scratch) =>
-      findArtifactsSince(
-        this.#snapshotRequest(scratch, signal),
-        treeish,
-        sourceGitDir,
-        attemptPaths(this.#context.root).originalsPackPrefix,
-      ),
-    );
   }
 
   /**

@@ -37,6 +37,8 @@ export interface BasePolicy extends Pick<BaseKey, 'fingerprint'> {
   readonly watchedBranch: string | null;
   /** Whether to leave out what the base has installed and built. */
   readonly isCold: boolean;
+  /** False for the user's own setup command, which may need the ports or the database that the agent uses. */
+  readonly canBuildBesideAgent: boolean;
   /** Runs the setup in a view of the trusted branch. Null if no agent will run. */
   readonly build: ((withView: WorkspaceContext['withView'], at: Baseline) => Promise<void>) | null;
 }
@@ -223,14 +225,18 @@ export class Workspaces {
     const repositoryName = cloneFolderName(task.body.repository);
     const source = { mirrorDir: mirror.dir, mirrors: this.#mirrors, remote, identity, repositoryName };
     const withView: WorkspaceContext['withView'] = async (at, action) => {
-      // Where each view has a base of its own, a view that only checks the agent's commits would never get one.
-      if (trusted && at.source && !this.#sandboxRemapsClones)
-        await this.#advanceBase(await this.bases.readCommit(trusted, 1), trusted, withView, request);
+      if (trusted && at.source) await this.#catchUpBase(trusted, withView, request);
       const { root, lease, close } = await this.#openFolder(`base-${randomUUID()}`, trusted);
       const viewRequest = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null };
       return withPristineClone(viewRequest, action).finally(() => close('reuse'));
     };
     return withView;
+  }
+
+  /** Where each view has a base of its own, a view that only checks the agent's commits would never get one. */
+  async #catchUpBase(trusted: BaseKey, withView: WorkspaceContext['withView'], request: OpenWorkspaceRequest) {
+    if (this.#sandboxRemapsClones) return;
+    await this.#advanceBase(await this.bases.readCommit(trusted, 1), trusted, withView, request);
   }
 
   /** Builds the base of the next view up to a commit of the trusted branch, unless it has that commit. */
@@ -298,10 +304,18 @@ export class Workspaces {
       handle?.release();
       return handle !== null;
     };
+    let prepared = Promise.resolve();
+    const prepareView = (): void => {
+      if (trusted === null) return;
+      this.bases.prepare(trusted);
+      // After a failure, `withView` tries again.
+      if (request.basePolicy?.canBuildBesideAgent)
+        prepared = this.#catchUpBase(trusted, withView, request).catch(() => {});
+    };
     return new Workspace({
       ...request,
       root,
-      closeFolder: folder.close,
+      closeFolder: (fate) => prepared.then(() => folder.close(fate)),
       mirror,
       refreshMirror,
       submodules,
@@ -312,8 +326,8 @@ export class Workspaces {
       point,
       files,
       view,
-      withView,
-      prepareView: () => trusted && this.bases.prepare(trusted),
+      withView: (at, action) => prepared.then(() => withView(at, action)),
+      prepareView,
       cwd,
       hasEarlierWork: savedWork !== null,
       restoredWork: request.retainedTaskId === null && point.isAsSaved ? restoredWork : null,

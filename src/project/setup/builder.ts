@@ -1,7 +1,4 @@
-import { lstatSync } from 'node:fs';
-import { join } from 'node:path';
 import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
-import { javascript } from '../ecosystems/javascript.ts';
 import type { Project } from '../projects.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
 import { isInFolder, type Tree } from '../tree.ts';
@@ -26,9 +23,6 @@ export class Builder {
   /** The files that the projects in `#builtIds` were built from. */
   #builtTree: Tree | null;
   #builtIds: ReadonlySet<string>;
-  /** A file stays in this set if the agent undoes its change, because it may have been built meanwhile. */
-  readonly #changedPaths = new Set<string>();
-  #setupEndMs: number | null = null;
   /** By project id, what the setup's builds have made. Only for an ecosystem that `keepsStaleOutputs`. */
   readonly outputs: Record<string, readonly string[]>;
 
@@ -49,20 +43,12 @@ export class Builder {
   }
 
   /** Returns the project's files that have changed since it was built, relative to it. Null if it is not built. */
-  findUnbuiltPaths({ id, tree, ecosystem }: Project): readonly string[] | null {
+  findUnbuiltPaths({ id, tree }: Project): readonly string[] | null {
     if (this.#builtTree === null || !this.#builtIds.has(id)) return null;
-    for (const path of tree.root.changedSince(this.#builtTree)) this.#changedPaths.add(path);
-    // No commit shows a change that the agent has built and undone.
-    if (ecosystem === javascript && this.#setupEndMs !== null) {
-      for (const path of tree.root.paths) {
-        const stats = lstatSync(join(tree.clone, path), { throwIfNoEntry: false });
-        if (stats?.isFile() && stats.ctimeMs > this.#setupEndMs) this.#changedPaths.add(path);
-      }
-    }
     // A file outside the project is in none of its packages, so it outdates all of them.
-    return [...this.#changedPaths].map((path) =>
-      tree.folder !== '' && isInFolder(path, tree.folder) ? path.slice(tree.folder.length + 1) : path,
-    );
+    return tree.root
+      .changedSince(this.#builtTree)
+      .map((path) => (tree.folder !== '' && isInFolder(path, tree.folder) ? path.slice(tree.folder.length + 1) : path));
   }
 
   /** Removes the outputs of each project that has lost a file since its build. With `all`, of every project. */
@@ -111,12 +97,8 @@ export class Builder {
       }
       if (!hasFailed && (buildsSuites || isCurrent)) builtIds.add(project.id);
     }
-    this.#setupEndMs = Date.now();
     this.#builtIds = isTrusted ? builtIds : new Set(this.builtIds.filter((id) => !freshIds.has(id)));
-    if (isTrusted) {
-      this.#builtTree = rootTree;
-      this.#changedPaths.clear();
-    }
+    if (isTrusted) this.#builtTree = rootTree;
     return steps;
   }
 }

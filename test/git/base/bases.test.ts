@@ -115,13 +115,13 @@ describe('a view', () => {
     expect((await take()).run(describes)).toBe(clean);
   });
 
-  test('is clean wherever the peer is killed', async () => {
+  test('is clean whichever write a kill interrupts', async () => {
     const clean = await build();
     const newer = clean.replace(/(\S+) build\/out.o clean/, '$1 build/more.o newer\n$1 build/out.o newer');
     const seen = new Set<unknown>();
     for (let step = 1; ; step += 1) {
       await restart();
-      const args = [join(import.meta.dirname, 'killed-peer.ts'), folder.path, JSON.stringify(key), String(step)];
+      const args = [join(import.meta.dirname, 'killed-process.ts'), folder.path, JSON.stringify(key), String(step)];
       const { signal: killedBy, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
       expect(stderr).toBe('');
       const next = await take();

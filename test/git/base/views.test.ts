@@ -1,10 +1,10 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Mirrors } from '../../../src/git/mirror.ts';
 import type { PristineClone } from '../../../src/git/workspace/baseline.ts';
 import { type BasePolicy, Workspaces } from '../../../src/git/workspace/workspaces.ts';
-import { agent, committed, requestFor, runAgent, signal, useWorkspaces } from '../support.ts';
+import { agent, check, committed, requestFor, runAgent, signal, useWorkspaces } from '../support.ts';
 
 const peer = useWorkspaces();
 
@@ -18,6 +18,7 @@ const basePolicy: BasePolicy = {
   isNeededFor: () => true,
   watchedBranch: null,
   isCold: false,
+  canBuildBesideAgent: true,
   build: (withView, at) => withView({ ...at, isCold: false, signal }, setUp),
 };
 
@@ -47,8 +48,6 @@ test.each([true, false])('a view of the agent’s commit has the base’s output
 test('a repository without a base gets a fresh clone of the agent’s commit', async () => {
   const workspace = await peer.open();
   agent(workspace, 'echo new > a.txt');
-  const at = { ...(await workspace.toViewTarget(await committed(workspace), signal)), isCold: false, signal };
-  const read = async ({ sandboxPaths }: PristineClone) => readFileSync(join(sandboxPaths.clone, 'a.txt'), 'utf8');
-  expect(await workspace.withView(at, read)).toBe('new\n');
+  expect(await check(workspace, await committed(workspace), 'cat a.txt')).toBe('new\n');
   await workspace.close(true);
 });

@@ -5,37 +5,17 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { AgentRunnerOptions } from '../../../src/agents/attempt/runner-options.ts';
-import type { TaskBody } from '../../../src/protocol/record.ts';
 import { person, savedWork } from '../../agents/support.ts';
 import { damages, describes, installs } from '../../git/base/damage.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
 import { useSetup } from './support.ts';
 
 const reason = await whyNoSandbox();
-const { pc, start, has } = useSetup();
+const { pc, start, work, has } = useSetup();
 afterEach(() => {
   vi.unstubAllEnvs();
   spawnSync('chmod', ['-R', 'u+rwX', pc.folder]);
 });
-
-let tasks = 0;
-/** Runs a task in a new process of the peer. `seen` is what the agent has written to `seen.txt`. */
-async function work(executor: string, options: Partial<AgentRunnerOptions> = {}, body: Partial<TaskBody> = {}) {
-  tasks += 1;
-  const attempt = start({
-    executor: `: > seen.txt; ${executor}`,
-    body: { title: `Task ${tasks}`, ...body },
-    options: { verify: { commands: {}, maxFixes: 0 }, freeBytes: async () => 100 * 1024 ** 3, ...options },
-  });
-  const [{ verified }, log] = [await attempt.published(), await attempt.log()];
-  await attempt.agents.close();
-  const { task } = attempt.job;
-  const files = pc.filesOf(task);
-  const said = (word: string) => log.match(new RegExp(`(?<=^${word} ).*`, 'gm')) ?? [];
-  const read = (path: string) => pc.fileOf(task, path);
-  return { verified, log, said, read, seen: files.includes('seen.txt') ? read('seen.txt') : null, files };
-}
 
 const locked = { 'package.json': '{}', 'package-lock.json': '{}\n', '.gitignore': 'node_modules\nbuild\n' };
 const withSetup = (command: string, network: 'public' | 'allowed' = 'public') => ({
@@ -166,6 +146,7 @@ describe('no test sees the output of a source file', () => {
   });
 });
 
+// Without a sandbox, the agent and the checks each have a base, and both build the commit of the default branch.
 describe('a later task builds only what has changed', () => {
   test('with make', async () => {
     const rule = '%.o: %.c\n\t@echo compiles $<; cp $< $@\n';
@@ -174,7 +155,7 @@ describe('a later task builds only what has changed', () => {
     await work('echo 1 > a.c');
     pc.personPushes({ 'b.c': 'moved\n' });
     const { said, verified, log } = await work('cat >&2; echo 2 > c.c');
-    expect([said('compiles'), verified]).toEqual([['b.c', 'c.c'], true]);
+    expect([said('compiles'), verified]).toEqual([['b.c', 'b.c', 'c.c'], true]);
     expect(log).toContain('- `make all` has already run here.');
   });
 
@@ -203,10 +184,7 @@ describe('a later task builds only what has changed', () => {
     await work('true');
     pc.personPushes({ 'packages/moved/a.js': '' });
     const { said, verified } = await work('mv seen.txt packages/lib/a.js');
-    expect([said('builds'), verified]).toEqual([['moved', 'lib', 'app'], true]);
-    // The agent may have built a change that it has undone.
-    const undone = await work('echo >> packages/other/package.json; git checkout -q .; mv seen.txt packages/app/a.js');
-    expect(undone.said('builds')).toContain('other');
+    expect([said('builds'), verified]).toEqual([['moved', 'moved', 'lib', 'app'], true]);
   });
 });
 

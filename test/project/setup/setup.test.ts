@@ -9,7 +9,7 @@ import { person, savedWork } from '../../agents/support.ts';
 import { barePath } from '../support.ts';
 import { useSetup } from './support.ts';
 
-const { pc, start, has } = useSetup();
+const { pc, start, work, has } = useSetup();
 const manifest = JSON.stringify({ name: 'x', version: '1.0.0', dependencies: { y: 'file:./y' } });
 const locked = { 'package.json': manifest, 'package-lock.json': '{}\n', '.gitignore': 'node_modules\n' };
 
@@ -83,12 +83,12 @@ describe('the setup', () => {
     expect(await said()).toMatch(/\nnpm ci\n/);
   });
 
-  test('is not repeated by the tests', async () => {
+  test('runs once for the checks, while the agent works, and not again in the next task', async () => {
     pc.personPushes({ ...locked, 'package.json': JSON.stringify({ ...JSON.parse(manifest), scripts: { test: 'x' } }) });
-    has('npm', 'echo "npm: $*"; mkdir -p node_modules');
-    const { published, log } = start({ options: { verify: { commands: {}, maxFixes: 0 } } });
-    expect(await published()).toMatchObject({ verified: true });
-    expect((await log()).match(/^npm: .*/gm)).toEqual(['npm: ci', 'npm: test']);
+    has('npm', `echo "npm $*"; mkdir -p node_modules; echo >> ${pc.folder}/calls`);
+    const agent = `until [ $(wc -l < ${pc.folder}/calls) -gt 1 ]; do sleep 0.1; done`;
+    const [first, second] = [await work(agent), await work(agent)];
+    expect([first.said('npm'), second.said('npm'), second.verified]).toEqual([['ci', 'ci', 'test'], ['test'], true]);
   });
 
   test('does not run on a PC that leaves the task to one that can test it', async () => {

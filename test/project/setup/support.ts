@@ -23,14 +23,34 @@ export function useSetup() {
   afterEach(() => {
     process.env.PATH = path;
   });
+  const start = ({ executor = 'echo b > b.txt', body, setup, job, options }: Start): Attempt =>
+    pc.start(
+      executor,
+      { ...jobFor(pc.task(body)), ...job },
+      { verify: { commands: { [pc.origin]: false }, maxFixes: 1 }, setup: { ...defaultSetup, ...setup }, ...options },
+    );
+  let tasks = 0;
+  /** Runs a task in a new process of the peer. `seen` is what the agent has written to `seen.txt`. */
+  async function work(executor: string, options: Partial<AgentRunnerOptions> = {}, body: Partial<TaskBody> = {}) {
+    tasks += 1;
+    const attempt = start({
+      executor: `: > seen.txt; ${executor}`,
+      body: { title: `Task ${tasks}`, ...body },
+      options: { verify: { commands: {}, maxFixes: 0 }, freeBytes: async () => 100 * 1024 ** 3, ...options },
+    });
+    const [{ verified }, log] = [await attempt.published(), await attempt.log()];
+    await attempt.agents.close();
+    const { task } = attempt.job;
+    const files = pc.filesOf(task);
+    const said = (word: string) => log.match(new RegExp(`(?<=^${word} ).*`, 'gm')) ?? [];
+    const read = (path: string) => pc.fileOf(task, path);
+    return { verified, log, said, read, seen: files.includes('seen.txt') ? read('seen.txt') : null, files };
+  }
+
   return {
     pc,
-    start: ({ executor = 'echo b > b.txt', body, setup, job, options }: Start): Attempt =>
-      pc.start(
-        executor,
-        { ...jobFor(pc.task(body)), ...job },
-        { verify: { commands: { [pc.origin]: false }, maxFixes: 1 }, setup: { ...defaultSetup, ...setup }, ...options },
-      ),
+    start,
+    work,
     /** Puts a program before all others. */
     has: (name: string, script: string): void => {
       const folder = join(pc.folder, 'bin');

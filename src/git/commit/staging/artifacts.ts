@@ -1,14 +1,12 @@
 import { type GitOptions, git } from '../../git.ts';
 import { addToIndex, blobIdOf, diffTrees, type GitFileEntry, isGitlink, removeFromIndex } from './index-files.ts';
 
-/**
- * A file that was created, changed or removed by tests or tools, not by the agent: `__pycache__`, a log, a snapshot.
- */
+/** A file that the setup has created, changed or removed, such as a lock file. */
 export interface Artifact {
   readonly path: string;
-  /** `<mode> <object id>` of the file as the tests left it. Null if the tests removed the file. */
+  /** `<mode> <object id>` of the file as the setup left it. Null if the setup removed the file. */
   readonly left: string | null;
-  /** `<mode> <object id>` of the file before the tests ran. Null if the file did not exist. */
+  /** `<mode> <object id>` of the file before the setup. Null if the file did not exist. */
   readonly before: string | null;
 }
 

@@ -44,8 +44,7 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work, c
   }
   const excludedTrees = history.parents.map((parent) => `^${parent}^{tree}`);
   await importObjects(request, [restoredTree, ...excludedTrees], work.cloneObjectsEnv);
-  const pathsDifferingOnDisk = [...staged.divergentPaths, ...filesWithChangedEndings.map(({ path }) => path)];
-  return { ...work, tree: restoredTree, staged: { ...staged, divergentPaths: pathsDifferingOnDisk } };
+  return { ...work, tree: restoredTree };
 }
 
 /**

@@ -80,7 +80,6 @@ export async function stageClone(
     files: files.filter(({ path }) => !droppedPaths.has(path)),
     nestedRepos: nested,
     unresolvedPaths: findUnresolvedConflicts(initialEntries, files),
-    divergentPaths: [...sparsePaths, ...modeChanges.map(({ path }) => path), ...utf8Paths],
   };
 }
 
