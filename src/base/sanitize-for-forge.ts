@@ -9,10 +9,10 @@ const zeroWidthSpace = '\u200B';
 
 /** Patterns of text that triggers an action on a forge. The zero-width space is inserted at the end of each match. */
 const triggerPatterns: readonly RegExp[] = [
-  // `#45`, `owner/repo#45`, `GH-45`: these close an issue if they follow `fixes`.
-  /(?:#|\bGH-)(?=\d)/gi,
+  // `#45`, `owner/repo#45`, `GH-45`, and Gitea's `!45`: these close an issue if they follow `fixes`.
+  /(?:[#!]|\bGH-)(?=\d)/gi,
   // `fixes https://github.com/owner/repo/issues/45`. The link itself stays usable.
-  /\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?)\b(?=:?\s+https?:)/gi,
+  /\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?|reopen(?:s|ed)?)\b(?=:?\s+https?:)/gi,
   // `@someone`, `@org/team`, but not an address such as `ann@example.org`.
   /(?<!\w)@(?=\w)/g,
   // `[skip ci]`, `[ci skip]`, `[no ci]`, `[skip actions]`, `[skip netlify]`, `***NO_CI***`, …
@@ -33,12 +33,13 @@ export const sanitizeForForge = (text: string): string =>
   );
 
 /**
- * Sanitizes code for GitHub. Changes only issue-closing phrases, so that the code can still be copied. A code block
- * does not neutralize `fixes #45`, because a squash merge turns the pull request's description into a commit message.
+ * Sanitizes code for GitHub. Changes only phrases that close or reopen an issue, so that the code can still be
+ * copied. A code block does not neutralize `fixes #45`, because a squash merge turns the pull request's description into
+ * a commit message.
  */
 export const sanitizeCodeForForge = (code: string): string =>
   code.replaceAll(
-    /\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?)\b:?\s+(?:[\w.-]+\/[\w.-]+)?(?:#|GH-|https?:\/\/)(?=\w)/gi,
+    /\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?|reopen(?:s|ed)?)\b:?\s+(?:[\w.-]+\/[\w.-]+)?(?:[#!]|GH-|https?:\/\/)(?=\w)/gi,
     `$&${zeroWidthSpace}`,
   );
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sanitizeForForge, sanitizeLineForForge } from '../../src/base/sanitize-for-forge.ts';
+import { sanitizeCodeForForge, sanitizeForForge, sanitizeLineForForge } from '../../src/base/sanitize-for-forge.ts';
 
 /** `|` stands for the invisible character. */
 const marked = (text: string): string => text.replaceAll('\u200B', '|');
@@ -8,6 +8,8 @@ test.each([
   ['broken since fixes #45', 'broken since fixes #|45'],
   ['Closes: owner/repo#45, GH-46 and #47', 'Closes: owner/repo#|45, GH-|46 and #|47'],
   ['fixes https://github.com/o/r/issues/45', 'fixes| https://github.com/o/r/issues/45'],
+  ['Reopens #10, closes !11 and o/r!12', 'Reopens #|10, closes !|11 and o/r!|12'],
+  ['reopened: https://git.example.org/o/r/issues/45', 'reopened|: https://git.example.org/o/r/issues/45'],
   ['thanks @someone and @org/team', 'thanks @|someone and @|org/team'],
   ['x ignores [skip ci]', 'x ignores [|skip ci]'],
   ['[CI Skip] [no ci] [skip actions] [actions skip]', '[|CI Skip] [|no ci] [|skip actions] [|actions skip]'],
@@ -29,6 +31,10 @@ test.each([
   'Change-Id: I0123\nRelease-Notes: none',
 ])('%j is not changed', (text) => {
   expect(sanitizeForForge(text)).toBe(text);
+});
+
+test('code keeps its references, but cannot reopen or close anything on Gitea', () => {
+  expect(marked(sanitizeCodeForForge('Reopens #10, closes !11, see #12'))).toBe('Reopens #|10, closes !|11, see #12');
 });
 
 test('a title loses its control characters and stays within its length limit', () => {
