@@ -26,6 +26,7 @@ const pure = testsIn(
 const slow = [
   ...testsIn('git', 'project', 'agents/attempt', 'agents/publish', 'agents/review'),
   'test/forge/{git,github}/{git-forge,code-host,templates,contract}.test.ts',
+  'test/forge/gitea/{contract,reviews,tracker,watch}.test.ts',
   ...testsIn('cli/service', 'cli/start', 'cli/work', 'daemon/updater'),
   'test/cli/{run,process,follow,logs,secrets,completion}.test.ts',
   'test/agents/executors/{acp,*/executor}.test.ts',

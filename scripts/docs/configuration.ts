@@ -15,6 +15,8 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   GITHUB_WEBHOOK_SECRET: 'The secret of the [webhooks](github.md#webhooks) that `peer start --webhook` receives.',
   GITHUB_SERVER_URL: 'The web address of your GitHub Enterprise. Default: `https://github.com`.',
   GITHUB_API_URL: 'Its API, if that is elsewhere than usual.',
+  GITEA_SERVER_URL: 'The web address of your [Gitea or Forgejo](gitea.md), which then takes the place of GitHub.',
+  GITEA_TOKEN: 'Its access token. Agents never see it.',
   GIT_SSH_COMMAND: 'The command that git runs for ssh. Other settings for servers come from your git configuration.',
   ANTHROPIC_API_KEY: 'For the agents `anthropic` and `claude-code`.',
   ANTHROPIC_BASE_URL: 'Another server that speaks the Messages API. Default: `https://api.anthropic.com`.',

@@ -109,12 +109,14 @@ const causeByGitError: Readonly<Partial<Record<GitErrorCode, Cause>>> = {
 };
 
 /** Maps git authentication failures to token failures, because git authenticates to GitHub with the GitHub token. */
-export function toGitHubCause(cause: Cause): Cause {
+export function toGitHubCause(cause: Cause, server?: string): Cause {
   switch (cause.code) {
     case 'git-login-rejected':
-      return { code: 'token-rejected' };
+    case 'token-rejected':
+      return { code: 'token-rejected', ...(server && { server }) };
     case 'git-read-only':
-      return { code: 'token-rights' };
+    case 'token-rights':
+      return { code: 'token-rights', ...(server && { server }) };
     default:
       return cause;
   }

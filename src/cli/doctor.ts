@@ -61,8 +61,8 @@ export async function runDoctorChecks(
     runIfStateFolderUsable('disk', checkDiskSpace),
     runIfStateFolderUsable('kept work', checkUnsavedWork),
     runIfStateFolderUsable('clones', checkUndeletableClones),
-    runCheck('GitHub', () => checkGitHubLogin(env, client)),
-    runCheck('GitHub rights', () => checkGitHubPermissions(cwd, env, client)),
+    runCheck(forgeAddress(env).name, () => checkGitHubLogin(env, client)),
+    runCheck(`${forgeAddress(env).name} rights`, () => checkGitHubPermissions(cwd, env, client)),
     runCheck('network', async () =>
       (await isBehindWslNat(env)) ? warningFinding(wslNatWarning) : checkNetworkInterfaces(),
     ),
@@ -183,8 +183,8 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
  */
 async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);
-  if (peerLogin === null) return [loginFinding(await readShellLogin(env), '', '')];
-  const peerFinding = loginFinding(peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
+  if (peerLogin === null) return [loginFinding(env, await readShellLogin(env), '', '')];
+  const peerFinding = loginFinding(env, peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
   // Skip the second check if the login comes from the `gh` CLI: that login is the same in every shell.
   const shellLogin = forgeAddress(env).isLoginShared ? null : await readShellLogin(env);
   return shellLogin?.type === 'refused'
@@ -192,12 +192,10 @@ async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readon
     : [peerFinding];
 }
 
-function loginFinding(login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
+function loginFinding(env: Env, login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
   switch (login.type) {
     case 'none':
-      return warningFinding(
-        `${prefix}no login, so no pull requests: set GITHUB_TOKEN or run \`gh auth login\`${suffix}`,
-      );
+      return warningFinding(`${prefix}no login, so no pull requests: ${forgeAddress(env).loginAdvice}${suffix}`);
     case 'valid':
       return goodFinding(`${prefix}logged in as ${login.login}`);
     case 'refused':

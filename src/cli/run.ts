@@ -3,6 +3,7 @@ import { CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts'
 import type { SubmitRequest } from '../daemon/requests/draft.ts';
 import { runPeer } from '../daemon/run-peer.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
+import { forgeAddress } from '../forge/address.ts';
 import { checkToken } from '../forge/open.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import { locateHome } from '../peer/home/home.ts';
@@ -38,7 +39,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
     for (const name of ignoredFlags) context.err(`note: --${name} has no effect: ${explanation}`);
     return submitRequests(context, submitFlags, requests);
   }
-  await withProgress(context, 'checking the GitHub login', checkLogin(context, requests));
+  await withProgress(context, `checking the ${forgeAddress(context.env).name} login`, checkLogin(context, requests));
   const peerReady = Promise.withResolvers<void>();
   const quietContext: Context = {
     ...context,
@@ -125,8 +126,8 @@ async function checkLogin({ env }: Context, requests: readonly SubmitRequest[]):
   if (repository === undefined) return;
   const tokenCheck = await checkToken(env);
   if (tokenCheck.type === 'none') {
-    const message = `work on ${formatRepository(repository)} needs a GitHub login`;
-    throw usageError(`${message}: set GITHUB_TOKEN or run \`gh auth login\``);
+    const { name, loginAdvice } = forgeAddress(env);
+    throw usageError(`work on ${formatRepository(repository)} needs a ${name} login: ${loginAdvice}`);
   }
   if (tokenCheck.type === 'refused' && tokenCheck.error.code === 'unauthorized') throw tokenCheck.error;
 }

@@ -1,3 +1,4 @@
+import { withServer } from '../forge/address.ts';
 import { type ControlAppDeps, stubControlDeps } from '../peer/control/app.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';
 import { serveControl } from '../peer/control/server.ts';
@@ -34,6 +35,7 @@ export async function serveControlApi(
       ...(rollout && updateHandlers(service, rollout)),
       ...pageHandlers(httpApi),
     },
+    completeDraft: (draft) => withServer(draft, context.env),
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: watcher, persistPause: createPauseSaver(home, log) }),
   });

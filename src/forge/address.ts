@@ -1,6 +1,17 @@
 import type { Environment } from '../base/process-context.ts';
+import type { Draft } from '../protocol/record.ts';
+import { giteaAddress } from './gitea/address.ts';
 import { gitHubAddress } from './github/api/settings.ts';
 import type { ForgeAddress } from './server.ts';
 
 /** Says which forge this PC uses. Unlike `open.ts`, this module is quick to load. */
-export const forgeAddress = (env: Environment): ForgeAddress => gitHubAddress(env);
+export const forgeAddress = (env: Environment): ForgeAddress => giteaAddress(env) ?? gitHubAddress(env);
+
+/** Names this PC's forge in a draft that names none. */
+export function withServer<T extends Pick<Draft, 'repository'>>(draft: T, env: Environment): T {
+  const { id: server } = forgeAddress(env);
+  const { repository } = draft;
+  return repository.type === 'github' && server !== undefined
+    ? { ...draft, repository: { server, ...repository } }
+    : draft;
+}

@@ -1,15 +1,21 @@
 import { tmpdir } from 'node:os';
 import type { Environment } from '../base/process-context.ts';
+import { Limits } from '../protocol/values/limits.ts';
 import { ForgeError } from './errors.ts';
 import type { ForgeResolver } from './forge.ts';
 import { GitForge } from './git/git-forge.ts';
+import { giteaAddress } from './gitea/address.ts';
+import { openGitea } from './gitea/server.ts';
 import { openGitHub } from './github/server.ts';
 import type { RepositoryName } from './names.ts';
 import { PullRequestForge } from './pull-request-forge.ts';
 import type { ForgeOptions, ForgeServer } from './server.ts';
 
 /** Opens the forge that the environment names. Sends no request. */
-export const openForge = (env: Environment, options: ForgeOptions = {}): ForgeServer => openGitHub(env, options);
+export function openForge(env: Environment, options: ForgeOptions = {}): ForgeServer {
+  const gitea = giteaAddress(env);
+  return gitea === null ? openGitHub(env, options) : openGitea(gitea, env, options);
+}
 
 /** Returns a function that says where a repository's work is published. `scratchDir` holds temporary files. */
 export function createForgeResolver(env: Environment, scratchDir: string = tmpdir()): ForgeResolver {
@@ -17,6 +23,8 @@ export function createForgeResolver(env: Environment, scratchDir: string = tmpdi
   return (repository, fork) => {
     if (repository.type === 'git') return new GitForge(repository.url, scratchDir);
     if (repository.type === 'path') return new GitForge(repository.path, scratchDir);
+    if (repository.server !== server.id)
+      return { noAccess: { code: 'other-forge', server: server.url.slice(0, Limits.serverUrl) } };
     const problem = server.loginProblem();
     if (problem?.code === 'no-token') return { noAccess: problem };
     return new PullRequestForge(server.repository(repository), scratchDir, fork);

@@ -21,6 +21,8 @@ export interface ForgeAddress {
   readonly name: string;
   /** The base URL of the website and of git remotes, without a trailing slash. */
   readonly url: string;
+  /** The `server` in this forge's tasks. Absent for GitHub, whose tasks older PCs must understand. */
+  readonly id?: string;
   /** The environment variable that sets `url`. */
   readonly urlVariable: string;
   /** Tells a user how to give this PC a login. */

@@ -24,13 +24,18 @@ export const apiRefusalSchema = z.discriminatedUnion('code', [
 ]);
 export type ApiRefusal = z.infer<typeof apiRefusalSchema>;
 
+/** The address of a forge. Where it is optional, it is absent for GitHub. */
+export const serverSchema = z.string().min(1).max(Limits.serverUrl);
+
 /** Why this PC cannot work on a repository, permanently or temporarily. */
 export const accessCauseSchema = z.discriminatedUnion('code', [
-  extensible({ code: z.literal('no-token') }),
-  extensible({ code: z.literal('token-rejected') }),
+  extensible({ code: z.literal('no-token'), server: serverSchema.optional() }),
+  extensible({ code: z.literal('token-rejected'), server: serverSchema.optional() }),
   /** The GitHub token lacks a required permission. */
-  extensible({ code: z.literal('token-rights') }),
+  extensible({ code: z.literal('token-rights'), server: serverSchema.optional() }),
   extensible({ code: z.literal('rate-limit') }),
+  /** The task is for another forge than the one that this PC names, which is `server`. */
+  extensible({ code: z.literal('other-forge'), server: serverSchema }),
   /** The two `git-` codes apply to git servers other than GitHub. */
   extensible({ code: z.literal('git-login-rejected') }),
   extensible({ code: z.literal('git-read-only') }),

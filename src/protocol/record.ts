@@ -1,6 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
+import { serverSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema, savedWorkSchema, unsavedWorkSchema } from './checkpoint.ts';
 import { extensible, isBounded } from './values/bounds.ts';
 import { decodeCbor, encodeCbor } from './values/cbor.ts';
@@ -35,7 +36,13 @@ export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
  * `folder` is an id, not a path: other peers on that PC use it to recognize the same folder.
  */
 export const knownRepositorySchema = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('github'), owner: z.string().min(1).max(100), name: z.string().min(1).max(100) }),
+  z.object({
+    type: z.literal('github'),
+    owner: z.string().min(1).max(100),
+    name: z.string().min(1).max(100),
+    /** The address of the forge, unless that is GitHub. Only a PC that names the same one takes the task. */
+    server: serverSchema.optional(),
+  }),
   z.object({ type: z.literal('git'), url: z.string().min(1).max(1_000) }),
   z.object({
     type: z.literal('path'),
@@ -46,10 +53,10 @@ export const knownRepositorySchema = z.discriminatedUnion('type', [
 ]);
 export type Repository = z.infer<typeof knownRepositorySchema>;
 
-/** Hides a GitHub repository from older peers. See `encodeDraft`. */
-const hiddenGitHubType = 'github-adopted';
+/** These types hide a repository on a forge from older peers. See `encodeDraft`. */
+const hiddenTypes = { adopted: 'github-adopted', elsewhere: 'other-forge' };
 export const repositorySchema = z.preprocess(
-  (value) => (hasType(value) && value.type === hiddenGitHubType ? { ...value, type: 'github' } : value),
+  (value) => (hasType(value) && Object.values(hiddenTypes).includes(value.type) ? { ...value, type: 'github' } : value),
   openUnion<Repository>(knownRepositorySchema, 'type', { type: 'git', url: 'newer' }),
 );
 
@@ -198,16 +205,18 @@ export const buildsOnEarlierWork = ({ source }: { readonly source: TaskSource })
  * task instead.
  *
  * An older peer would also take the result on a person's own pull request for one that the mesh opened, and follow up
- * on it. So that task's repository gets an unknown type too.
+ * on it. So that task's repository gets an unknown type too, as does one that an older peer would look for on GitHub.
  */
 export function encodeDraft<Request extends Pick<Draft, 'source' | 'repository'>>(draft: Request): Request {
   const { source, repository } = draft;
-  if (!buildsOnEarlierWork(draft)) return draft;
-  const isHidden = repository.type === 'github' && existingBranchOf(draft)?.isAdopted === true;
+  const isContinued = buildsOnEarlierWork(draft);
+  const isAdopted = isContinued && repository.type === 'github' && existingBranchOf(draft)?.isAdopted === true;
+  const isElsewhere = repository.type === 'github' && repository.server !== undefined;
   return {
     ...draft,
-    source: { ...source, type: `${source.type}-continued` },
-    ...(isHidden && { repository: { ...repository, type: hiddenGitHubType } }),
+    ...(isContinued && { source: { ...source, type: `${source.type}-continued` } }),
+    ...(isAdopted && { repository: { ...repository, type: hiddenTypes.adopted } }),
+    ...(isElsewhere && { repository: { ...repository, type: hiddenTypes.elsewhere } }),
   };
 }
 

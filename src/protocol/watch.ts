@@ -67,11 +67,17 @@ export const watchSchema = extensible({
    * The repository's key before its last rename. Tasks created before the rename have this old name in their task keys.
    */
   formerly: watchKeySchema.optional(),
+  /** See `serverHashOf`. The whole address might not fit beside the other fields that older peers do not know. */
+  server: z.string().max(8).optional(),
 });
 export type Watch = Readonly<z.infer<typeof watchSchema>>;
 
 export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): WatchKey =>
   `${owner}/${name}`.toLowerCase() as WatchKey;
+
+/** Returns the short hash by which a watch names its forge. GitHub has none. */
+export const serverHashOf = (server?: string): string | undefined =>
+  server && bytesToHex(sha256(utf8ToBytes(server))).slice(0, 8);
 
 /** Returns the short hash by which a peer advertises that it can poll a watched repository. */
 export const watchKeyHashOf = (key: WatchKey): string => bytesToHex(sha256(utf8ToBytes(key))).slice(0, 16);

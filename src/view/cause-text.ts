@@ -113,6 +113,7 @@ function describeCause(
   const [is, has, does, was, pluralSuffix, their] = isSingular
     ? ['is', 'has', 'does', 'was', '', 'its']
     : ['are', 'have', 'do', 'were', 's', 'their'];
+  const forge = serverOf(cause) === null ? 'GitHub' : 'Gitea';
   switch (cause.code) {
     case 'requires':
       return { summary: `${name} ${does} not offer ${joinWords(cause.missing, 'or')}` };
@@ -154,20 +155,25 @@ function describeCause(
       };
     case 'no-token':
       return {
-        summary: `${name} ${has} no GitHub token`,
-        fix: formatEnvVariableHint('a GITHUB_TOKEN', locationSuffix),
+        summary: `${name} ${has} no ${forge} token`,
+        fix: formatEnvVariableHint(`a ${forge.toUpperCase()}_TOKEN`, locationSuffix),
       };
     case 'token-rejected':
       return {
-        summary: `${possessive} GitHub token${pluralSuffix} ${was} rejected`,
-        fix: formatEnvVariableHint('a valid GITHUB_TOKEN', locationSuffix),
+        summary: `${possessive} ${forge} token${pluralSuffix} ${was} rejected`,
+        fix: formatEnvVariableHint(`a valid ${forge.toUpperCase()}_TOKEN`, locationSuffix),
       };
     case 'token-rights': {
       const fix = 'use a token that may write contents and pull requests there (a fork is not enough)';
-      return { summary: `${possessive} GitHub token${pluralSuffix} ${has} too few rights for the repository`, fix };
+      return { summary: `${possessive} ${forge} token${pluralSuffix} ${has} too few rights for the repository`, fix };
     }
     case 'rate-limit':
       return { summary: `${name} ${has} used up GitHub's rate limit` };
+    case 'other-forge':
+      return {
+        summary: `${name} ${does} not use the task's forge, but ${cause.server}`,
+        fix: 'give every PC the same GITEA_SERVER_URL, or none',
+      };
     case 'git-login-rejected': {
       const fix = `add an ssh key or a credential helper${locationSuffix}, so that \`git fetch\` asks for nothing`;
       return { summary: `the git server rejects ${possessive} login${pluralSuffix}`, fix };
@@ -276,3 +282,7 @@ function describeLogin(
 /** Joins words as `a, b and c`. */
 export const joinWords = (words: readonly string[], conjunction: 'and' | 'or'): string =>
   words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} ${conjunction} ${words.at(-1)}`;
+
+/** Returns the address of the forge that a cause is about, or null for GitHub. */
+export const serverOf = (cause: Cause): string | null =>
+  'server' in cause && typeof cause.server === 'string' ? cause.server : null;

@@ -1,4 +1,4 @@
-import { ForgeError, nullOn } from '../forge/errors.ts';
+import { ForgeError } from '../forge/errors.ts';
 import { slugOf } from '../forge/names.ts';
 import type { ForgeRepository } from '../forge/server.ts';
 import { setBounded } from '../protocol/values/set-bounded.ts';
@@ -43,7 +43,12 @@ export class Writers {
 
 /** @throws ForgeError unless this PC's login has write access, without which it cannot learn who else has. */
 export async function requireWriteAccess({ server, tracker, name }: ForgeRepository, mayPush: boolean): Promise<void> {
-  if (mayPush && (await nullOn(['forbidden'], tracker.hasWriteAccess(name.owner))) !== null) return;
+  try {
+    if (mayPush) return void (await tracker.hasWriteAccess(name.owner));
+  } catch (error) {
+    // An error without a status has its own advice.
+    if (!(error instanceof ForgeError && error.code === 'forbidden' && error.status !== null)) throw error;
+  }
   const problem = `this PC's ${server.name} login may not write to ${slugOf(name)}`;
   throw new ForgeError('forbidden', problem, 'log in with an account or token that may', 403);
 }

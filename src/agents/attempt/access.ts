@@ -85,7 +85,7 @@ function canPushTo(folder: string): boolean {
 function cacheKeyOf(repository: Repository): string {
   switch (repository.type) {
     case 'github':
-      return `github:${repository.owner}/${repository.name}`.toLowerCase();
+      return `${repository.server ?? 'github'}:${repository.owner}/${repository.name}`.toLowerCase();
     case 'git':
       return `git:${repository.url}`;
     case 'path':

@@ -432,7 +432,8 @@ export class JobRun {
     if (result.type !== 'refused') return result;
     // The refusal contains only a short cause, so log the full error.
     this.#reporter.log(String(error));
-    return this.#job.task.body.repository.type === 'github' ? refusedResult(toGitHubCause(result.why)) : result;
+    const { repository } = this.#job.task.body;
+    return repository.type === 'github' ? refusedResult(toGitHubCause(result.why, repository.server)) : result;
   }
 }
 

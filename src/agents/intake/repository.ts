@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { isFolder } from '../../base/files/inspect.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { run } from '../../base/run.ts';
-import { cleanPastedText, parseReference } from '../../base/user-input/reference.ts';
+import { cleanPastedText, parseReference, type Reference } from '../../base/user-input/reference.ts';
 import { forgeAddress } from '../../forge/address.ts';
 import { folderId } from '../../git/folder-id.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
@@ -36,7 +36,7 @@ export function normalizeRepositoryName(text: string, env: Environment): string 
   const slug = input.replace(/\/$/, '');
   const repository = slugPattern.test(slug) ? toGitHubRepository(...slug.split('/')) : null;
   if (repository !== null) return formatRepository(repository);
-  const { host = null, owner, name } = parseReference(input) ?? {};
+  const { host = null, owner, name } = parseForgeReference(input, env) ?? {};
   const isOnGitHub = host !== null && [true, false].some((isHttp) => isGitHubHost(host, isHttp, env));
   return isOnGitHub ? `${owner}/${name}` : input;
 }
@@ -101,7 +101,7 @@ async function repositoryFromUrl(text: string, context: InputContext): Promise<R
     return url.host === '' ? repositoryFromPath(fileURLToPath(url), context) : throwNotARepository(text);
   const isHttp = url.protocol.startsWith('http');
   if (url.password !== '' || (isHttp && url.username !== '')) {
-    const fix = 'leave it out, and set GITHUB_TOKEN, a credential helper or an ssh key';
+    const fix = 'leave it out, and set GITHUB_TOKEN, GITEA_TOKEN, a credential helper or an ssh key';
     throw new RepositoryError(
       'secret-in-url',
       `the URL of ${url.host} contains a login, which every peer would see: ${fix}`,
@@ -125,7 +125,7 @@ async function repositoryFromServer(
   // npm writes `github:owner/name`. Accept that shorthand unless `github` is an ssh alias for another host.
   const isNpmShorthand = server === 'github' && text.startsWith('github:');
   if (!isNpmShorthand && !isGitHubHost(server, isHttp, env)) return { type: 'git', url: text };
-  const { owner, name } = parseReference(`https://${host}/${path.replace(/^\/+/, '')}`) ?? {};
+  const { owner, name } = parseForgeReference(`https://${host}/${path.replace(/^\/+/, '')}`, env) ?? {};
   return toGitHubRepository(owner ?? '', name ?? '') ?? throwNotARepository(text);
 }
 
@@ -137,6 +137,12 @@ async function resolveSshAlias(alias: string): Promise<string> {
   if (alias.startsWith('-')) return alias;
   const { stdout } = await run('ssh', ['-G', alias]);
   return /^hostname (\S+)$/m.exec(stdout)?.[1]?.toLowerCase() ?? alias;
+}
+
+/** A Gitea may be served below a path, such as `example.org/git`, which is not the name of an owner. */
+function parseForgeReference(text: string, env: Environment): Reference | null {
+  const { host = '', pathname = '/' } = URL.parse(forgeAddress(env).url) ?? {};
+  return parseReference(text.replace(`${host}${pathname}/`, `${host}/`));
 }
 
 function isGitHubHost(host: string, isHttp: boolean, env: Environment): boolean {
@@ -181,7 +187,13 @@ export interface IssueReference {
 
 /** Parses an issue number, `owner/name#7`, or an issue URL on the configured GitHub server. Throws RepositoryError. */
 export function parseIssue(text: string, env: Environment): IssueReference {
-  const { host = null, owner = null, name = null, number = null, isPull = false } = parseReference(text) ?? {};
+  const {
+    host = null,
+    owner = null,
+    name = null,
+    number = null,
+    isPull = false,
+  } = parseForgeReference(text, env) ?? {};
   if (host !== null && !isGitHubHost(host, true, env)) {
     const forge = forgeAddress(env);
     const fix = `only ${forge.url} is known here; set ${forge.urlVariable} for another`;

@@ -8,8 +8,8 @@ export interface Reference {
   readonly number: number | null;
   readonly isPull: boolean;
   /**
-   * The `<branch>/<folder>` path after `/tree/` or `/blob/` in a URL. The path is not split, because branch names can
-   * contain slashes.
+   * The `<branch>/<folder>` path after `/tree/`, `/blob/` or Gitea's `/src/branch/` in a URL. The path is not split,
+   * because branch names can contain slashes.
    */
   readonly tree: string | null;
 }
@@ -57,12 +57,12 @@ function withProtocol(input: string): string | null {
 }
 
 const pagePathPattern =
-  /^\/(?<owner>[\w-]+)\/(?<name>[\w.-]+?)(?:\.git)?(?:\/(?<kind>issues?|pulls?|tree|blob)\/(?<rest>.+))?(?:\/.*)?$/;
+  /^\/(?<owner>[\w-]+)\/(?<name>[\w.-]+?)(?:\.git)?(?:\/(?<kind>issues?|pulls?|tree|blob|src\/branch)\/(?<rest>.+))?(?:\/.*)?$/;
 
 function parseReferenceUrl(input: string): Reference | null {
   const address = withProtocol(input);
   // Also accept a URL without its host, such as `acme/widgets/issues/7`.
-  const isHostOmitted = address === null && /^[\w-]+\/[\w.-]+\/(?:issues|pull)\/\d/.test(input);
+  const isHostOmitted = address === null && /^[\w-]+\/[\w.-]+\/(?:issues|pulls?)\/\d/.test(input);
   const fullUrl = isHostOmitted ? `https://host/${input}` : address;
   if (fullUrl === null || !URL.canParse(fullUrl)) return null;
   const { protocol, hostname, host, pathname, searchParams } = new URL(fullUrl);
@@ -98,12 +98,12 @@ function parseReferenceUrl(input: string): Reference | null {
   };
 }
 
-const stripApiPrefix = (pathname: string): string => pathname.replace(/^(?:\/api\/v3)?\/repos(?=\/[^/]+\/)/, '');
+const stripApiPrefix = (pathname: string): string => pathname.replace(/^(?:\/api\/v[13])?\/repos(?=\/[^/]+\/)/, '');
 
 /** Returns the `<branch>/<folder>` of a tree or blob URL. For a file, that is its parent folder. */
 function treePathOf(kind: string, subPath: string): string | null {
   const path = kind === 'blob' ? subPath.replace(/\/[^/]*$/, '') : subPath;
-  if (kind !== 'tree' && kind !== 'blob') return null;
+  if (!['tree', 'blob', 'src/branch'].includes(kind)) return null;
   try {
     return decodeURIComponent(path).replace(/\/+$/, '');
   } catch {

@@ -11,6 +11,7 @@ const tokenVariables: readonly string[] = [
   'GH_TOKEN',
   'GITHUB_TOKEN',
   'GITHUB_APP_ID',
+  'GITEA_TOKEN',
   'ANTHROPIC_API_KEY',
   'ANTHROPIC_AUTH_TOKEN',
   'CODEX_API_KEY',
@@ -22,6 +23,7 @@ const secretVariables: readonly string[] = [...tokenVariables, 'GITHUB_WEBHOOK_S
 const urlVariables: readonly string[] = [
   'GITHUB_API_URL',
   'GITHUB_SERVER_URL',
+  'GITEA_SERVER_URL',
   'ANTHROPIC_BASE_URL',
   'OPENAI_BASE_URL',
 ];

@@ -8,6 +8,7 @@ import { badFinding, type Check, goodFinding, warningFinding } from '../../daemo
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
 import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/startup/start-options.ts';
+import { forgeAddress, withServer } from '../../forge/address.ts';
 import { createForgeResolver } from '../../forge/open.ts';
 import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
@@ -44,8 +45,9 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
   });
   if (sandboxSupport.type === 'none' && options.sandbox === 'require')
     throw usageError(`no sandbox: ${sandboxSupport.reason}`);
-  const forge = createForgeResolver(env)(repository);
-  if ('noAccess' in forge) throw usageError('no login for GitHub: set GITHUB_TOKEN, or run `gh auth login`');
+  const forge = createForgeResolver(env)(withServer({ repository }, env).repository);
+  const { name, loginAdvice } = forgeAddress(env);
+  if ('noAccess' in forge) throw usageError(`no login for ${name}: ${loginAdvice}`);
 
   const isSandboxed = sandboxSupport.type === 'sandbox';
   const checks: Check[] = [

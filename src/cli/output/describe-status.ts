@@ -1,7 +1,7 @@
 import { formatElapsed, formatLocalTime, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import type { StatusJson } from '../../peer/control/json.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
-import { causeText, joinWords } from '../../view/cause-text.ts';
+import { causeText, joinWords, serverOf } from '../../view/cause-text.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/peer-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -88,7 +88,10 @@ function missingGitHubAccessLines(peers: StatusJson['peers']): readonly string[]
       group.map(({ name }) => sanitizeName(name)),
       'and',
     );
-    return [`${names} cannot do tasks from GitHub: ${sanitizeLine(causeText(cause, null, null, group.length === 1))}`];
+    const forge = serverOf(cause) ?? 'GitHub';
+    return [
+      `${names} cannot do tasks from ${sanitizeLine(forge)}: ${sanitizeLine(causeText(cause, null, null, group.length === 1))}`,
+    ];
   });
 }
 

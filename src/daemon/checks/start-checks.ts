@@ -20,6 +20,7 @@ import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
+import { forgeAddress } from '../../forge/address.ts';
 import { tokenFromEnv } from '../../peer/control/http/token.ts';
 import type { Log } from '../../peer/driver.ts';
 import { toMultiaddr } from '../../peer/home/address.ts';
@@ -94,7 +95,7 @@ export async function checkStart(checkContext: CheckContext): Promise<StartRepor
   );
   await runCheck('identity', () => checkIdentity(checkContext));
   await runCheck('mesh', () => checkMesh(checkContext));
-  await runCheck('GitHub', () => checkGitHubUrls(checkContext));
+  await runCheck(forgeAddress(checkContext.context.env).name, () => checkGitHubUrls(checkContext));
   if (resolvedContext !== null) await runCheck('secrets', () => checkServerSecrets(resolvedContext));
   const hasPassed = checks.every(({ state }) => state !== 'bad');
   if (!hasPassed || resolvedContext === null || offer === null || catalogue === null) return { checks, startup: null };
@@ -288,13 +289,15 @@ async function checkIdentity({ home }: CheckContext): Promise<CheckResult<null>>
 
 async function checkGitHubUrls({ context }: CheckContext): Promise<CheckResult<null>> {
   const isInvalid = (url = ''): boolean => url !== '' && !(URL.canParse(url) && /^https?:/i.test(url));
-  const invalidVariables = (['GITHUB_API_URL', 'GITHUB_SERVER_URL'] as const).filter((name) =>
+  const invalidVariables = (['GITHUB_API_URL', 'GITHUB_SERVER_URL', 'GITEA_SERVER_URL'] as const).filter((name) =>
     isInvalid(context.env[name]),
   );
-  return [
-    invalidVariables.map((name) => badFinding(`${name} is not an address such as https://github.example.org`)),
-    null,
-  ];
+  const findings = invalidVariables.map((name) =>
+    badFinding(`${name} is not an address such as https://github.example.org`),
+  );
+  if (context.env.GITEA_TOKEN && !context.env.GITEA_SERVER_URL)
+    findings.push(warningFinding('GITEA_TOKEN is not used, because GITEA_SERVER_URL is not set'));
+  return [findings, null];
 }
 
 /** Validates the HTTP API token and the webhook secret, if those ports are enabled. */

@@ -12,7 +12,7 @@ import { clip } from '../../base/lines.ts';
 import type { OptionText } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
-import { forgeAddress } from '../../forge/address.ts';
+import { forgeAddress, withServer } from '../../forge/address.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
@@ -260,7 +260,7 @@ export async function buildDraft(
       : explicitRequirements(flags.requires);
   const pullRequestLabels = flags.label ?? config.labels ?? [];
   return {
-    ...content,
+    ...withServer(content, env),
     ...(pullRequestLabels.length > 0 && { labels: [...pullRequestLabels] }),
     ...(flags.model !== undefined && { model: flags.model }),
     base: flags.base ?? null,

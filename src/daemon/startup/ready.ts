@@ -2,6 +2,7 @@ import { type ChosenAgents, type ExecutorChoiceFailure, formatExecutor } from '.
 import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { wrap } from '../../base/width.ts';
 import type { TokenCheckResult } from '../../forge/open.ts';
+import type { ForgeAddress } from '../../forge/server.ts';
 import type { PeerService } from '../../peer/service.ts';
 
 /** The URL of the HTTP API and the location of its token. */
@@ -16,6 +17,7 @@ export interface StartupOverview {
   readonly agents: ChosenAgents | ExecutorChoiceFailure;
   /** The result of checking the GitHub login. Null if GitHub has not answered yet. */
   readonly github: TokenCheckResult | null;
+  readonly forge: ForgeAddress;
   readonly api: HttpApiInfo | null;
   /**
    * Null unless this is the PC's first start. `joinCode` is a secret. It is set only for a new mesh, and only if the
@@ -51,10 +53,13 @@ function toHostPort(multiaddr: string): string {
 }
 
 /** Formats the summary of this PC's capabilities. On the first start, adds the next steps. */
-export function overviewText({ agents, github, api, firstStart }: StartupOverview, columns: number | null): string {
+export function overviewText(
+  { agents, github, forge, api, firstStart }: StartupOverview,
+  columns: number | null,
+): string {
   const rows: readonly Row[] = [
     ...agentRows(agents),
-    ['GitHub', gitHubText(github)],
+    [forge.name, gitHubText(github, forge)],
     ...(api === null ? [] : [['API', `${api.url}, token in ${api.tokenIn}`] as const]),
     ...(columns === null
       ? []
@@ -96,14 +101,14 @@ function agentRows(agentChoice: ChosenAgents | ExecutorChoiceFailure): readonly 
   ];
 }
 
-function gitHubText(gitHubLogin: TokenCheckResult | null): string {
+function gitHubText(gitHubLogin: TokenCheckResult | null, { loginAdvice }: ForgeAddress): string {
   switch (gitHubLogin?.type) {
     case undefined:
       return 'does not answer yet';
     case 'valid':
       return `logged in as ${gitHubLogin.login}`;
     case 'none':
-      return 'no login, so this PC opens no pull requests: set GITHUB_TOKEN or run `gh auth login`, then start again';
+      return `no login, so this PC opens no pull requests: ${loginAdvice}, then start again`;
     case 'refused':
       return gitHubLogin.error.code === 'unauthorized'
         ? `this PC opens no pull requests, because ${gitHubLogin.error.message}`

@@ -2,7 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ChosenAgents, ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { spawnJob } from '../../base/supervisor.ts';
+import { forgeAddress } from '../../forge/address.ts';
 import { checkToken, type TokenCheckResult } from '../../forge/open.ts';
+import type { ForgeAddress } from '../../forge/server.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { LogFormat } from '../../peer/home/choices.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -27,11 +29,12 @@ export function announceStart(peer: RunningPeer, api: HttpApiInfo | null, isNewM
   const overview = {
     agents: offer.agentChoice,
     github: tokenCheckPromise,
+    forge: forgeAddress(context.env),
     api,
     firstStart: isFirstStart ? { joinCode } : null,
   };
   if (options.logFormat === 'json')
-    spawnJob('checking the login', async () => warnIfNoLogin(await tokenCheckPromise, log));
+    spawnJob('checking the login', async () => warnIfNoLogin(await tokenCheckPromise, overview.forge, log));
   else spawnJob('printing the overview', () => printOverview(context, overview, log));
 }
 
@@ -68,12 +71,12 @@ export function formatAgents(agentChoice: ChosenAgents | ExecutorChoiceFailure):
 }
 
 /** Warns if there is no valid GitHub login, because this PC then declines every GitHub task. */
-function warnIfNoLogin(tokenCheck: TokenCheckResult, log: Log): void {
+function warnIfNoLogin(tokenCheck: TokenCheckResult, { name, loginAdvice }: ForgeAddress, log: Log): void {
   if (tokenCheck.type === 'valid') return;
   const cause = tokenCheck.type === 'none' ? 'no login' : tokenCheck.error.message;
-  const hint = 'set GITHUB_TOKEN or run `gh auth login`, then run `peer stop` and `peer start`';
+  const hint = `${loginAdvice}, then run \`peer stop\` and \`peer start\``;
   log('warn', 'github', {
-    reason: `this PC cannot open pull requests on GitHub: ${cause}${tokenCheck.type === 'none' ? `: ${hint}` : ''}`,
+    reason: `this PC cannot open pull requests on ${name}: ${cause}${tokenCheck.type === 'none' ? `: ${hint}` : ''}`,
   });
 }
 
@@ -104,5 +107,5 @@ async function printOverview(
   // Bypass redaction: the join code is a secret, but the user needs to see it.
   if (overview.firstStart?.joinCode) stderrWriter().writeLine(text);
   else context.err(text);
-  if (earlyTokenCheck === null) warnIfNoLogin(await github, log);
+  if (earlyTokenCheck === null) warnIfNoLogin(await github, overview.forge, log);
 }

@@ -36,7 +36,7 @@ export function underCurrentNames(view: View): TaskLookup {
     const key = replaceKeyRepository(body.key, from, to) ?? body.key;
     return {
       ...taskView,
-      task: { ...task, body: { ...body, key, repository: { type: 'github', owner, name } } },
+      task: { ...task, body: { ...body, key, repository: { ...body.repository, type: 'github', owner, name } } },
       pull: pull && { ...pull, repository: to },
     };
   };

@@ -1,6 +1,6 @@
-/** Matches the URL of a pasted image and captures its random id. Images from before 2024 use the older URL forms. */
+/** Matches the URL of a pasted image and captures its random id: GitHub's forms since and before 2024, and Gitea's. */
 const imageUrlPattern =
-  /(?:\/user-attachments\/assets\/|\/assets\/\d+\/|^https:\/\/user-images\.githubusercontent\.com\/\d+\/)([\da-f-]{1,60})(?:\.\w{3,4})?$/i;
+  /(?:\/user-attachments\/assets\/|\/assets\/\d+\/|^https:\/\/user-images\.githubusercontent\.com\/\d+\/|(?:^|\/)attachments\/)([\da-f-]{1,60})(?:\.\w{3,4})?$/i;
 
 /**
  * Returns the placeholder for an image in a task's text. The placeholder contains only the image id: a full URL could

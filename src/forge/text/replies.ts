@@ -88,8 +88,10 @@ export function buildReplies(
     const marker = eventMarker(eventId);
     return { threadId, marker, body: `${replyTextFor(threadId)}\n\n${marker}` };
   });
+  // Gitea's addresses have `/pulls/`, and its reviews are comments.
+  const reviewAnchor = /\/pulls\/\d+$/.test(url) ? 'issuecomment' : 'pullrequestreview';
   const requests = [
-    ...reviews.map((id) => ({ id, what: 'review', anchor: 'pullrequestreview' })),
+    ...reviews.map((id) => ({ id, what: 'review', anchor: reviewAnchor })),
     ...comments.map((id) => ({ id, what: 'comment', anchor: 'issuecomment' })),
   ];
   const conversationReplies = requests.map(({ id, what, anchor }) => {

@@ -1,6 +1,7 @@
 import { type Context, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
+import type { Draft } from '../../protocol/record.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { toIsoTime } from '../../view/cause-text.ts';
 import { allCosts, type CostRow } from '../../view/costs.ts';
@@ -22,6 +23,8 @@ export interface ControlAppDeps {
   /** Handlers of the routes that need more than the peer. A route without a handler is not found. */
   readonly handlers: Handlers;
   readonly createDraft: CreateDraft;
+  /** Completes a command's draft. The command's shell may not know which forge the peer uses. */
+  readonly completeDraft?: (draft: Draft) => Draft;
   readonly watchService: WatchService;
   /**
    * Reads the agent costs that this PC has recorded. If this dependency is null, the API derives the costs from the
@@ -84,7 +87,7 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
     },
     stop: (_, c) => stop(c, false),
     restart: (_, c) => stop(c, true),
-    ...taskHandlers(service, createDraft),
+    ...taskHandlers(service, createDraft, deps.completeDraft),
     ...workHandlers(service),
     ...watchHandlers(service, watchService),
     ...deps.handlers,

@@ -56,7 +56,7 @@ export function findWatchProblems(
     const status = watchService.localStatus(key);
     const reason =
       status === null
-        ? 'this PC has no GitHub login, and `peer watch` on the others says why they cannot'
+        ? 'this PC has no login for its forge, and `peer watch` on the others says why they cannot'
         : status.problem;
     return reason === null ? [] : { type: 'watch', text: `no PC watches ${owner}/${name}: ${reason}` };
   });

@@ -68,6 +68,8 @@ export const Limits = {
   botsPerWatch: 10,
   /** The name of the base branch for a watched repository's pull requests. */
   baseBranchName: 200,
+  /** The address of a forge. It must fit in `unknownFields`. */
+  serverUrl: 200,
   /** Open tasks per submitting PC. */
   openTasks: 500,
   electors: 5,

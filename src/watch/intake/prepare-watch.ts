@@ -1,7 +1,7 @@
 import { ForgeError, nullIfInaccessible } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import { serverHashOf, type Watch } from '../../protocol/watch.ts';
 import { findAutoMergeProblem } from '../follow-up/follower.ts';
 import { requireWriteAccess } from '../writers.ts';
 
@@ -33,8 +33,9 @@ export async function prepareWatch(
 ): Promise<{ readonly watch: Watch; readonly notes: string[] }> {
   const info = await server.repository({ owner, name }).host.fetchInfo();
   // Ignore the existing watch if another repository has taken over its name.
-  const existingWatch =
-    watchWithSameName?.id === undefined || watchWithSameName.id === info.id ? watchWithSameName : null;
+  const serverHash = serverHashOf(server.id);
+  const isSame = (watchWithSameName?.id ?? info.id) === info.id && watchWithSameName?.server === serverHash;
+  const existingWatch = isSame ? watchWithSameName : null;
   const forge = server.repository(info);
   const slug = slugOf(info);
   if (info.isArchived) throw invalidError(`${slug} is archived`, 'nobody can change it');
@@ -53,6 +54,7 @@ export async function prepareWatch(
     ...(autoMerge !== undefined && { autoMerge }),
     ...forge.name,
     id: info.id,
+    ...(serverHash && { server: serverHash }),
     label: effectiveLabel,
     bots: allowedBots,
     budgetUsd: budgetUsd ?? existingWatch?.budgetUsd ?? null,

@@ -7,7 +7,7 @@ import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { type Comment, type IssueEvent, toCommentEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
 import { postOnce } from '../comments.ts';
 import { Follower } from '../follow-up/follower.ts';
@@ -131,7 +131,12 @@ export class RepositoryWatcher {
 
   /** Looks up the watched repository, even if another one has taken over its name. */
   async #fetchInfo(): Promise<RepositoryInfo> {
-    const { id } = this.watch;
+    const { id, server } = this.watch;
+    const { id: serverId, url } = this.#forge.server;
+    if (server !== serverHashOf(serverId)) {
+      const fix = 'give every PC the same GITEA_SERVER_URL, or none. If the address has changed, watch it again';
+      throw new ForgeError('invalid', `it is watched on another forge than ${url}`, fix, null);
+    }
     const byName = await this.#forge.host.fetchInfo();
     const info = id === undefined || byName.id === id ? byName : await nullIfNotFound(this.#forge.host.fetchInfo(id));
     if (info !== null) return info;

@@ -1,3 +1,6 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { git } from '../repository.ts';
 import { waitFor } from '../wait.ts';
 import { FakeRunner } from './runner.ts';
 import type { Gitea } from './server.ts';
@@ -65,6 +68,8 @@ export class GiteaRepository {
     const { ann, bob, bot } = gitea;
     await ann.post('/orgs/acme/repos', { name: repository.name, default_branch: 'main', ...settings });
     for (const writer of [bob, bot]) await repository.grant(writer, 'write');
+    // These two only refuse pushes. Each hook starts Gitea's program, which takes 0.15 s for each branch of a push.
+    repository.removeHooks('pre-receive', 'update');
     const changes = Object.entries(files).map(([path, text]) => ({ operation: 'create', path, content: btoa(text) }));
     if (changes.length > 0) await ann.post(`${repository.path}/contents`, { new_branch: 'main', files: changes });
     return repository;
@@ -81,6 +86,26 @@ export class GiteaRepository {
 
   get url(): string {
     return `${this.#gitea.url}/${this.slug}`;
+  }
+
+  removeHooks(...names: readonly string[]): void {
+    const hooks = join(this.#gitea.folder, 'data', 'gitea-repositories', `${this.slug}.git`, 'hooks');
+    for (const name of names) rmSync(join(hooks, name));
+  }
+
+  /** Returns the folder of a new clone, which pushes as `bob`. */
+  clone(): string {
+    const folder = mkdtempSync(join(this.#gitea.folder, 'clone-'));
+    git(
+      folder,
+      'clone',
+      '--quiet',
+      '-c',
+      `http.extraHeader=Authorization: token ${this.#gitea.bob.token}`,
+      this.url,
+      '.',
+    );
+    return folder;
   }
 
   async grant({ login }: GiteaUser, permission: 'read' | 'write' | 'admin'): Promise<void> {
@@ -134,6 +159,12 @@ export class GiteaRepository {
     return this.#gitea.ann.get(`${this.path}/issues/${issue}/comments`);
   }
 
+  /** The types of all that has happened, such as `label`. */
+  async timeline(issue: number): Promise<readonly string[]> {
+    const entries = await this.#gitea.ann.get<{ type: string }[]>(`${this.path}/issues/${issue}/timeline`);
+    return entries.map(({ type }) => type);
+  }
+
   /** The reactions to `issues/7` or `issues/comments/12`. */
   async reactions(target: string): Promise<readonly string[]> {
     const reactions = await this.#gitea.ann.get<{ content: string }[] | null>(`${this.path}/${target}/reactions`);
@@ -141,9 +172,9 @@ export class GiteaRepository {
   }
 
   /** Returns the attachment's id, which is in its address. */
-  async attach(issue: number, name: string, bytes: Uint8Array<ArrayBuffer>, by = this.#gitea.bob): Promise<string> {
+  async attach(issue: number, name: string, bytes: Uint8Array, by = this.#gitea.bob): Promise<string> {
     const form = new FormData();
-    form.set('attachment', new File([bytes], name));
+    form.set('attachment', new File([Uint8Array.from(bytes)], name));
     return (await by.post<{ uuid: string }>(`${this.path}/issues/${issue}/assets`, form)).uuid;
   }
 
@@ -176,8 +207,8 @@ export class GiteaRepository {
     return this.#gitea.ann.get(`${this.path}/pulls?state=all`);
   }
 
-  async review(pull: number, review: Review, by = this.#gitea.bob): Promise<number> {
-    return (await by.post<{ id: number }>(`${this.path}/pulls/${pull}/reviews`, review)).id;
+  async review(pull: number, review: Review, by = this.#gitea.bob): Promise<void> {
+    await by.post(`${this.path}/pulls/${pull}/reviews`, review);
   }
 
   /** The line comments of all reviews, oldest first. */

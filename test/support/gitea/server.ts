@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll } from 'vitest';
 import { freePort } from '../free-port.ts';
-import { livenessChecks, waitFor } from '../wait.ts';
+import { livenessChecks, patientMs, waitFor } from '../wait.ts';
 import { GiteaUser } from './user.ts';
 
 /** TOOLCHAINS names more folders with programs. */
@@ -129,6 +129,23 @@ export class Gitea implements AsyncDisposable {
     });
     if (!response.ok) throw new Error(`no token for ${login}: ${await response.text()}`);
     return new GiteaUser(this.url, login, ((await response.json()) as { sha1: string }).sha1);
+  }
+
+  /** Resolves a thread as `ann`. The API cannot do that, so this changes the database as the button does. */
+  resolveThread(comment: number): void {
+    this.#execute(`UPDATE comment SET resolve_doer_id = 1 WHERE id = ${comment}`);
+  }
+
+  /** Moves all reviews and their line comments into the past, because Gitea's clock cannot be set. */
+  backdateReviews(seconds: number): void {
+    const times = `created_unix = created_unix - ${seconds}, updated_unix = updated_unix - ${seconds}`;
+    this.#execute(`UPDATE review SET ${times}; UPDATE comment SET ${times} WHERE review_id > 0`);
+  }
+
+  #execute(statement: string): void {
+    const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
+    using database = new DatabaseSync(join(this.folder, 'data', 'gitea.db'));
+    database.exec(`PRAGMA busy_timeout = ${patientMs}; ${statement}`);
   }
 
   /** The variables of a PC that works as `user`. */

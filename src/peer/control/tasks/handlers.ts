@@ -1,5 +1,5 @@
 import type { Context } from 'hono';
-import { handoverOf, localDraftSchema } from '../../../protocol/record.ts';
+import { type Draft, handoverOf, localDraftSchema } from '../../../protocol/record.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { toIsoTime } from '../../../view/cause-text.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
@@ -20,7 +20,11 @@ import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson } from './subm
 
 const logChunkBytes = 256 * 1024;
 
-export function taskHandlers(service: PeerService, createDraft: CreateDraft): Handlers {
+export function taskHandlers(
+  service: PeerService,
+  createDraft: CreateDraft,
+  completeDraft = (draft: Draft): Draft => draft,
+): Handlers {
   const respond = async (c: Context, { reply, notices = [] }: RetryResult, requestedTask?: FoundTask) => {
     if (reply.type === 'submitted') c.status(201);
     return { ...(await submitReplyJson(service, reply, requestedTask)), ...(notices.length > 0 && { notes: notices }) };
@@ -37,7 +41,7 @@ export function taskHandlers(service: PeerService, createDraft: CreateDraft): Ha
     submit: async ({ body }, c) => {
       const built = 'draft' in body ? { draft: body.draft, notes: [] } : await createDraft(body);
       // This is the only place where user input is validated against the task limits.
-      const draft = bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self);
+      const draft = completeDraft(bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self));
       if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
       const reply = await service.sendCommand({ type: 'submit', draft, again: body.again });
       return respond(c, { reply, notices: built.notes });

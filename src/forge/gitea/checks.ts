@@ -1,0 +1,85 @@
+import { z } from 'zod';
+import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
+import { nullIfInaccessible } from '../errors.ts';
+import { download } from '../http.ts';
+import type { FailureDetails, PullCheck } from '../reviews.ts';
+import { extractStepLog } from '../text/step-log.ts';
+import type { GiteaApi } from './api.ts';
+import { listOf, timeSchema } from './schemas.ts';
+
+/** A job is pending while it runs, and while it waits for a runner. After this time, it probably waits. */
+const longJobMs = 3_600_000;
+
+const statusSchema = z.object({
+  context: z.string(),
+  status: z.string(),
+  description: z.string(),
+  target_url: z.string(),
+  updated_at: timeSchema,
+});
+const statusesSchema = z.object({ statuses: listOf(statusSchema) }).transform(({ statuses }) => statuses);
+const runsSchema = z.object({ workflow_runs: listOf(z.object({ id: z.int(), html_url: z.string() })) });
+const jobsSchema = z.object({ jobs: listOf(z.object({ id: z.int(), html_url: z.string() })) });
+
+/** Captures the run in the address of a job's page. */
+const jobPagePattern = /^(?:\/[\w.-]+)+(\/actions\/runs\/\d+)\/jobs\/\d+$/;
+
+/** Every check is a commit status, also a job of Actions. */
+export async function listChecks(api: GiteaApi, path: string, commit: CommitId): Promise<readonly PullCheck[]> {
+  const statuses = await api.list(statusesSchema, `${path}/commits/${commit}/status`);
+  return statuses.map((status) => {
+    const { context: name, description: outputText, target_url: link, updated_at: updatedAt } = status;
+    const state = stateOf(status);
+    const url = link === '' ? null : (URL.parse(link, api.url)?.href ?? null);
+    const pendingSince = wallMs(updatedAt + (jobPagePattern.test(link) ? longJobMs : 0));
+    return {
+      name,
+      state,
+      url,
+      outputText,
+      jobId: null,
+      annotatedRunId: null,
+      ...(state === 'running' && { pendingSince }),
+    };
+  });
+}
+
+function stateOf({ status, description }: z.infer<typeof statusSchema>): PullCheck['state'] {
+  if (status === 'pending') return 'running';
+  if (status !== 'failure' && status !== 'error') return 'passed';
+  // Nothing else tells a cancelled job from a failed one. Gitea does not translate this text.
+  return description === 'Has been cancelled' ? 'stopped' : 'failed';
+}
+
+/** A status names only the page of its job. Gitea does not say which step has failed. */
+export async function fetchFailureDetails(api: GiteaApi, path: string, { url }: PullCheck): Promise<FailureDetails> {
+  const page = url?.startsWith(`${api.url}${path.replace('/repos', '')}/actions/`) ? new URL(url) : null;
+  const run = jobPagePattern.exec(page?.pathname ?? '')?.[1];
+  if (page === null || run === undefined) return { step: null, log: null, annotations: [] };
+  const log = (await nullIfInaccessible(fetchLog(api, path, run, page.pathname))) ?? (await fetchPublicLog(api, page));
+  return { step: null, log: log && extractStepLog(log, null), annotations: [] };
+}
+
+/** Gitea 1.25 lists the runs only to an owner. Only the newest runs can belong to a check that has just failed. */
+async function fetchLog(api: GiteaApi, path: string, runPage: string, jobPage: string): Promise<string | null> {
+  const runs = await api.list(
+    runsSchema.transform(({ workflow_runs }) => workflow_runs),
+    `${path}/actions/runs`,
+    {},
+    4,
+  );
+  const run = runs.find(({ html_url }) => html_url.endsWith(runPage));
+  if (run === undefined) return null;
+  const jobs = await api.list(
+    jobsSchema.transform(({ jobs }) => jobs),
+    `${path}/actions/runs/${run.id}/jobs`,
+  );
+  const job = jobs.find(({ html_url }) => html_url.endsWith(jobPage));
+  return job === undefined ? null : (await api.read(`${path}/actions/jobs/${job.id}/logs`)).text;
+}
+
+/** Anybody may download a log of a public repository from its page. Pages take no token. */
+async function fetchPublicLog({ fetch }: GiteaApi, page: URL): Promise<string | null> {
+  const bytes = await download(fetch, `${page.origin}${page.pathname}/logs`);
+  return bytes && Buffer.from(bytes).toString();
+}

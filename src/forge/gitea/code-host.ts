@@ -1,0 +1,112 @@
+import { z } from 'zod';
+import type { CodeHost, PermissionReport, RepositoryInfo } from '../code-host.ts';
+import { nullIfFailed, nullIfNotFound, nullOn } from '../errors.ts';
+import { download } from '../http.ts';
+import { encodePath, type GiteaApi } from './api.ts';
+import { branchSchema, repositorySchema } from './schemas.ts';
+
+const infoSchema = repositorySchema.extend({
+  default_branch: z.string(),
+  private: z.boolean(),
+  /** Only users who are logged in can see the repository. */
+  internal: z.boolean(),
+  archived: z.boolean(),
+  has_issues: z.boolean(),
+  has_pull_requests: z.boolean(),
+  permissions: z.object({ push: z.boolean() }),
+  parent: z.object({ full_name: z.string() }).nullish(),
+});
+
+/** A folder is a list of its entries. */
+const contentSchema = z.union([z.array(z.unknown()), z.object({ type: z.string() })]);
+
+const templatePaths = ['', '.forgejo/', '.gitea/', '.github/'].flatMap((folder) => [
+  `${folder}PULL_REQUEST_TEMPLATE.md`,
+  `${folder}pull_request_template.md`,
+]);
+
+export class GiteaCodeHost implements CodeHost {
+  readonly #api: GiteaApi;
+  readonly #path: string;
+
+  constructor(api: GiteaApi, path: string) {
+    this.#api = api;
+    this.#path = path;
+  }
+
+  async fetchInfo(id?: number): Promise<RepositoryInfo> {
+    const info = await this.#api.get(infoSchema, id === undefined ? this.#path : `/repositories/${id}`);
+    return {
+      owner: info.owner.login,
+      name: info.name,
+      id: info.id,
+      defaultBranch: info.default_branch,
+      isPrivate: info.private || info.internal,
+      isArchived: info.archived,
+      hasIssues: info.has_issues,
+      hasPulls: info.has_pull_requests,
+      allowsAutoMerge: true,
+      mayPush: info.permissions.push,
+      parent: info.parent?.full_name ?? null,
+      readAt: this.#api.answeredAt,
+    };
+  }
+
+  async gitAuthorization(): Promise<string | null> {
+    const { token } = this.#api;
+    return token && `Basic ${Buffer.from(`x-access-token:${token}`).toString('base64')}`;
+  }
+
+  async checkPermissions(): Promise<PermissionReport> {
+    const { mayPush } = await this.fetchInfo();
+    const lacking = [
+      !mayPush && { what: 'push', permission: 'write access' },
+      !(await this.#hasScopeFor('pulls')) && { what: 'open pull requests', permission: 'write:repository' },
+      !(await this.#hasScopeFor('issues')) && { what: 'comment on issues', permission: 'write:issue' },
+    ];
+    return { missing: lacking.filter((permission) => permission !== false), unknown: [] };
+  }
+
+  async findMissingPublishPermission(): Promise<string | null> {
+    return (await this.#hasScopeFor('pulls')) ? null : 'write:repository';
+  }
+
+  /** Gitea does not list a token's scopes. It checks them before it finds that there is no number 0 to change. */
+  async #hasScopeFor(kind: 'pulls' | 'issues'): Promise<boolean> {
+    const request = nullIfNotFound(this.#api.write('PATCH', `${this.#path}/${kind}/0`)).then(() => true);
+    return (await nullOn(['forbidden'], request)) ?? false;
+  }
+
+  async findBranch(name: string) {
+    const branch = await nullIfNotFound(this.#api.get(branchSchema, `${this.#path}/branches/${encodePath(name)}`));
+    return branch && { name: branch.name, commit: branch.commit.id };
+  }
+
+  async findEntryType(path: string, branch: string | null): Promise<'folder' | 'file' | 'link' | null> {
+    const request = this.#api.get(contentSchema, `${this.#path}/contents/${encodePath(path)}`, { ref: branch ?? '' });
+    const content = await nullIfNotFound(request);
+    if (content === null) return null;
+    if (Array.isArray(content)) return 'folder';
+    return content.type === 'file' ? 'file' : 'link';
+  }
+
+  async findPullTemplate(): Promise<string | null> {
+    const files = await Promise.all(
+      templatePaths.map((path) => nullIfNotFound(this.#api.read(`${this.#path}/raw/${path}`))),
+    );
+    return files.find((file) => file?.text.trim())?.text ?? null;
+  }
+
+  async downloadImage(_issue: number, id: string): Promise<Uint8Array | null> {
+    const info = await nullIfFailed(this.fetchInfo());
+    return this.downloadAttachment(`${this.#api.url}/attachments/${id}`, info?.isPrivate === true);
+  }
+
+  /** Takes only the id from the address. With the token, any other address on the server could show private data. */
+  async downloadAttachment(url: string, isPrivate: boolean): Promise<Uint8Array | null> {
+    const { url: serverUrl, fetch, token } = this.#api;
+    const [path] = /\/attachments\/[\da-f-]+$/.exec(url) ?? [];
+    if (path === undefined || !url.startsWith(`${serverUrl}/`)) return null;
+    return download(fetch, `${serverUrl}${path}`, isPrivate ? token : null);
+  }
+}

@@ -1,0 +1,209 @@
+import { z } from 'zod';
+import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
+import { ForgeError, nullIfNotFound } from '../errors.ts';
+import type { MergeRules, NewPull, Pull, PullCheck, Reviews, ThreadStatus } from '../reviews.ts';
+import { encodePath, type GiteaApi } from './api.ts';
+import { fetchFailureDetails, listChecks } from './checks.ts';
+import { Fingerprints } from './fingerprints.ts';
+import { branchSchema, type GiteaPull, hasOwnBranch, listOf, pullSchema, timelineSchema } from './schemas.ts';
+import { Threads } from './threads.ts';
+
+/** A pull request is a draft if its title starts like this. */
+const draftPrefix = /^(?:WIP:|\[WIP\])\s*/i;
+/** How long Gitea gets to look for conflicts. It reports a pull request as not mergeable until it has finished. */
+const conflictSearchMs = 20_000;
+const mergeScheduled = 'pull_scheduled_merge';
+
+const commitSchema = z.object({ commit: z.object({ message: z.string() }) });
+const mergeStyleSchema = z.object({ default_merge_style: z.string() });
+
+export class GiteaReviews implements Reviews {
+  readonly #api: GiteaApi;
+  readonly #path: string;
+  /** Since when each open pull request is not mergeable, with these commits as its head and its base. */
+  readonly #unmergeable = new Map<number, { readonly commits: string; readonly since: number }>();
+  readonly #fingerprints: Fingerprints;
+
+  constructor(api: GiteaApi, path: string) {
+    this.#api = api;
+    this.#path = path;
+    this.#fingerprints = new Fingerprints(api, path);
+  }
+
+  async fetchPull(number: number): Promise<Pull> {
+    const pull = await this.#api.get(pullSchema, `${this.#path}/pulls/${number}`);
+    const timeline = await this.#fetchTimeline(number);
+    const isAutoMergeEnabled =
+      timeline.findLast(({ type }) => type.endsWith('_scheduled_merge'))?.type === mergeScheduled;
+    const { repo, label: branch, sha } = pull.head;
+    if (repo == null || repo.id === pull.base.repo_id) return { ...this.#toPull(pull), isAutoMergeEnabled };
+    // A push appears in the timeline some time after the pull request shows its commit.
+    const push = timeline.findLast(({ type }) => type === 'pull_push');
+    const pushedAt = push?.body.includes(sha) ? push.created_at : wallMs(this.#api.answeredAt + 1_000);
+    const fork = { owner: repo.owner.login, name: repo.name, branch, pushedAt, isWritable: pull.allow_maintainer_edit };
+    return { ...this.#toPull(pull), isAutoMergeEnabled, fork };
+  }
+
+  /** Gitea cannot filter by branch. Of the closed pull requests, this reads only the 100 that changed last. */
+  async listPullsFrom(branch: string): Promise<readonly Pull[]> {
+    // In this order, no pull request is missed that is closed between the two requests.
+    const pulls = [...(await this.#listPulls({ state: 'open' })), ...(await this.#listClosedPulls({}, 2))];
+    const fromBranch = pulls.filter((pull) => hasOwnBranch(pull) && pull.head.label === branch);
+    const byNumber = new Map(fromBranch.map((pull) => [pull.number, this.#toPull(pull)]));
+    return [...byNumber.values()].sort((a, b) => b.number - a.number);
+  }
+
+  async countMergesInto(branch: string): Promise<number> {
+    const pulls = await this.#listClosedPulls({ base_branch: branch }, 1);
+    return pulls.filter(({ base, merged }) => merged && base.label === branch).length;
+  }
+
+  async listCommitMessages(pull: number): Promise<readonly string[]> {
+    const query = { verification: 'false', files: 'false' };
+    const commits = await this.#api.list(listOf(commitSchema), `${this.#path}/pulls/${pull}/commits`, query, 5);
+    return commits.map(({ commit }) => commit.message);
+  }
+
+  listReviews(pull: number) {
+    return this.#threadsOf(pull).listReviews();
+  }
+
+  listLineComments(pull: number) {
+    return this.#threadsOf(pull).listLineComments();
+  }
+
+  replyInThread(pull: number, thread: number, body: string): Promise<void> {
+    return this.#threadsOf(pull).reply(thread, body);
+  }
+
+  async fetchThreadStatus(pull: number): Promise<ThreadStatus> {
+    const threads = await this.#threadsOf(pull).list();
+    const resolvedThreadIds = new Set(threads.flatMap(([{ id, resolver }]) => (resolver == null ? [] : id)));
+    return { resolvedThreadIds, openCount: threads.length - resolvedThreadIds.size, isResolutionRequired: false };
+  }
+
+  async listChecks(commit: CommitId) {
+    return { checks: await listChecks(this.#api, this.#path, commit), isComplete: true };
+  }
+
+  fetchFailureDetails(check: PullCheck) {
+    return fetchFailureDetails(this.#api, this.#path, check);
+  }
+
+  async fetchMergeRules(base: string): Promise<MergeRules> {
+    // A pattern such as `CI / *` is not the name of a check that could be missing.
+    const names = requiredChecksOf(await this.#findBranch(base)).filter((pattern) => !/[*?[{\\]/.test(pattern));
+    return { requiredChecks: new Set(names), requiresResolvedThreads: false };
+  }
+
+  fetchFingerprints(numbers: readonly number[]) {
+    return this.#fingerprints.fetch(numbers);
+  }
+
+  async createPull({ branch: head, base, title, body, isDraft }: NewPull): Promise<Pull> {
+    // Gitea's answer would not say which branch is missing.
+    if ((await this.#findBranch(base)) === null)
+      throw new ForgeError('invalid', `invalid base: there is no branch ${base}`, 'restore it', null);
+    const pull = { head, base, body, title: withDraftPrefix(title, isDraft) };
+    return this.#toPull(await this.#api.post(pullSchema, `${this.#path}/pulls`, pull));
+  }
+
+  async markReady(number: number): Promise<void> {
+    const { title, isDraft } = await this.fetchPull(number);
+    const isUsersDraft = (await this.#fetchTimeline(number)).some(
+      ({ old_title, new_title }) => draftPrefix.test(new_title) && !draftPrefix.test(old_title),
+    );
+    if (isDraft && !isUsersDraft) await this.#api.write('PATCH', `${this.#path}/pulls/${number}`, { title });
+  }
+
+  async retitle(number: number, title: string): Promise<void> {
+    const { isDraft } = await this.fetchPull(number);
+    await this.#api.write('PATCH', `${this.#path}/pulls/${number}`, { title: withDraftPrefix(title, isDraft) });
+  }
+
+  async updateBranch(pull: number): Promise<void> {
+    await this.#api.write('POST', `${this.#path}/pulls/${pull}/update`);
+  }
+
+  async enableAutoMerge(number: number, head: CommitId): Promise<boolean> {
+    // It is on already, or a user has turned it off.
+    if ((await this.#fetchTimeline(number)).some(({ type }) => type === mergeScheduled)) return false;
+    const { base, isMergeable } = await this.fetchPull(number);
+    const branch = await this.#findBranch(base);
+    if (!branch?.required_approvals && requiredChecksOf(branch).length === 0) {
+      const fix = `require an approval or a status check for ${base}, or merge it yourself`;
+      throw new ForgeError('forbidden', 'Gitea would merge it at once', fix, null);
+    }
+    // The commit that resolves the conflict brings the next try.
+    if (isMergeable === false) return false;
+    if (isMergeable === null) throw new ForgeError('network', 'Gitea still looks for conflicts', 'wait', 405);
+    const { default_merge_style: style } = await this.#api.get(mergeStyleSchema, this.#path);
+    const request = { Do: style, merge_when_checks_succeed: true, head_commit_id: head };
+    await this.#api.write('POST', `${this.#path}/pulls/${number}/merge`, request);
+    return false;
+  }
+
+  #toPull(pull: GiteaPull): Pull {
+    return {
+      number: pull.number,
+      title: pull.title.replace(draftPrefix, ''),
+      body: pull.body,
+      url: pull.html_url,
+      author: pull.user,
+      state: pull.merged ? 'merged' : pull.state,
+      openedAt: pull.created_at,
+      endedAt: pull.closed_at ?? null,
+      mergedBy: pull.merged_by?.login ?? null,
+      branch: pull.head.label,
+      head: pull.head.sha as CommitId,
+      base: pull.base.label,
+      fork: hasOwnBranch(pull) ? null : 'deleted',
+      isDraft: pull.draft,
+      isMergeable: this.#isMergeable(pull),
+      isEmpty: pull.changed_files === 0,
+      isAutoMergeEnabled: false,
+      // These serve only to update a branch and to name code owners. A writer cannot read the rules for either.
+      isBehind: false,
+      pendingReviewerCount: 0,
+    };
+  }
+
+  /** Gitea does not show the conflict of a draft. */
+  #isMergeable({ number, state, mergeable, draft, head, base, merge_base }: GiteaPull): boolean | null {
+    if (mergeable || draft || state === 'closed') {
+      this.#unmergeable.delete(number);
+      return true;
+    }
+    const commits = `${head.sha} ${base.sha}`;
+    const known = this.#unmergeable.get(number);
+    const since = known?.commits === commits ? known.since : this.#api.now();
+    this.#unmergeable.set(number, { commits, since });
+    return merge_base !== base.sha && this.#api.now() - since >= conflictSearchMs ? false : null;
+  }
+
+  #listPulls(query: Readonly<Record<string, string>>, maxPages?: number): Promise<readonly GiteaPull[]> {
+    return this.#api.list(listOf(pullSchema), `${this.#path}/pulls`, query, maxPages);
+  }
+
+  #listClosedPulls(query: Readonly<Record<string, string>>, maxPages: number): Promise<readonly GiteaPull[]> {
+    return this.#listPulls({ ...query, state: 'closed', sort: 'recentupdate' }, maxPages);
+  }
+
+  #findBranch(name: string): Promise<z.infer<typeof branchSchema> | null> {
+    return nullIfNotFound(this.#api.get(branchSchema, `${this.#path}/branches/${encodePath(name)}`));
+  }
+
+  #fetchTimeline(pull: number): Promise<z.infer<typeof timelineSchema>> {
+    return this.#api.get(timelineSchema, `${this.#path}/issues/${pull}/timeline`);
+  }
+
+  #threadsOf(pull: number): Threads {
+    return new Threads(this.#api, `${this.#path}/pulls/${pull}`);
+  }
+}
+
+const withDraftPrefix = (title: string, isDraft: boolean): string =>
+  `${isDraft ? 'WIP: ' : ''}${title.replace(draftPrefix, '')}`;
+
+const requiredChecksOf = (branch: z.infer<typeof branchSchema> | null): readonly string[] =>
+  branch?.enable_status_check ? branch.status_check_contexts : [];

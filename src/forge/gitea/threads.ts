@@ -1,0 +1,119 @@
+/**
+ * Gitea has no ids for threads. It lists line comments by review, and shows those on the same line of a file together.
+ * So a reply is a new review with one comment on that line.
+ */
+import { z } from 'zod';
+import { ForgeError } from '../errors.ts';
+import type { LineComment, Review } from '../reviews.ts';
+import type { GiteaApi } from './api.ts';
+import { listOf, loginSchema, timeSchema } from './schemas.ts';
+
+const reviewSchema = z.object({
+  id: z.int(),
+  user: loginSchema,
+  body: z.string(),
+  state: z.string(),
+  dismissed: z.boolean(),
+  comments_count: z.int(),
+  submitted_at: timeSchema,
+  html_url: z.string(),
+});
+
+const lineCommentSchema = z.object({
+  id: z.int(),
+  pull_request_review_id: z.int(),
+  user: loginSchema,
+  body: z.string(),
+  /** Set in the first comment of a resolved thread. */
+  resolver: z.object({}).nullish(),
+  created_at: timeSchema,
+  updated_at: timeSchema,
+  path: z.string(),
+  diff_hunk: z.string(),
+  /** The line after the change, or 0 if the comment is on the line `original_position` before it. */
+  position: z.int(),
+  original_position: z.int(),
+});
+type GiteaLineComment = z.infer<typeof lineCommentSchema>;
+
+/** Oldest comment first. */
+type Thread = readonly [GiteaLineComment, ...GiteaLineComment[]];
+
+const verdicts: Readonly<Record<string, Review['verdict']>> = {
+  APPROVED: 'approved',
+  REQUEST_CHANGES: 'changes-requested',
+  COMMENT: 'commented',
+};
+
+/** The reviews and threads of one pull request. */
+export class Threads {
+  readonly #api: GiteaApi;
+  readonly #path: string;
+
+  constructor(api: GiteaApi, pullPath: string) {
+    this.#api = api;
+    this.#path = `${pullPath}/reviews`;
+  }
+
+  async listReviews(): Promise<readonly Review[]> {
+    return (await this.#fetchReviews()).flatMap(({ id, user: by, body, state, dismissed, submitted_at, html_url }) => {
+      const verdict = verdicts[state];
+      if (verdict === undefined) return [];
+      // A review also has an id among the comments. Its own id may be that of a comment, and an agent replies by id.
+      const commentId = Number(/#issuecomment-(\d+)$/.exec(html_url)?.[1] ?? id);
+      return { id: commentId, by, body, at: submitted_at, verdict: dismissed ? 'dismissed' : verdict };
+    });
+  }
+
+  async listLineComments(): Promise<readonly LineComment[]> {
+    const comments = (await this.list()).flatMap((thread) => thread.map((one) => toLineComment(one, thread[0].id)));
+    return comments.sort((a, b) => a.id - b.id);
+  }
+
+  async list(reviews?: readonly z.infer<typeof reviewSchema>[]): Promise<readonly Thread[]> {
+    const comments: GiteaLineComment[] = [];
+    for (const { id, state, comments_count } of reviews ?? (await this.#fetchReviews()))
+      if (state in verdicts && comments_count > 0)
+        comments.push(...(await this.#api.get(listOf(lineCommentSchema), `${this.#path}/${id}/comments`)));
+    const threads: [GiteaLineComment, ...GiteaLineComment[]][] = [];
+    for (const comment of comments.sort((a, b) => a.id - b.id)) {
+      const thread = threads.findLast(([first]) => placeOf(first) === placeOf(comment));
+      // A later review may ask for something else on the line of a resolved thread.
+      const isOver =
+        thread?.[0].resolver != null && thread[0].pull_request_review_id !== comment.pull_request_review_id;
+      if (thread === undefined || isOver) threads.push([comment]);
+      else thread.push(comment);
+    }
+    return threads;
+  }
+
+  async reply(threadId: number, body: string): Promise<void> {
+    const reviews = await this.#fetchReviews();
+    // The mesh may use a person's token. Its new review would then publish what that person has not submitted.
+    if (reviews.some(({ state }) => state === 'PENDING'))
+      throw new ForgeError('invalid', 'a login can have only one pending review', 'submit or delete it', null);
+    const [first] = (await this.list(reviews)).find(([{ id }]) => id === threadId) ?? [];
+    if (first === undefined) throw new ForgeError('not-found', `the thread ${threadId} is gone`, 'comment again', null);
+    const comment = { body, path: first.path, new_position: first.position, old_position: first.original_position };
+    await this.#api.write('POST', this.#path, { event: 'COMMENT', comments: [comment] });
+  }
+
+  #fetchReviews() {
+    return this.#api.list(listOf(reviewSchema), this.#path);
+  }
+}
+
+const placeOf = ({ path, position, original_position }: GiteaLineComment): string =>
+  `${position} ${original_position} ${path}`;
+
+const toLineComment = (comment: GiteaLineComment, thread: number): LineComment => ({
+  id: comment.id,
+  thread,
+  by: comment.user,
+  body: comment.body,
+  at: comment.created_at,
+  editedAt: comment.updated_at,
+  path: comment.path,
+  position: comment.position > 0 ? `line ${comment.position}` : `line ${comment.original_position} before the change`,
+  hunk: comment.diff_hunk,
+});

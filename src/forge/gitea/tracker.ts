@@ -1,0 +1,226 @@
+import { z } from 'zod';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { ForgeError, nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
+import { slugOf } from '../names.ts';
+import type { Account, ClosingPull, Comment, Issue, IssueEvent, Tracker } from '../tracker.ts';
+import { encodePath, type GiteaApi, toIsoSeconds } from './api.ts';
+import {
+  accountSchema,
+  commentSchema,
+  hasOwnBranch,
+  issueSchema,
+  listOf,
+  loginSchema,
+  pullSchema,
+  timelineSchema,
+} from './schemas.ts';
+
+type GiteaIssue = z.infer<typeof issueSchema>;
+type GiteaComment = z.infer<typeof commentSchema>;
+
+/** A change gets its time before it is stored, so each search for changes overlaps the previous one. */
+const overlapMs = 60_000;
+/** How long after a merge Gitea has closed the issues that the pull request names. */
+const closingDelayMs = 60_000;
+
+const labelsSchema = listOf(z.object({ name: z.string() }));
+const permissionSchema = z.object({ permission: z.string() });
+const teamsSchema = listOf(z.object({ name: z.string(), units_map: z.record(z.string(), z.string()).nullish() }));
+const allowsWriting = (access = ''): boolean => ['write', 'admin', 'owner'].includes(access);
+
+export class GiteaTracker implements Tracker {
+  readonly #api: GiteaApi;
+  readonly #path: string;
+  /** What `listEventsSince` has read: the events of a span of time, and the last change of the issues at its end. */
+  #known = { from: Infinity, until: 0, events: new Map<string, IssueEvent>(), changes: new Map<number, WallMs>() };
+
+  constructor(api: GiteaApi, path: string) {
+    this.#api = api;
+    this.#path = path;
+  }
+
+  async fetchIssue(number: number): Promise<Issue> {
+    return this.#toIssue(await this.#api.get(issueSchema, `${this.#path}/issues/${number}`));
+  }
+
+  /** Gitea's own filter ignores an unknown label, and finds nothing if two labels have the same name. */
+  async listLabelledIssues(label: string): Promise<readonly Issue[]> {
+    const issues = await this.#api.list(listOf(issueSchema), `${this.#path}/issues`, { state: 'open', type: 'issues' });
+    return issues
+      .filter(({ labels }) => hasLabel(labels, label))
+      .map((issue) => this.#toIssue(issue))
+      .sort((a, b) => a.number - b.number);
+  }
+
+  async listEvents(issue: number, isPull = false): Promise<readonly IssueEvent[]> {
+    return (await this.#fetchTimeline(issue)).flatMap(({ id, type, user: by, body, created_at: at, label }) => {
+      const common = { id: `event ${id}`, issue, by, at, ...(isPull && { isPull }) };
+      if (type === 'close' && !isPull) return { ...common, type: 'closed' } as IssueEvent;
+      if (type !== 'label' || label == null) return [];
+      return { ...common, type: body === '1' ? 'labeled' : 'unlabeled', label: label.name };
+    });
+  }
+
+  /** Gitea has no list of a repository's events. This reads the timeline of each issue that has changed. */
+  async listEventsSince(since: WallMs): Promise<readonly IssueEvent[]> {
+    const known = since >= this.#known.from ? this.#known : null;
+    const query = { state: 'all', since: toIsoSeconds(Math.max(since, (known?.until ?? 0) - overlapMs)) };
+    const issues = await this.#api.list(listOf(issueSchema), `${this.#path}/issues`, query);
+    const until = this.#api.answeredAt;
+    const settled = issues.filter(({ updated_at }) => updated_at < this.#api.settledUntil);
+    const events = new Map([...(known?.events ?? [])].filter(([, { at }]) => at >= since));
+    for (const { number, updated_at, pull_request } of issues) {
+      if (known?.changes.get(number) === updated_at) continue;
+      for (const event of (await nullIfNotFound(this.listEvents(number, pull_request != null))) ?? [])
+        if (event.at >= since) events.set(event.id, event);
+    }
+    const changes = new Map(settled.map(({ number, updated_at }) => [number, updated_at]));
+    this.#known = { from: since, until, events, changes };
+    return [...events.values()].sort((a, b) => a.at - b.at);
+  }
+
+  async listComments(issue: number): Promise<readonly Comment[]> {
+    const comments = await this.#api.get(listOf(commentSchema), `${this.#path}/issues/${issue}/comments`);
+    return comments.map((comment) => this.#toComment(comment));
+  }
+
+  async listCommentsSince(since: WallMs, maxRequests?: number): Promise<readonly Comment[]> {
+    const path = `${this.#path}/issues/comments`;
+    const comments = await this.#api.list(listOf(commentSchema), path, { since: toIsoSeconds(since) }, maxRequests);
+    return comments.map((comment) => this.#toComment(comment)).sort((a, b) => a.editedAt - b.editedAt);
+  }
+
+  /**
+   * Only an administrator of the repository may ask for a user's access. A writer can list the possible assignees. Those
+   * are the writers, but also the members of teams that may only read.
+   */
+  async hasWriteAccess(login: string): Promise<boolean> {
+    const permissionPath = `${this.#path}/collaborators/${encodeURIComponent(login)}/permission`;
+    const answer = await nullIfInaccessible(this.#api.get(permissionSchema, permissionPath));
+    if (answer !== null) return allowsWriting(answer.permission);
+    // Gitea refuses this request for the repository of a person, which has no teams.
+    const teams = await nullOn(['invalid'], this.#api.get(teamsSchema, `${this.#path}/teams`));
+    const readers = teams?.find(({ units_map }) => !allowsWriting(units_map?.['repo.code']));
+    const isAssignable = (await this.#api.get(listOf(loginSchema), `${this.#path}/assignees`)).some(
+      (assignee) => assignee.toLowerCase() === login.toLowerCase(),
+    );
+    if (readers === undefined) return isAssignable;
+    // An administrator gets no answer only for an unknown account.
+    if (!isAssignable && (await this.findAccount(login)) === null) return false;
+    const problem = `Gitea does not tell this login who may write, because the team ${readers.name} may only read`;
+    throw new ForgeError('forbidden', problem, 'make the login an administrator of the repository', null);
+  }
+
+  findAccount(login: string): Promise<Account | null> {
+    return nullIfNotFound(this.#api.get(accountSchema, `/users/${encodeURIComponent(login)}`));
+  }
+
+  async listBlockers(issue: number): Promise<readonly Issue[]> {
+    // A repository can turn dependencies off.
+    const request = this.#api.list(listOf(issueSchema), `${this.#path}/issues/${issue}/dependencies`);
+    return ((await nullIfNotFound(request)) ?? []).map((blocker) => this.#toIssue(blocker));
+  }
+
+  async listClosingPulls(issue: number): Promise<readonly ClosingPull[]> {
+    const pulls = closingPullsIn(await this.#fetchTimeline(issue)).filter(({ state }) => state === 'open');
+    return Promise.all(pulls.map((pull) => this.#toClosingPull(pull)));
+  }
+
+  /** The timeline does not say what closed an issue, so this compares the times. */
+  async findCloser(issue: number): Promise<ClosingPull | null> {
+    const timeline = await this.#fetchTimeline(issue);
+    const closedAt = timeline.findLast(({ type }) => type === 'close')?.created_at ?? 0;
+    const closer = closingPullsIn(timeline).findLast(({ pull_request }) => {
+      const delayMs = closedAt - (pull_request?.merged_at ?? Infinity);
+      return delayMs >= 0 && delayMs < closingDelayMs;
+    });
+    return closer === undefined ? null : this.#toClosingPull(closer);
+  }
+
+  async postComment(issue: number, body: string): Promise<number> {
+    return (await this.#api.post(commentSchema, `${this.#path}/issues/${issue}/comments`, { body })).id;
+  }
+
+  async editComment(id: number, body: string): Promise<void> {
+    await this.#api.write('PATCH', `${this.#path}/issues/comments/${id}`, { body });
+  }
+
+  async deleteComment(id: number): Promise<void> {
+    await this.#api.write('DELETE', `${this.#path}/issues/comments/${id}`);
+  }
+
+  async react(issue: number, comment: number | null, content: 'eyes' | 'confused'): Promise<void> {
+    const target = comment === null ? issue : `comments/${comment}`;
+    await this.#api.write('POST', `${this.#path}/issues/${target}/reactions`, { content });
+  }
+
+  async createLabel(name: string, description: string, color: string): Promise<boolean> {
+    if (hasLabel(await this.#api.list(labelsSchema, `${this.#path}/labels`), name)) return false;
+    await this.#api.write('POST', `${this.#path}/labels`, { name, description, color });
+    return true;
+  }
+
+  /** Gitea skips a label that neither the repository nor its organization has. */
+  async addLabels(issue: number, labels: readonly string[]): Promise<void> {
+    const add = () => this.#api.post(labelsSchema, `${this.#path}/issues/${issue}/labels`, { labels });
+    const added = await add();
+    const missing = labels.filter((name) => !hasLabel(added, name));
+    for (const name of missing) await this.createLabel(name, '', 'ededed');
+    if (missing.length > 0) await add();
+  }
+
+  #fetchTimeline(issue: number): Promise<z.infer<typeof timelineSchema>> {
+    return this.#api.get(timelineSchema, `${this.#path}/issues/${issue}/timeline`);
+  }
+
+  async #toClosingPull({ repository, number }: GiteaIssue): Promise<ClosingPull> {
+    const pull = await this.#api.get(pullSchema, `/repos/${encodePath(slugOf(repository))}/pulls/${number}`);
+    return { repository, number, branch: hasOwnBranch(pull) ? pull.head.label : null };
+  }
+
+  #toIssue(issue: GiteaIssue): Issue {
+    const { repository, number, title, state } = issue;
+    return {
+      repository,
+      number,
+      title,
+      state,
+      body: this.#bodyOf(issue),
+      url: issue.html_url,
+      author: authorOf(issue)?.login ?? null,
+      labels: issue.labels.map(({ name }) => name),
+      commentCount: issue.comments,
+      isPull: issue.pull_request != null,
+    };
+  }
+
+  #toComment(comment: GiteaComment): Comment {
+    const { id, html_url: url, created_at: at, updated_at: editedAt } = comment;
+    const [, kind, issue] = /\/(issues|pulls)\/(\d+)#[^/]*$/.exec(url) ?? [];
+    const post = { id, issue: Number(issue), by: authorOf(comment), body: this.#bodyOf(comment), at, editedAt };
+    return kind === 'pulls' ? { ...post, isPull: true } : post;
+  }
+
+  /** Gitea shows attachments below the text, which need not name them. This adds a link to each. */
+  #bodyOf({ body, assets }: GiteaIssue | GiteaComment): string {
+    const links = assets.map(({ uuid, name }) => {
+      const link = `[${name.replaceAll(/[^\p{L}\p{N} .-]/gu, '-')}](${this.#api.url}/attachments/${uuid})`;
+      return /\.(?:png|jpe?g|gif|webp)$/i.test(name) ? `!${link}` : link;
+    });
+    return [body, ...links].join('\n\n');
+  }
+}
+
+const authorOf = ({ user, original_author }: GiteaIssue | GiteaComment): Account | null =>
+  original_author ? null : user;
+
+const hasLabel = (labels: readonly { readonly name: string }[], label: string): boolean =>
+  labels.some(({ name }) => name.toLowerCase() === label.toLowerCase());
+
+/** Returns each pull request that says `Closes #N`, once. Gitea changes `ref_action` if an edit removes these words. */
+function closingPullsIn(timeline: z.infer<typeof timelineSchema>): readonly GiteaIssue[] {
+  const pulls = timeline.flatMap(({ ref_action, ref_issue }) =>
+    ref_action === 'closes' && ref_issue?.pull_request != null ? [ref_issue] : [],
+  );
+  return [...new Map(pulls.map((pull) => [pull.html_url, pull])).values()];
+}

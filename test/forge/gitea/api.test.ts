@@ -1,0 +1,87 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { secrets } from '../../../src/base/secrets/secrets.ts';
+import { openForge } from '../../../src/forge/open.ts';
+
+const token = '5f1d0c9a7be24e6f8a3b1c2d4e5f60718293a4b5';
+const widgets = { owner: 'acme', name: 'widgets' };
+const attachment = '/attachments/76e8ffaa-e861-41cb-b1e4-4da096b66495';
+
+/** A server on loopback that misbehaves as Gitea cannot be made to. It notes the login of each request. */
+async function serve(listener: RequestListener) {
+  const logins: (string | undefined)[] = [];
+  const server = createServer((request, response) => {
+    logins.push(request.headers.authorization);
+    listener(request, response);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const env = { GITEA_SERVER_URL: url, GITEA_TOKEN: token, GITHUB_TOKEN: 'for-github' };
+  return { url, logins, env, forge: openForge(env, { retryDelaysMs: [0] }) };
+}
+
+test('the token follows no redirect to another server', async () => {
+  const other = await serve((_, response) => response.end('a file'));
+  const { url, forge, logins } = await serve(({ url: path }, response) =>
+    response.writeHead(302, { location: `${other.url}${path}` }).end(),
+  );
+  await expect(forge.fetchLoginName()).rejects.toThrow(`${url} redirects to ${other.url}`);
+  expect(other.logins).toEqual([]);
+  // Gitea may keep its attachments in another server's storage.
+  const { host } = forge.repository(widgets);
+  expect(String(await host.downloadAttachment(`${url}${attachment}`, true))).toBe('a file');
+  expect(logins.at(-1)).toContain(token);
+  expect(await host.downloadAttachment(`${other.url}${attachment}`, true)).toBeNull();
+  expect(other.logins).toEqual([undefined]);
+});
+
+test('a check that links to another server gets no request', async () => {
+  const other = await serve((_, response) => response.end('a log'));
+  const { forge } = await serve((_, response) => response.writeHead(404).end());
+  const url = `${other.url}/acme/widgets/actions/runs/1/jobs/0`;
+  const check = { name: 'CI', state: 'failed', url, jobId: null, annotatedRunId: null, outputText: '' } as const;
+  expect(await forge.repository(widgets).reviews.fetchFailureDetails(check)).toMatchObject({ log: null });
+  expect(other.logins).toEqual([]);
+});
+
+test('a failed read is repeated, and a failed write is not', async () => {
+  const { forge, logins } = await serve((_, response) => response.writeHead(502).end());
+  await expect(forge.fetchLoginName()).rejects.toMatchObject({ code: 'network' });
+  expect(logins).toHaveLength(2);
+  await expect(forge.repository(widgets).tracker.postComment(7, 'Hello')).rejects.toMatchObject({ code: 'network' });
+  expect(logins).toHaveLength(3);
+});
+
+test('a page in place of an answer is an error', async () => {
+  const { forge } = await serve((_, response) => response.end('<html>Log in to this network</html>'));
+  await expect(forge.fetchLoginName()).rejects.toThrow('something else answers in place of Gitea');
+  await expect(forge.repository(widgets).tracker.listComments(7)).rejects.toThrow('something else answers');
+});
+
+test('all clients know that the token was rejected, until it works again', async () => {
+  let status = 401;
+  const { forge, env } = await serve((_, response) => response.writeHead(status).end('{"login":"bob","id":1}'));
+  await expect(forge.fetchLoginName()).rejects.toThrow('set GITEA_TOKEN');
+  expect(openForge(env).loginProblem()).toMatchObject({ code: 'token-rejected' });
+  status = 200;
+  await forge.fetchLoginName();
+  expect(openForge(env).loginProblem()).toBeNull();
+});
+
+test('a comment never holds the token, and GitHub’s token is never sent', async () => {
+  let body = '';
+  const { forge, env, logins } = await serve(async (request, response) => {
+    body += Buffer.concat(await request.toArray());
+    response.end();
+  });
+  secrets.registerVariables({ GITEA_TOKEN: token });
+  await forge.repository(widgets).tracker.editComment(1, `It is ${token}`);
+  expect(body).toBe('{"body":"It is ***"}');
+  await openForge({ ...env, GITEA_TOKEN: '' })
+    .repository(widgets)
+    .tracker.deleteComment(1);
+  expect(logins).toEqual([`token ${token}`, undefined]);
+});

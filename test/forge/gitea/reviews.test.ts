@@ -1,0 +1,164 @@
+import { describe, expect, test } from 'vitest';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
+import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
+import { waitFor } from '../../support/wait.ts';
+import { clientOf } from './support.ts';
+
+describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
+  const gitea = useGitea();
+
+  /** A repository with a pull request from `topic`. The client's clock is `clock.ms` ahead. */
+  async function start(files: Readonly<Record<string, string>> = {}, settings: object = {}) {
+    const repository = await GiteaRepository.create(gitea, { 'greeting.txt': 'helo\n', ...files }, settings);
+    const head = (await repository.commit('topic', 'greeting.txt', 'hello\n', 'main')) as CommitId;
+    const { number } = await repository.openPull('topic');
+    const clock = { ms: 0 };
+    const { reviews } = clientOf(gitea, repository, gitea.bot, { now: () => Date.now() + clock.ms });
+    const untilMergeable = (is = true) =>
+      waitFor(`mergeable: ${is}`, async () => (await repository.pull(number)).mergeable === is);
+    return { repository, head, number, reviews, clock, untilMergeable };
+  }
+
+  const onLine = (body: string) =>
+    ({ event: 'COMMENT', comments: [{ path: 'greeting.txt', new_position: 1, body }] }) as const;
+
+  test('a draft is a title with a prefix, and has no conflict', async () => {
+    const { repository, reviews, clock } = await start();
+    await repository.commit('draft', 'new.txt', 'new\n', 'main');
+    const draft = { branch: 'draft', base: 'main', title: 'Add it', body: '', isDraft: true };
+    const { number } = await reviews.createPull(draft);
+    await reviews.retitle(number, 'feat: add it');
+    expect(await repository.pull(number)).toMatchObject({ title: 'WIP: feat: add it', draft: true, mergeable: false });
+    clock.ms += 60_000;
+    expect(await reviews.fetchPull(number)).toMatchObject({ title: 'feat: add it', isDraft: true, isMergeable: true });
+    await reviews.markReady(number);
+    expect(await repository.pull(number)).toMatchObject({ title: 'feat: add it', draft: false });
+    await repository.edit(number, { title: '[WIP] feat: add it' });
+    await reviews.markReady(number);
+    expect(await repository.pull(number)).toMatchObject({ draft: true });
+  });
+
+  test('a conflict counts only after Gitea has had the time to look for one', async () => {
+    const { repository, number, reviews, clock, untilMergeable } = await start();
+    await repository.commit('main', 'greeting.txt', 'hi\n');
+    await untilMergeable(false);
+    expect((await reviews.fetchPull(number)).isMergeable).toBeNull();
+    clock.ms += 30_000;
+    expect((await reviews.fetchPull(number)).isMergeable).toBe(false);
+  });
+
+  test('a closed pull request keeps its head when its branch goes on', async () => {
+    const { repository, head, number, reviews } = await start();
+    await repository.merge(number);
+    await repository.commit('topic', 'greeting.txt', 'hello again\n');
+    expect(await reviews.listPullsFrom('topic')).toMatchObject([{ number, state: 'merged', head }]);
+  });
+
+  test('a review and a comment never have the same id', async () => {
+    const { repository, number, reviews } = await start();
+    const before = await repository.comment(number, 'Before');
+    await repository.review(number, { event: 'COMMENT', body: 'Rename it' });
+    const after = await repository.comment(number, 'After');
+    expect(after - before).toBe(2);
+    expect(await reviews.listReviews(number)).toMatchObject([{ id: before + 1, body: 'Rename it' }]);
+  });
+
+  test('a reply joins its thread, also after the line has changed', async () => {
+    const { repository, number, reviews } = await start();
+    const removed = { path: 'greeting.txt', old_position: 1, body: 'Why not this?' };
+    await repository.review(number, { event: 'COMMENT', comments: [...onLine('Shout').comments, removed] });
+    await repository.commit('topic', 'greeting.txt', '# Greeting\nHELLO\n');
+    const threads = (await reviews.listLineComments(number)).map(({ id }) => id);
+    for (const thread of threads) await reviews.replyInThread(number, thread, 'Done');
+    expect(await reviews.listLineComments(number)).toMatchObject([
+      { thread: threads[0], position: 'line 1' },
+      { thread: threads[1], position: 'line 1 before the change' },
+      { thread: threads[0], by: 'mesh-bot', body: 'Done' },
+      { thread: threads[1], by: 'mesh-bot', body: 'Done' },
+    ]);
+  });
+
+  test('a new request on the line of a resolved thread is open', async () => {
+    const { repository, number, reviews } = await start();
+    await repository.review(number, onLine('Shout'));
+    const [{ id } = expect.unreachable()] = await reviews.listLineComments(number);
+    gitea.resolveThread(id);
+    await repository.review(number, onLine('Add a full stop'));
+    const [, later] = await reviews.listLineComments(number);
+    expect(later?.thread).toBe(later?.id);
+    expect(await reviews.fetchThreadStatus(number)).toMatchObject({ resolvedThreadIds: new Set([id]), openCount: 1 });
+  });
+
+  test('a reply with a person’s token does not publish their pending review', async () => {
+    const { repository, number } = await start();
+    await repository.review(number, onLine('Shout'), gitea.ann);
+    await repository.review(number, { ...onLine('Not sure yet'), event: 'PENDING', body: 'Later' });
+    const { reviews } = clientOf(gitea, repository, gitea.bob);
+    const comments = await reviews.listLineComments(number);
+    expect(comments).toMatchObject([{ body: 'Shout' }]);
+    await expect(reviews.replyInThread(number, comments[0]?.id ?? 0, 'Done')).rejects.toThrow('one pending review');
+    expect(await reviews.listLineComments(number)).toEqual(comments);
+  });
+
+  test.each([
+    ['a writer in a public repository', false, 'bot', 'expected hello\n1 failed'],
+    ['an owner in a private one', true, 'ann', 'expected hello\n1 failed'],
+  ] as const)('%s gets the log of a failed job', async (_, isPrivate, user, log) => {
+    const { repository, head } = await start(workflow, { private: isPrivate });
+    const runner = await repository.addRunner();
+    await runner.end(await runner.take(), 'FAILURE', log.split('\n'));
+    const { reviews } = clientOf(gitea, repository, gitea[user]);
+    const [check = expect.unreachable()] = (await reviews.listChecks(head)).checks;
+    expect(check).toMatchObject({ name: 'CI / test (pull_request)', state: 'failed' });
+    expect(await reviews.fetchFailureDetails(check)).toMatchObject({ log });
+  });
+
+  test('a cancelled job has not failed, and a log that cannot be read is no error', async () => {
+    const { repository, head, reviews } = await start(workflow, { private: true });
+    const runner = await repository.addRunner();
+    await runner.end(await runner.take(), 'CANCELLED');
+    const [check = expect.unreachable()] = (await reviews.listChecks(head)).checks;
+    expect(check.state).toBe('stopped');
+    expect(await reviews.fetchFailureDetails(check)).toMatchObject({ step: null, annotations: [] });
+  });
+
+  test('a pattern among the required checks is not a check that is missing', async () => {
+    const { repository, reviews } = await start();
+    await repository.protect('main', { enable_status_check: true, status_check_contexts: ['CI / *', 'lint (push)'] });
+    expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set(['lint (push)']));
+  });
+
+  test('auto-merge needs more than a protected branch', async () => {
+    const { repository, number, head, reviews } = await start();
+    await repository.protect('main', {});
+    await expect(reviews.enableAutoMerge(number, head, false)).rejects.toMatchObject({ code: 'forbidden' });
+    expect(await repository.timeline(number)).not.toContain('pull_scheduled_merge');
+  });
+
+  test('auto-merge stays off after a person has turned it off', async () => {
+    const { repository, number, head, reviews, untilMergeable } = await start();
+    await repository.protect('main', { required_approvals: 1 });
+    await untilMergeable();
+    await reviews.enableAutoMerge(number, head, false);
+    await gitea.ann.send('DELETE', `${repository.path}/pulls/${number}/merge`);
+    await reviews.enableAutoMerge(number, head, true);
+    const merges = (await repository.timeline(number)).filter((type) => type.endsWith('_merge'));
+    expect(merges).toEqual(['pull_scheduled_merge', 'pull_cancel_scheduled_merge']);
+  });
+
+  test('the last push to a fork is never dated too early', async () => {
+    const { repository, reviews } = await start();
+    const { mallory } = gitea;
+    await mallory.post(`${repository.path}/forks`);
+    const commit = (path: string) =>
+      mallory.post(`/repos/mallory/${repository.name}/contents/${path}`, { content: btoa('x'), branch: 'main' });
+    await commit('one.txt');
+    const { number } = await repository.openPull('mallory:main', {}, mallory);
+    const { openedAt } = await reviews.fetchPull(number);
+    await waitFor('the next second', () => Date.now() > openedAt + 1_000);
+    await commit('two.txt');
+    const { fork } = await reviews.fetchPull(number);
+    expect(fork).toMatchObject({ owner: 'mallory', branch: 'main', pushedAt: expect.toSatisfy((at) => at > openedAt) });
+  });
+});
