@@ -1,5 +1,8 @@
 import type { Command } from 'commander';
 import { failedError } from '../../base/exit.ts';
+import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
+import { joinWords } from '../../view/cause-text.ts';
+import { type Status, Statuses } from '../../view/statuses.ts';
 import { createNameLookup, latestWebUrlOf } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
@@ -8,20 +11,28 @@ import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 
+const parseStatuses = Object.assign(
+  (text: string, previous: readonly Status[] = []) => [
+    ...previous,
+    ...text.split(',').map(createChoiceParser(Statuses)),
+  ],
+  { words: Statuses },
+);
+
 export function addTasksCommand(program: Command, context: Context): void {
   program
     .command('tasks')
     .description('list all tasks of the mesh')
+    .option('--status <list>', `only tasks with one of these statuses: ${Statuses.join(', ')}`, parseStatuses)
     .option('--json', 'as JSON')
-    .addHelpText('after', '\nExamples:\n  peer tasks\n  peer tasks --json')
-    .action(async ({ json }: { json?: boolean }) => {
+    .addHelpText('after', '\nExamples:\n  peer tasks\n  peer tasks --status needs-answer,failed --json')
+    .action(async ({ json, status: wanted }: { json?: boolean; status?: readonly Status[] }) => {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const status = await connection.client.status();
-      context.out(
-        json === true
-          ? JSON.stringify(status.tasks)
-          : describeTasks(status.tasks, createNameLookup(status), Date.now(), context.columns),
-      );
+      const tasks = status.tasks.filter((task) => wanted?.includes(task.status) ?? true);
+      if (json === true) return context.out(JSON.stringify(tasks));
+      if (wanted !== undefined && tasks.length === 0) return context.out(`no task is ${joinWords(wanted, 'or')}`);
+      context.out(describeTasks(tasks, createNameLookup(status), Date.now(), context.columns));
     });
 }
 

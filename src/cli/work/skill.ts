@@ -61,7 +61,7 @@ gh api 'repos/{owner}/{repo}/issues/SECOND_NUMBER/labels' -f 'labels[]=peer'
 The number of an issue works as TASK too.
 
 ~~~sh
-peer tasks --json
+peer tasks --status needs-answer,failed,in-review
 peer task TASK --json
 peer diff TASK --stat
 peer answer TASK 'Use the new client.'

@@ -1,0 +1,33 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
+import { World } from './world.ts';
+
+const failure = { type: 'failed', reason: 'no', final: true } as const;
+let world: World;
+
+beforeEach(async () => {
+  world = new World();
+  const asks = makeView('Asks', { state: endedAs({ ...failure, question: 'Which?' }) });
+  await world.serve(new FakeService(makeView('Waits'), makeView('Fails', { state: endedAs(failure) }), asks));
+});
+afterEach(() => world[Symbol.asyncDispose]());
+
+it.each([
+  ['--status waiting', ['Waits']],
+  ['--status failed,needs-answer', ['Fails', 'Asks']],
+  ['--status failed --status waiting', ['Waits', 'Fails']],
+  ['--status merged', []],
+])('`peer tasks %s` lists only those tasks', async (flags, titles) => {
+  await world.run(['tasks', '--json', ...flags.split(' ')]);
+  expect(JSON.parse(world.stdout.join()).map(({ title }: { title: string }) => title)).toEqual(titles);
+});
+
+it('it says so if no task has the status', async () => {
+  await world.run(['tasks', '--status', 'merged,closed']);
+  expect(world.stdout).toEqual(['no task is merged or closed']);
+});
+
+it('it names the statuses after an unknown one', async () => {
+  await world.run(['tasks', '--status', 'done']);
+  expect(world.stderr.join()).toContain('expected one of waiting, working, needs-answer');
+});
