@@ -32,7 +32,19 @@ for (const file of output) {
   if (escaped !== file.code) writeFileSync(`${root}dist/${file.fileName}`, escaped);
 }
 
-const modules = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+const nodeShims = `${root}src/page/node-shims.ts`;
+const page = await rolldown({
+  cwd: root,
+  platform: 'browser',
+  input: { page: 'src/page/main.tsx' },
+  tsconfig: 'src/page/tsconfig.json',
+  resolve: { alias: { 'node:util': nodeShims, 'node:string_decoder': nodeShims } },
+});
+const { output: pageOutput } = await page.write({ dir: `${root}dist/page`, minify: true });
+await page.close();
+for (const file of ['index.html', 'page.css']) cpSync(`${root}src/page/${file}`, `${root}dist/page/${file}`);
+
+const modules = [...output, ...pageOutput].flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
 writeFileSync(`${root}dist/third-party-licenses.txt`, licensesOf(modules));
 cpSync(`${root}src/agents/specialists/builtin`, `${root}dist/builtin`, { recursive: true });
 chmodSync(`${root}dist/cli.js`, 0o755);

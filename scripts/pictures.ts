@@ -85,14 +85,14 @@ async function drawScreen({ mesh, slug }: DemoMesh, opened: DisposeStack): Promi
 }
 
 async function drawPage(peer: PeerProcess): Promise<void> {
-  const { url } = await peer.json<{ url: string }>(['status', '--link']);
+  const { url } = await peer.json<{ url: string }>(['status', '--link', '--write']);
   const browser = await chromium.launch({ executablePath: browserIn(process.env.PATH) ?? '' });
   try {
-    const page = await browser.newPage({ viewport: { width: 390, height: 760 }, deviceScaleFactor: 2 });
+    const page = await browser.newPage({ viewport: { width: 390, height: 760 } });
     await page.goto(url);
     await page.getByRole('button').click();
     await page.getByRole('heading', { name: 'Needs you' }).waitFor();
-    writeFileSync(new URL('../docs/page.png', import.meta.url), await page.screenshot({ fullPage: true }));
+    writeFileSync(new URL('../docs/page.png', import.meta.url), await page.screenshot());
   } finally {
     await browser.close();
   }

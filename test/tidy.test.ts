@@ -35,7 +35,7 @@ function sourceOf(path: string, text: string): Source {
 
 const filesUnder = (folder: string): readonly Source[] =>
   readdirSync(`${root}${folder}`, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
+    .filter((name) => /\.tsx?$/.test(name))
     .map((name) => posix.join(folder, name.replaceAll('\\', '/')))
     .toSorted()
     .map((path) => sourceOf(path, readFileSync(`${root}${path}`, 'utf8')));
@@ -113,6 +113,8 @@ const layers: readonly (readonly [folder: string, mayImport: readonly string[]])
       'src/daemon',
     ],
   ],
+  // The page runs in a browser, and takes only types from the control API.
+  ['src/page', ['src/page', 'src/peer/control', 'src/view', 'src/protocol', 'src/base']],
   ['src/cli', ['src']],
 ];
 

@@ -65,6 +65,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
     'Exists once the peer has had a [sandbox](sandbox.md#if-it-does-not-start). `--sandbox off` removes it.',
   log: 'The log of a peer that was started with `--background`.',
   apiToken: 'The token of the [HTTP API](api.md). Whoever has it can submit tasks. Delete it to get a new one.',
+  signInSalt: 'Changes with `peer status --sign-out`. If you delete it, the first sign-ins work again.',
   sentNotifications: 'Which [notifications](service.md#notifications) you have got, so that none is repeated.',
   costs: 'What agents have cost, for a year. `peer cost` shows it.',
   legacyPulls: 'Written by older versions only: what people have merged, closed or dismissed. The store has that now.',

@@ -66,6 +66,7 @@ const notice: Notice = {
   title: '',
   text: '',
   url: '',
+  page: '',
   task: view.task.id,
   key: body.key,
   repository: '',

@@ -5,13 +5,13 @@ import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/record.ts';
 import { formatTaskKey } from '../protocol/values/task-key.ts';
 import { warnAboutRepeating } from '../view/follow-ups.ts';
+import { sanitizeTitle, taskName } from '../view/task-name.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
 import { type FollowGuard, follow } from './follow/follow.ts';
 import { createSubmissionLookups } from './github/peer-queries.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
-import { sanitizeTitle, taskName } from './output/task-name.ts';
 import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
 import { warnAboutLocalWork } from './work/local-work.ts';
 

@@ -1,5 +1,6 @@
 import { withServer } from '../forge/address.ts';
 import { type ControlAppDeps, stubControlDeps } from '../peer/control/app.ts';
+import { ControlClient } from '../peer/control/client.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';
 import { serveControl } from '../peer/control/server.ts';
 import { socketPath } from '../peer/home/socket.ts';
@@ -11,6 +12,7 @@ import { createDraftBuilder } from './requests/tasks.ts';
 import type { RunningPeer } from './running-peer.ts';
 import { updateHandlers } from './updater/routes.ts';
 import type { RunningWatcher } from './watching/start-watching.ts';
+import { diffHandlers } from './work/diff.ts';
 
 interface ControlApiOptions {
   readonly httpApi: HttpApi | null;
@@ -33,7 +35,8 @@ export async function serveControlApi(
       ...forgeHandlers(context.env),
       ...(!isAlone && memberHandlers(service, meshFile, rollout)),
       ...(rollout && updateHandlers(service, rollout)),
-      ...pageHandlers(httpApi),
+      ...pageHandlers(httpApi, home),
+      ...diffHandlers(context, new ControlClient(socketPath(home))),
     },
     completeDraft: (draft) => withServer(draft, context.env),
     createDraft: createDraftBuilder(context, service),

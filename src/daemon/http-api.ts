@@ -1,19 +1,21 @@
+import { randomUUID } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { ControlError } from '../peer/control/errors.ts';
+import { isPrivateHost, tailscaleAddresses } from '../peer/control/http/encryption.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';
 import type { Handlers } from '../peer/control/routes.ts';
 import type { Log } from '../peer/driver.ts';
-import { isLoopback } from '../peer/home/address.ts';
+import { readIfExists, writeAtomically } from '../peer/home/files.ts';
 import type { Home } from '../peer/home/home.ts';
 import { lanSourceAddresses, type NetworkInterfaces } from '../peer/network/discovery/multicast.ts';
 import type { StartOptions } from './startup/start-options.ts';
 
 /** Imports the server lazily, so a peer without the HTTP API never loads that code. */
 export async function startHttpApiIfEnabled(
-  { http: address }: Pick<StartOptions, 'http'>,
+  { http: address, pageUrl }: Pick<StartOptions, 'http' | 'pageUrl'>,
   home: Home,
   env: ProcessContext['env'],
 ): Promise<HttpApi | null> {
@@ -22,24 +24,46 @@ export async function startHttpApiIfEnabled(
   const { loadApiToken } = await import('../peer/control/http/token.ts');
   const token = await loadApiToken(home, env);
   secrets.register('the token of the HTTP API', token);
-  return openHttpApi({ address, token });
+  return openHttpApi({ address, token, pageUrl, salt: (await readIfExists(home.signInSalt)) ?? '' });
 }
 
-export const pageHandlers = (http: HttpApi | null): Handlers => ({
-  pageLink: () => {
-    if (http !== null) return { url: new URL(http.createSignInPath(), toReachableUrl(http.url)).href };
-    const fix = 'stop it, then start it with --http 8080, or with --http 0.0.0.0:8080 for your phone';
-    throw new ControlError('conflict', `the peer serves no page: ${fix}`);
+export const pageHandlers = (http: HttpApi | null, home: Pick<Home, 'signInSalt'>): Handlers => ({
+  pageLink: ({ body: { write } }) => {
+    if (http === null) {
+      const fix = 'stop it, then start it with --http 8080, or with --http 0.0.0.0:8080 for your phone';
+      throw new ControlError('conflict', `the peer serves no page: ${fix}`);
+    }
+    const url = pageAddress(http, write ? tailscaleAddresses() : lanAddresses());
+    if (write && http.pageUrl === null && !isPrivateHost(url.hostname)) {
+      const fix = 'start the peer with --http 0.0.0.0:8080, or with its Tailscale address';
+      throw new ControlError(
+        'conflict',
+        `the way to ${url.host} is not encrypted, so the page cannot act there: ${fix}`,
+      );
+    }
+    return { url: `${url.origin}/?code=${http.authenticator.createCode(write ? 'write' : 'read', Date.now())}`, write };
+  },
+  signOut: async () => {
+    const salt = randomUUID();
+    // In this order, a full disk does not keep a lost phone signed in.
+    http?.authenticator.signOutAll(salt);
+    await writeAtomically(home.signInSalt, salt);
+    return {};
   },
 });
 
-/** Replaces a wildcard host with a LAN address that a phone can open. */
-function toReachableUrl(url: string): URL {
-  const parsedUrl = new URL(url);
-  const isWildcard = parsedUrl.hostname === '0.0.0.0' || parsedUrl.hostname === '[::]';
-  if (isWildcard) parsedUrl.hostname = lanSourceAddresses(externalInterfaces()).find(isIPv4) ?? '127.0.0.1';
-  return parsedUrl;
+/** The address at which a notification opens a task. */
+export const taskPageUrl = (http: HttpApi, id: string): string =>
+  `${pageAddress(http, [...tailscaleAddresses(), ...lanAddresses()]).origin}/#/tasks/${id}`;
+
+/** The page's address. If the peer listens on all addresses, chooses one of `candidates`. */
+function pageAddress({ url, pageUrl }: HttpApi, candidates: readonly string[]): URL {
+  const address = new URL(pageUrl ?? url);
+  if (['0.0.0.0', '[::]'].includes(address.hostname)) address.hostname = candidates.find(isIPv4) ?? '127.0.0.1';
+  return address;
 }
+
+const lanAddresses = (): readonly string[] => lanSourceAddresses(externalInterfaces());
 
 /**
  * Returns the network interfaces, except the host-only networks of containers and VMs. Docker names its bridges like
@@ -61,7 +85,7 @@ export const tokenLocation = ({ apiToken }: Home, env: ProcessContext['env']): s
  * addresses, and the container's host controls access.
  */
 export function warnIfApiExposed(url: string, log: Log): void {
-  if (!isLoopback(new URL(url).hostname)) log('warn', 'http', { reason: noTlsWarning });
+  if (!isPrivateHost(new URL(url).hostname)) log('warn', 'http', { reason: noTlsWarning });
 }
 
 const noTlsWarning =

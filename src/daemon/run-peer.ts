@@ -5,6 +5,7 @@ import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
 import { openForge } from '../forge/open.ts';
+import type { HttpApi } from '../peer/control/http/server.ts';
 import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
 import { createMeshCredentials, loadMesh } from '../peer/home/mesh.ts';
@@ -15,7 +16,7 @@ import { recordSandboxState } from './checks/lost-sandbox.ts';
 import { checkStart } from './checks/start-checks.ts';
 import { serveControlApi } from './control-api.ts';
 import { openCostLedger } from './cost-ledger.ts';
-import { startHttpApiIfEnabled, tokenLocation, warnIfApiExposed } from './http-api.ts';
+import { startHttpApiIfEnabled, taskPageUrl, tokenLocation, warnIfApiExposed } from './http-api.ts';
 import { createLog, parseLogLevel } from './log/log.ts';
 import { startLogRotation } from './log/rotate-log.ts';
 import { stderrWriter } from './log/stderr-writer.ts';
@@ -81,7 +82,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   const { service, rollout } = peer;
   if (!host.isAlone) {
     watcher = await startGitHubJobs(peer);
-    await startNotifications(peer);
+    await startNotifications(peer, httpApi);
   }
   const costLedger = resources.use(await openCostLedger(service, { path: home.costs, log }));
   if (rollout !== null) resources.defer(rollout.start(service, () => stop(true)));
@@ -191,9 +192,18 @@ async function startGitHubJobs(peer: RunningPeer): Promise<RunningWatcher> {
   return watcher;
 }
 
-async function startNotifications({ context, home, service, options, log, resources }: RunningPeer): Promise<void> {
+async function startNotifications(
+  { context, home, service, options, log, resources }: RunningPeer,
+  httpApi: HttpApi | null,
+): Promise<void> {
+  const pageOf = (id: string) => httpApi && taskPageUrl(httpApi, id);
   resources.defer(
-    await startNotifier(service, { path: home.sentNotifications, channels: createChannels(options, context), log }),
+    await startNotifier(service, {
+      path: home.sentNotifications,
+      channels: createChannels(options, context),
+      log,
+      pageOf,
+    }),
   );
 }
 

@@ -1,38 +1,119 @@
+import { mkdirSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import os, { type NetworkInterfaceInfo } from 'node:os';
-import { afterEach, expect, it, vi } from 'vitest';
-import { pageHandlers } from '../../src/daemon/http-api.ts';
-import { createControlApp, stubControlDeps } from '../../src/peer/control/app.ts';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { run } from '../../src/cli/main.ts';
+import { pageHandlers, startHttpApiIfEnabled, taskPageUrl } from '../../src/daemon/http-api.ts';
+import { stubControlDeps } from '../../src/peer/control/app.ts';
+import { isEncrypted } from '../../src/peer/control/http/encryption.ts';
+import type { HttpApi } from '../../src/peer/control/http/server.ts';
+import { PageAuthenticator } from '../../src/peer/control/http/sign-in.ts';
+import { locateHome } from '../../src/peer/home/home.ts';
+import { World } from '../cli/world.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 
-afterEach(() => {
+let world: World;
+beforeEach(() => {
+  world = new World();
+});
+afterEach(async () => {
   vi.restoreAllMocks();
   syncBuiltinESMExports();
+  await world[Symbol.asyncDispose]();
 });
 
-/** The link to the page on a PC with these networks. */
-async function linkWith(addresses: Readonly<Record<string, string>>): Promise<unknown> {
-  const one = (address: string) => [{ address, family: 'IPv4', internal: address === '127.0.0.1' }];
-  const all = Object.fromEntries(Object.entries(addresses).map(([name, address]) => [name, one(address)]));
+type Networks = Readonly<Record<string, string>>;
+const lan = { lo: '127.0.0.1', eth0: '192.168.1.10' };
+const withTailscale = { ...lan, tailscale0: '100.101.1.2' };
+
+function useNetworks(networks: Networks): void {
+  const one = (address: string) => ({ address, family: 'IPv4', internal: address === '127.0.0.1' });
+  const all = Object.fromEntries(Object.entries(networks).map(([name, list]) => [name, list.split(' ').map(one)]));
   vi.spyOn(os, 'networkInterfaces').mockReturnValue(all as NodeJS.Dict<NetworkInterfaceInfo[]>);
   syncBuiltinESMExports();
-  const http = {
-    url: 'http://0.0.0.0:8080',
-    createSignInPath: () => '/?code=x',
-    serve: () => {},
-    close: async () => {},
-  };
-  const app = createControlApp(new FakeService(), () => {}, { ...stubControlDeps, handlers: pageHandlers(http) });
-  return (await app.request('/api/page-link', { method: 'POST' })).json();
 }
 
-it('the link for a phone does not lead to a network of containers on this PC', async () => {
-  const lo = '127.0.0.1';
-  const home = { url: 'http://192.168.1.10:8080/?code=x' };
-  expect(await linkWith({ lo, eth0: '192.168.1.10', docker0: '172.17.0.1', 'br-5f2c1a9be043': '172.18.0.1' })).toEqual(
-    home,
-  );
-  expect(await linkWith({ lo, 'br-lan': '192.168.1.10' })).toEqual(home);
-  expect(await linkWith({ lo, virbr0: '10.0.3.1', wlan0: '192.168.1.10' })).toEqual(home);
-  expect(await linkWith({ lo })).toEqual({ url: 'http://127.0.0.1:8080/?code=x' });
+/** An API that listens nowhere. */
+const apiAt = (host: string, pageUrl = ''): HttpApi => ({
+  url: `http://${host}:8080`,
+  pageUrl: URL.parse(pageUrl),
+  authenticator: new PageAuthenticator('a secret token'),
+  serve: () => {},
+  close: async () => {},
+});
+
+const home = () => locateHome(world.context().env);
+const serve = (api: HttpApi) =>
+  world.serve(new FakeService(), { ...stubControlDeps, handlers: pageHandlers(api, home()) });
+
+it.each<[string, Networks, string]>([
+  ['', { ...lan, docker0: '172.17.0.1', 'br-5f2c1a9be043': '172.18.0.1' }, '192.168.1.10'],
+  ['', { lo: '127.0.0.1', 'br-lan': '192.168.1.10' }, '192.168.1.10'],
+  ['', { virbr0: '10.0.3.1', ...lan }, '192.168.1.10'],
+  ['', { lo: '127.0.0.1' }, '127.0.0.1'],
+  ['--write', lan, '127.0.0.1'],
+  ['--write', withTailscale, '100.101.1.2'],
+  ['--write', { ...lan, utun4: '100.101.1.2 fd7a:115c:a1e0::1' }, '100.101.1.2'],
+  ['--write', { ...lan, wwan0: '100.101.1.2' }, '127.0.0.1'],
+])('`peer status --link %s` on a PC with %j leads to %s', async (flag, networks, host) => {
+  useNetworks(networks);
+  const api = apiAt('0.0.0.0');
+  await serve(api);
+  await world.run(`status --link ${flag}`.trim().split(' '));
+  const link = new URL(world.stdout.join());
+  expect(link.origin).toBe(`http://${host}:8080`);
+  expect(api.authenticator.redeemCode(link.searchParams.get('code') ?? '', Date.now())).toBe(flag ? 'write' : 'read');
+});
+
+it('there is no link to act at an address of the local network', async () => {
+  useNetworks(withTailscale);
+  await serve(apiAt('192.168.1.10'));
+  await world.run(['status', '--link', '--write']);
+  expect(world.stdout).toEqual([]);
+  expect(world.stderr.join()).toContain('the way to 192.168.1.10:8080 is not encrypted');
+});
+
+it('a terminal shows the link of the TLS proxy below its QR code', async () => {
+  await serve(apiAt('127.0.0.1', 'https://mesh.example.org'));
+  await run(['status', '--link', '--write'], { ...world.context(), isTerminal: true });
+  expect(world.stdout).toEqual([
+    expect.stringMatching(/█.*▄/s),
+    expect.stringMatching(/^https:\/\/mesh.example.org\/\?code=/),
+  ]);
+});
+
+it('a notification leads to the address at which a phone can act', () => {
+  useNetworks(withTailscale);
+  expect(taskPageUrl(apiAt('0.0.0.0'), 'abc')).toBe('http://100.101.1.2:8080/#/tasks/abc');
+});
+
+it.each([
+  ['http://localhost:8080', '127.0.0.1', true],
+  ['http://[::1]:8080', '::1', true],
+  ['http://100.101.1.2:8080', '::ffff:100.101.1.2', true],
+  ['https://mesh.example.org', '127.0.0.1', true],
+  ['http://192.168.1.10:8080', '192.168.1.10', false],
+  // A proxy without TLS, a proxy on another PC, and a forged origin.
+  ['http://192.168.1.10', '127.0.0.1', false],
+  ['https://mesh.example.org', '192.168.1.10', false],
+  ['http://localhost:8080', '192.168.1.10', false],
+])('the way from a page at %s to the address %s is encrypted: %s', (origin, localAddress, expected) => {
+  useNetworks(withTailscale);
+  expect(isEncrypted(origin, localAddress)).toBe(expected);
+});
+
+it('`peer status --sign-out` lasts over a restart, and so do later sign-ins', async () => {
+  mkdirSync(world.home, { recursive: true });
+  const start = async (): Promise<HttpApi> => {
+    const api = await startHttpApiIfEnabled({ http: { host: '127.0.0.1', port: 0 }, pageUrl: null }, home(), {});
+    await api?.close();
+    return api as HttpApi;
+  };
+  const first = await start();
+  const before = first.authenticator.sessionCookie;
+  await serve(first);
+  await world.run(['status', '--sign-out']);
+  const { authenticator } = await start();
+  expect([first.authenticator.isSignedIn(before), authenticator.isSignedIn(before)]).toEqual([false, false]);
+  expect(authenticator.isSignedIn(first.authenticator.sessionCookie)).toBe(true);
 });

@@ -1,61 +1,116 @@
 import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { type Browser, chromium } from 'playwright-core';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import axe from 'axe-core';
+import { type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { browserIn } from '../support/browser.ts';
 import { Mesh, type PeerProcess } from '../support/mesh.ts';
 import { makeBareRepository } from '../support/repository.ts';
+import { waitFor } from '../support/wait.ts';
 
 const program = browserIn(process.env.PATH);
 const phone = { width: 390, height: 844 };
-const hostile = '<img src=x onerror="document.title=1"> & <b>bold</b>';
+const desktop = { width: 1_280, height: 800 };
+const hostile = '<img src=x onerror="document.title=1"> & <b>bold</b> [a](https://example.org)';
+
+const plan = `## What I will change
+1. Read the name from \`USER\` in \`greet.js\`.
+2. Fall back to **world** if it is empty.
+
+## How I will check it
+- a new test for each case`;
+
+const agent = `prompt=$(cat)
+case "$prompt" in
+  *'Use Hello'*|*'pprove'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js ;;
+  *'by name'*) echo '${plan}'; exit 10 ;;
+  *'Fix the greeting'*) echo 'Should it say Hello or Hi? ${hostile}'; exit 10 ;;
+  *) for step in $(seq 600); do echo "reading file $step"; sleep 0.5; done ;;
+esac`;
 
 let browser: Browser;
-beforeAll(async () => {
-  if (program === null) return;
+let mesh: Mesh;
+/** Serves the page. The other PC does the work. */
+let peer: PeerProcess;
+let repo: string;
+
+async function start(): Promise<void> {
   const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
-  browser = await chromium.launch({ executablePath: program, args });
-});
-afterAll(() => browser?.close());
+  mesh = Mesh.empty();
+  repo = makeBareRepository(`${mesh.folder}/shop.git`, {
+    'greet.js': 'export const greet = (name) => {\n  return name;\n};\n',
+  });
+  writeFileSync(`${mesh.folder}/agent.sh`, agent);
+  const common = ['--sandbox', 'off', '--command', `sh ${mesh.folder}/agent.sh`, '--capacity', '2'];
+  const notify = `echo "$PEER_PAGE" >> ${mesh.folder}/notified`;
+  peer = mesh.add({ name: 'desktop', args: [...common, '--http', '127.0.0.1:0'], config: { notify } });
+  mesh.add({ name: 'laptop', args: common });
+  [browser] = await Promise.all([chromium.launch({ executablePath: program ?? '', args }), mesh.makeWhole()]);
+}
 
-const linkOf = async (peer: PeerProcess): Promise<string> =>
-  (await peer.json<{ url: string }>(['status', '--link'])).url;
+const linkOf = async (...flags: readonly string[]): Promise<string> =>
+  (await peer.json<{ url: string }>(['status', '--link', ...flags])).url;
 
-it.skipIf(program === null)('a phone shows the mesh, and follows it without a reload', async () => {
-  await using mesh = Mesh.empty();
-  const args = ['--http', '127.0.0.1:0', '--sandbox', 'off', '--command', 'echo done > done'];
-  const peer = mesh.add({ name: 'desktop', args });
-  await peer.start();
-  const bare = makeBareRepository(`${mesh.folder}/r.git`, { a: 'a' });
-  const link = await linkOf(peer);
+const submit = async (prompt: string): Promise<string> =>
+  (
+    await peer.json<{ id: string }>([
+      'submit',
+      '--prompt',
+      prompt,
+      '--repo',
+      repo,
+      '--verify',
+      'grep -q Hello greet.js',
+    ])
+  ).id;
 
-  await using context = await browser.newContext({ viewport: phone });
+async function signIn(context: BrowserContext, link: string): Promise<Page> {
   const page = await context.newPage();
-  // Nobody sees anything without a link.
-  await page.goto(new URL('/', link).href);
-  expect(await page.innerText('main')).toContain('peer status --link');
+  page.setDefaultTimeout(60_000);
   await page.goto(link);
-  await page.getByRole('button').click();
-  await page.getByText('No tasks yet').waitFor();
-  expect(await page.innerText('main')).toContain('desktop');
+  await page.getByRole('button', { name: 'Sign in' }).click();
+  await page.getByRole('navigation').waitFor();
+  return page;
+}
 
-  await peer.json(['submit', '--prompt', hostile, '--repo', bare]);
-  await page.getByRole('heading', { name: 'To review' }).waitFor();
-  expect(await page.innerText('main')).toContain(hostile);
-  expect(await page.locator('main img, main b').count()).toBe(0);
-  expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(phone.width);
+/** Reaches an element with the Tab key alone. */
+async function tabTo(element: Locator): Promise<void> {
+  const focused = element.and(element.page().locator(':focus'));
+  await element.waitFor();
+  for (let presses = 0; presses < 40 && (await focused.count()) === 0; presses += 1)
+    await element.page().keyboard.press('Tab');
+  expect(await focused.count(), `Tab reaches ${element}`).toBe(1);
+}
 
-  // The link works once, and what it brings only opens the page.
-  await using other = await browser.newContext();
-  const late = await other.newPage();
-  await late.goto(link);
-  await late.getByRole('button').click();
-  expect(await late.innerText('main')).toContain('peer status --link');
-  const answers = await Promise.all(
-    ['/api/tasks', '/api/stop'].map((path) => context.request.get(new URL(path, link).href)),
-  );
-  expect(answers.map((answer) => answer.status())).toEqual([401, 401]);
-});
+async function press(page: Page, role: 'button' | 'link', name: string | RegExp): Promise<void> {
+  await tabTo(page.getByRole(role, { name }).first());
+  await page.keyboard.press('Enter');
+}
+
+async function type(page: Page, label: string, text: string): Promise<void> {
+  await tabTo(page.getByLabel(label));
+  await page.keyboard.insertText(text);
+}
+
+/** Checks the view in both themes. SCREENSHOTS names a folder for its pictures. */
+async function inspect(page: Page, name: string): Promise<void> {
+  const width = page.viewportSize()?.width ?? 0;
+  expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
+  const outsideLog = await page.locator('nav, main > :not(:has(.log))').allInnerTexts();
+  expect(outsideLog.join()).not.toMatch(/`|peer (?:answer|retry|cancel|dismiss)/);
+  await page.evaluate(`if (!window.axe) { ${axe.source} }`);
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme });
+    // The themes differ only in their colours.
+    const options = { resultTypes: ['violations'], ...(colorScheme === 'dark' && { runOnly: ['color-contrast'] }) };
+    const { violations } = await page.evaluate<axe.AxeResults>(`axe.run(${JSON.stringify(options)})`);
+    const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+    expect(serious.map(({ id, nodes }) => `${name}, ${colorScheme}: ${id} ${nodes[0]?.html}`)).toEqual([]);
+    const folder = process.env.SCREENSHOTS;
+    if (folder !== undefined) await page.screenshot({ path: `${folder}/${name}-${width}-${colorScheme}.png` });
+  }
+}
 
 /** Leads to the same page, until all connections that exist then fall silent without an end, as on a phone that sleeps. */
 async function forwarded(link: string) {
@@ -79,23 +134,102 @@ async function forwarded(link: string) {
   };
 }
 
-it.skipIf(program === null)('a phone that has slept shows the mesh as it is now', async () => {
-  await using mesh = Mesh.empty();
-  const args = ['--http', '127.0.0.1:0', '--sandbox', 'off', '--command', 'echo done > done'];
-  const peer = mesh.add({ name: 'desktop', args });
-  await peer.start();
-  const bare = makeBareRepository(`${mesh.folder}/r.git`, { a: 'a' });
-  using night = await forwarded(await linkOf(peer));
-  await using context = await browser.newContext({ viewport: phone });
-  const page = await context.newPage();
-  await page.clock.install();
-  await page.goto(night.link);
-  await page.getByRole('button').click();
-  await page.getByText('No tasks yet').waitFor();
+describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', () => {
+  beforeAll(start);
+  afterAll(() => Promise.all([browser?.close(), mesh?.[Symbol.asyncDispose]()]));
 
-  night.silence();
-  await peer.json(['submit', '--prompt', 'Fix the greeting', '--repo', bare]);
-  await page.clock.fastForward('08:00:00');
-  await page.getByText('Fix the greeting').first().waitFor();
-  await page.locator('body:not(.away)').waitFor();
+  it.each([phone, desktop])('steers the mesh by keyboard at $width pixels', async (viewport) => {
+    await using context = await browser.newContext({ viewport });
+    const [link, asking] = await Promise.all([linkOf('--write'), submit('Fix the greeting')]);
+    const page = await signIn(context, link);
+    const errors: string[] = [];
+    page.on('pageerror', ({ message }) => errors.push(message));
+    const main = page.getByRole('main');
+    const startTask = async (prompt: string, isPlanFirst: boolean): Promise<void> => {
+      await press(page, 'link', 'New task');
+      await type(page, 'Repository', repo);
+      await type(page, 'What should the agent do?', prompt);
+      if (isPlanFirst) await inspect(page, 'new');
+      await press(page, 'button', 'Start task');
+      await main.getByRole('heading', { name: prompt }).waitFor();
+    };
+
+    await startTask('Greet people by name', true);
+    await main.getByRole('listitem').first().waitFor();
+    expect(await main.locator('ol').evaluate((list) => list.start)).toBe(1);
+    await inspect(page, 'plan');
+    const planUrl = page.url();
+
+    await startTask('Speed up the checkout', false);
+    const log = main.getByRole('region', { name: 'Log' });
+    await log.getByText('reading file 1').waitFor();
+    await type(page, 'A note for the agent', 'Mind the');
+    const lastLine = Number(/(\d+)\s*$/.exec(await log.innerText())?.[1]);
+    await log.getByText(`reading file ${lastLine + 3}`).waitFor();
+    await page.keyboard.type(' cache');
+    expect(await page.getByLabel('A note for the agent').inputValue()).toBe('Mind the cache');
+    await inspect(page, 'working');
+
+    await press(page, 'link', viewport === phone ? 'All tasks' : await page.innerText('h1'));
+    await page.getByRole('link', { name: 'Should it say' }).waitFor();
+    expect(await page.getByRole('heading', { level: 2 }).first().innerText()).toBe('Needs you 2');
+    await inspect(page, 'list');
+    await page.goBack();
+    expect(await page.getByLabel('A note for the agent').inputValue()).toBe('Mind the cache');
+    page.once('dialog', (dialog) => dialog.accept());
+    await press(page, 'button', 'Cancel task');
+    await main.getByText('Cancelled', { exact: true }).waitFor();
+
+    // The notification leads to the question.
+    const notified = (): readonly string[] => readFileSync(`${mesh.folder}/notified`, 'utf8').split('\n');
+    await page.goto(await waitFor('the notification', () => notified().find((url) => url.endsWith(asking))));
+    await main.getByText(hostile).waitFor();
+    expect(await page.locator('img, b, a[href^=http]').count()).toBe(0);
+    await inspect(page, 'question');
+    await type(page, 'Your answer', 'Use Hello');
+    await press(page, 'button', 'Send answer');
+    await main.locator('.add', { hasText: 'return "Hello, " + name;' }).waitFor();
+    expect(await main.locator('.del').innerText()).toBe('-  return name;');
+    expect(await main.locator('.check').innerText()).toMatch(/^grep -q Hello greet.js\s+passes$/);
+    await inspect(page, 'diff');
+
+    await page.goto(planUrl);
+    await press(page, 'button', 'Dismiss');
+    await main.getByText('Dismissed', { exact: true }).waitFor();
+    expect(errors).toEqual([]);
+  });
+
+  it('only reads with a plain link, which works once, and not after `peer status --sign-out`', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const [link, id] = await Promise.all([linkOf(), submit('Fix the greeting, too')]);
+    const page = await signIn(context, link);
+    await page.getByRole('link', { name: /greeting, too.*Should it say/ }).click();
+    await page.getByRole('heading', { name: 'The agent asks' }).waitFor();
+    expect(await page.locator('button, textarea, [href="#/new"]').count()).toBe(0);
+    expect(await page.evaluate(`fetch('/api/tasks/${id}/dismiss', { method: 'POST' }).then((r) => r.status)`)).toBe(
+      403,
+    );
+
+    await using other = await browser.newContext();
+    const late = await other.newPage();
+    await late.goto(link);
+    await late.getByRole('button').click();
+    await late.getByText('this link was used before').waitFor();
+
+    await peer.json(['status', '--sign-out']);
+    await peer.json(['dismiss', id]);
+    await page.getByText('peer status --link').waitFor();
+  });
+
+  it('shows the mesh as it is now on a phone that has slept', async () => {
+    using night = await forwarded(await linkOf());
+    await using context = await browser.newContext({ viewport: phone });
+    await context.clock.install();
+    const page = await signIn(context, night.link);
+    night.silence();
+    await submit('Fix the greeting at night');
+    await page.clock.fastForward('08:00:00');
+    await page.getByText('Fix the greeting at night').first().waitFor();
+    expect(await page.getByRole('alert').count()).toBe(0);
+  });
 });

@@ -3,13 +3,13 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { type CliError, failedError, usageError } from '../../base/exit.ts';
 import { stallText } from '../../view/cause-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { taskName } from '../../view/task-name.ts';
 import { hasLostMajority, isEnded } from '../../view/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
-import { taskName } from '../output/task-name.ts';
 
 interface Flags {
   readonly yes?: boolean;

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { type CliError, type ExitCode, ExitCodes, failedError } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { taskName } from '../../view/task-name.ts';
 import { isEnded } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
@@ -10,7 +11,6 @@ import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
 import { collectTaskReferences, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
-import { taskName } from '../output/task-name.ts';
 
 interface Flags {
   readonly json?: boolean;

@@ -142,6 +142,8 @@ async function findRepeatWarning(client: ControlClient, taskRef: string): Promis
   const warning = warnAboutRepeating(task);
   if (warning === null || (isNamedByPull && (await client.tasks()).some(isRetriedInstead))) return null;
   // The peer refuses to repeat work that builds on a person's.
-  const lineage = await (await import('../work/saved-work.ts')).requestLineage(client, task).catch(() => null);
+  const lineage = await (await import('../../daemon/work/saved-work.ts'))
+    .requestLineage(client, task)
+    .catch(() => null);
   return lineage?.continues && (lineage.handover !== null || lineage.continues.adopted) ? null : warning;
 }

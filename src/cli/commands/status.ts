@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { sanitizeName } from '../../base/console-text.ts';
 import { failedError } from '../../base/exit.ts';
+import { outdatedPeerError, rethrowAsOutdatedPeer } from '../../peer/control/client.ts';
 import { isLoopback } from '../../peer/home/address.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -18,10 +19,25 @@ export function addStatusCommand(program: Command, context: Context): void {
       'only check that the peer on this PC is running: exit code 0; 4 if not; 1 if its mesh has locked it out',
     )
     .addOption(new Option('--link', 'print a link to the same as a web page, for a phone').conflicts('check'))
+    .addOption(
+      new Option('--write', 'with --link: the page may also answer, cancel and start tasks')
+        .implies({ link: true })
+        .conflicts('check'),
+    )
+    .addOption(new Option('--sign-out', "end all sign-ins to this PC's page").conflicts(['check', 'link', 'write']))
     .addHelpText('after', '\nExamples:\n  peer status\n  peer status | cat\n  peer status --json | jq .peers')
-    .action(async ({ json, check, link }: Flags) => {
+    .action(async ({ json, check, link, write = false, signOut }: Flags) => {
       if (check === true) return await checkPeer(context, json);
-      if (link === true) return await showLink(context, json);
+      if (link === true) return await showLink(context, write, json);
+      if (signOut === true) {
+        await clientOf(context).call('signOut').catch(rethrowAsOutdatedPeer);
+        return print<'status --sign-out'>(
+          context,
+          json,
+          { signedOut: true },
+          "all devices are signed out of this PC's page",
+        );
+      }
       await using connection = await connectToMesh(context, { needsTasks: true });
       const status = await connection.client.status();
       if (json !== true && supportsLiveScreen(context)) {
@@ -36,15 +52,27 @@ interface Flags {
   readonly json?: boolean;
   readonly check?: boolean;
   readonly link?: boolean;
+  readonly write?: boolean;
+  readonly signOut?: boolean;
 }
 
-async function showLink(context: Context, json?: boolean): Promise<void> {
-  const { url } = await clientOf(context).call('pageLink');
+async function showLink(context: Context, write: boolean, json?: boolean): Promise<void> {
+  const link = await clientOf(context).call('pageLink', { body: { write } });
+  if (link.write !== write) throw outdatedPeerError();
+  const { url } = link;
+  const isLocal = isLoopback(new URL(url).hostname);
+  if (context.isTerminal && json !== true && !isLocal) {
+    const lines = (await import('uqr')).renderUnicodeCompact(url, { border: 2 }).split('\n');
+    // White on black, whatever the colours of the terminal: not every camera reads an inverted code.
+    context.printUnredacted(lines.map((line) => `\x1b[97;40m${line}\x1b[0m`).join('\n'));
+  }
   context.printUnredacted(json === true ? JSON.stringify({ url } satisfies JsonOutput['status --link']) : url);
-  const accessNote = isLoopback(new URL(url).hostname)
-    ? 'Only this PC can open it: to use a phone, start the peer with --http 0.0.0.0:8080.'
-    : 'Anyone on the way can read the page, because it has no TLS.';
-  context.err(`This link opens the page on one device, within 10 minutes. ${accessNote}`);
+  context.err('This link opens the page on one device, within 10 minutes.');
+  const remoteFix = `start the peer with --http 0.0.0.0:8080${write ? ' and run Tailscale on both, or set "pageUrl"' : ''}`;
+  if (isLocal) context.err(`Only this PC can open it: to use a phone, ${remoteFix}.`);
+  if (write) context.err('That device can run agents on your PCs, until `peer status --sign-out`.');
+  else if (!isLocal && url.startsWith('http:'))
+    context.err('Anyone on the way can read the page, because it has no TLS.');
 }
 
 /**

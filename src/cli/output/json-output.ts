@@ -62,6 +62,7 @@ export const jsonOutputSchemas = {
   'status --check': z.object({ running: z.literal(true), name: z.string() }),
   /** `url` is a sign-in link for the web status page, valid for one device. */
   'status --link': z.object({ url: z.string() }),
+  'status --sign-out': z.object({ signedOut: z.literal(true) }),
   submit: z.object({
     id: z.string(),
     key: z.string(),

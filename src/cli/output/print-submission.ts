@@ -2,12 +2,12 @@ import { type ExitCode, ExitCodes, failedError } from '../../base/exit.ts';
 import type { SubmitReplyJson } from '../../peer/control/client.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { sanitizeTitle, taskName } from '../../view/task-name.ts';
 import { resultText } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
 import type { JsonOutput } from './json-output.ts';
 import { wrapLines } from './table.ts';
-import { sanitizeTitle, taskName } from './task-name.ts';
 
 interface OutputFlags {
   readonly follow?: boolean;

@@ -1,7 +1,7 @@
 import { secrets } from '../../base/secrets/secrets.ts';
+import type { Diff } from '../../daemon/work/diff.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { toExitReport } from '../errors.ts';
-import type { Diff } from '../work/diff.ts';
 import type { ScreenInput } from './model.ts';
 
 const maxLines = 5_000;

@@ -59,7 +59,7 @@ async function runScreenLoop(
   };
   const statusFeed = new StatusFeed(failover.client, dispatch);
   const diffFeed = new DiffFeed(
-    async (task) => (await import('../work/diff.ts')).computeDiff(context, failover.client, task),
+    async (task) => (await import('../../daemon/work/diff.ts')).computeDiff(context, failover.client, task),
     dispatch,
   );
   const resize = (): void => {

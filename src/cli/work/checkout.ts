@@ -1,5 +1,15 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
+import { findRemoteFor } from '../../daemon/work/repository.ts';
+import {
+  createScratchFolder,
+  extractPack,
+  type FetchContext,
+  fetchMissingCommits,
+  formatNoWorkReason,
+  formatWorkAge,
+  requestWork,
+} from '../../daemon/work/saved-work.ts';
 import { git } from '../../git/git.ts';
 import { hasCommit, joinNul, splitNul } from '../../git/git-queries.ts';
 import { type CheckoutResult, checkOut, findCommitsLeftBehind, setUpstream } from '../../git/local/branch.ts';
@@ -9,23 +19,13 @@ import type { TakeOverReply, WorkJson } from '../../peer/control/work-schemas.ts
 import { locateHome } from '../../peer/home/home.ts';
 import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { taskName } from '../../view/task-name.ts';
 import { isEnded } from '../../view/task-text.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
-import { taskName } from '../output/task-name.ts';
 import { importConversation } from './conversations/transfer.ts';
-import { findRemoteFor } from './repository.ts';
-import {
-  createScratchFolder,
-  extractPack,
-  type FetchContext,
-  fetchMissingCommits,
-  formatNoWorkReason,
-  formatWorkAge,
-  requestWork,
-} from './saved-work.ts';
 
 export interface CheckoutFlags {
   readonly take?: boolean;

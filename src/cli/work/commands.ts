@@ -2,13 +2,13 @@ import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { taskName } from '../../view/task-name.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
-import { taskName } from '../output/task-name.ts';
 import type { CheckoutFlags } from './checkout.ts';
 
 export function addDiffCommand(program: Command, context: Context): void {
@@ -30,7 +30,7 @@ interface DiffFlags {
 }
 
 async function showDiff(context: Context, id: string, { stat, json }: DiffFlags): Promise<void> {
-  const { computeDiff } = await import('./diff.ts');
+  const { computeDiff } = await import('../../daemon/work/diff.ts');
   const { env, columns } = context;
   const isInteractive = context.isTerminal && !json;
   const style = { stat, columns, colours: isInteractive && !env.NO_COLOR && env.TERM !== 'dumb' };
@@ -53,7 +53,7 @@ async function showDiff(context: Context, id: string, { stat, json }: DiffFlags)
 
 /** Prints the heading to stderr, so stdout contains only the patch and can be piped to `git apply`. */
 async function printPatch(context: Context, id: string): Promise<void> {
-  const { computePatch } = await import('./diff.ts');
+  const { computePatch } = await import('../../daemon/work/diff.ts');
   const { task, ageText, patch } = await fetchWork(context, id, (client, task) => computePatch(context, client, task));
   context.err(formatHeading(task, ageText, patch.length === 0));
   if (patch.length > 0) context.writeBytes(patch);

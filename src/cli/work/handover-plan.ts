@@ -1,6 +1,8 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { messageOf, usageError } from '../../base/exit.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
+import { findRemoteFor, type RepositoryRemote, withRemote } from '../../daemon/work/repository.ts';
+import { requestLineage } from '../../daemon/work/saved-work.ts';
 import type { BranchPull } from '../../forge/branch-pull.ts';
 import { gitOutputOrNull, isAncestor } from '../../git/git-queries.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
@@ -13,8 +15,6 @@ import type { TaskJson } from '../../view/task-json.ts';
 import type { Context } from '../context.ts';
 import { findPull } from '../github/peer-queries.ts';
 import type { SubmitFlags } from '../submit-flags.ts';
-import { findRemoteFor, type RepositoryRemote, withRemote } from './repository.ts';
-import { requestLineage } from './saved-work.ts';
 
 /** Where the work in a person's clone belongs. */
 export interface HandoverPlan {

@@ -1,9 +1,9 @@
 import { pluralize } from '../../base/console-text.ts';
+import { findRemoteFor } from '../../daemon/work/repository.ts';
 import { countChangedFiles, countUnpushedCommits, readUncommittedChanges } from '../../git/local/changes.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import type { Repository } from '../../protocol/record.ts';
 import type { Context } from '../context.ts';
-import { findRemoteFor } from './repository.ts';
 
 /** Warns about unpushed and uncommitted work: a user who writes "finish my parser" expects the agent to see it. */
 export async function warnAboutLocalWork(context: Context, repository: Repository): Promise<void> {

@@ -6,13 +6,14 @@ import { toRepositoryStyleTitle } from '../../agents/publish/title.ts';
 import { formatElapsed, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
+import { createScratchFolder, fetchMissingCommits, transferTimeoutMs } from '../../daemon/work/saved-work.ts';
 import { readCommitConventions } from '../../git/commit/sign-off.ts';
 import { findMergeBase, gitOutput } from '../../git/git-queries.ts';
 import { readUncommittedChanges, registerCloneSecrets, type UncommittedChanges } from '../../git/local/changes.ts';
 import { resolveCommit } from '../../git/local/clone.ts';
 import { createScratchRepository, packHandover, requireNoPausedOperation } from '../../git/local/handover.ts';
 import { findSquashMerged } from '../../git/local/target.ts';
-import type { ControlClient, SubmitReplyJson } from '../../peer/control/client.ts';
+import { type ControlClient, rethrowAsOutdatedPeer, type SubmitReplyJson } from '../../peer/control/client.ts';
 import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts';
 import { type Draft, type Repository, withEarlierWork } from '../../protocol/record.ts';
 import type { CommitId, TaskKey } from '../../protocol/values/ids.ts';
@@ -26,7 +27,6 @@ import { findConversation, type LocalConversation } from './conversations/find.t
 import { exportConversation } from './conversations/transfer.ts';
 import { type HandoverPlan, planHandover } from './handover-plan.ts';
 import { registerOwnSecrets } from './own-secrets.ts';
-import { createScratchFolder, fetchMissingCommits, rethrowAsOutdatedPeer, transferTimeoutMs } from './saved-work.ts';
 
 /** Implements `peer submit --here`: submits the task together with the work in the user's clone. */
 export async function submitHere(
@@ -106,9 +106,7 @@ export async function submitHere(
     body,
     timeoutMs: transferTimeoutMs,
   });
-  const { reply, holders } = await withProgress(context, 'copying your work to the other PCs', uploadPromise).catch(
-    rethrowAsOutdatedPeer,
-  );
+  const { reply, holders } = await withProgress(context, 'copying your work to the other PCs', uploadPromise).catch();
   if (reply.type === 'existing') {
     const hint = reply.ended
       ? 'add --again'

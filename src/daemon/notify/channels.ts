@@ -29,7 +29,8 @@ const appleScript = ['on run argv', 'display notification (item 2 of argv) with 
 /** Shows desktop notifications with `osascript` or `notify-send`. Fails without a desktop session. */
 export const createDesktopChannel =
   (env: ProcessContext['env'], usesAppleScript = isMac): Channel =>
-  async ({ title, text }, signal) => {
+  async ({ title, text: message, page }, signal) => {
+    const text = page === null ? message : `${message}\n${page}`;
     const sessionEnv = Object.fromEntries(sessionVariables.map((name) => [name, env[name]]));
     const options = { env: sessionEnv, signal, timeoutMs: deliveryTimeoutMs };
     const result = usesAppleScript
@@ -54,11 +55,12 @@ const createCommandChannel =
     return describeFailure(await run('/bin/sh', ['-c', commandLine], options));
   };
 
-export const noticeVariables = ({ event, title, text, url }: Notice): Readonly<Record<string, string>> => ({
+export const noticeVariables = ({ event, title, text, url, page }: Notice): Readonly<Record<string, string>> => ({
   PEER_EVENT: event,
   PEER_TITLE: title,
   PEER_TEXT: text,
   PEER_URL: url ?? '',
+  PEER_PAGE: page ?? '',
 });
 
 /** POSTs the notification as JSON. Errors name only the host, because the full URL often contains a token. */

@@ -20,8 +20,10 @@ export interface Notice {
   readonly event: NoticeEvent;
   readonly title: string;
   readonly text: string;
-  /** The URL of the pull request, or else of the issue. */
+  /** The URL of the pull request, or else of the issue, or else of the page. */
   readonly url: string | null;
+  /** The task's address on the page. Null if this peer serves none. */
+  readonly page: string | null;
   readonly task: string;
   /** The task key, such as `github:acme/widgets#7`. */
   readonly key: string;
@@ -35,17 +37,18 @@ const maxReasonLength = 300;
  * Returns the notification that is due for a task, or null. `lastSent` is the event of the task's previous
  * notification.
  */
-export function nextNotice(task: TaskJson, lastSent: NoticeEvent | null): Notice | null {
+export function nextNotice(task: TaskJson, lastSent: NoticeEvent | null, page: string | null = null): Notice | null {
   const event = eventOf(task);
   if (event === null || (lastSent !== null && NoticeEvents.indexOf(event) <= NoticeEvents.indexOf(lastSent)))
     return null;
   const { title, detail } = describeEvent(event, task);
-  const url = webUrlOf(task);
+  const url = webUrlOf(task) ?? page;
   return {
     event,
     title,
     text: `"${clip(sanitizeLine(task.title), maxTitleLength)}" (${sanitizeLine(taskSubjectOf(task))}): ${sanitizeLine(detail)}`,
     url: url && sanitizeLine(url),
+    page,
     task: task.id,
     key: sanitizeLine(task.key),
     repository: sanitizeLine(task.repository),

@@ -28,6 +28,8 @@ interface NotifierOptions {
   readonly path: string;
   readonly channels: Channels;
   readonly log: Log;
+  /** Returns a task's address on the page, if this peer serves one. */
+  readonly pageOf?: (id: TaskId) => string | null;
   /** How long a task must wait for a PC before it triggers a notification. */
   readonly waitNoticeDelayMs?: number;
   readonly retryAfterMs?: number;
@@ -76,7 +78,8 @@ export async function startNotifier(
     if (taskView === null) return;
     const { body } = taskView.task;
     if (!sentNotifications.isNotifiable(id, endTimeOf(body, taskView.state), Date.now())) return;
-    const notice = nextNotice(foundTaskJson(view, { type: 'found', view: taskView }), sentNotifications.lastSent(id));
+    const task = foundTaskJson(view, { type: 'found', view: taskView });
+    const notice = nextNotice(task, sentNotifications.lastSent(id), options.pageOf?.(id));
     if (notice === null) return;
     if (notice.event === 'waiting' && !hasWaited) {
       if (!waitTimers.has(id))

@@ -109,6 +109,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     },
     /** The HTTP API's listen address. Null disables the API. */
     http: flags.http === undefined ? parseHttpAddress(config.http ?? '') : flags.http,
+    pageUrl: URL.parse(config.pageUrl ?? ''),
     /** The GitHub webhook listener's address. Null disables the listener. */
     webhook: flags.webhook === undefined ? parseHttpAddress(config.webhook ?? '') : flags.webhook,
     logFormat: flags.logFormat,

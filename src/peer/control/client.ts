@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import type { EventSourceMessage } from 'eventsource-parser/stream';
 import type { z } from 'zod';
+import { failedError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { backfillStatuses } from '../../view/status.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -169,3 +170,11 @@ function toConnectError(error: Error, socketPath: string): ControlError | HomeEr
 
 const brokenConnectionError = (cause: unknown): ControlError =>
   new ControlError('broken', 'the peer on this PC stopped or did not answer in time: see its log', { cause });
+
+export const outdatedPeerError = (): Error =>
+  failedError('the peer on this PC runs an older version: run `peer restart`');
+
+/** For a request that names no unknown task: `not-found` then means that the peer lacks the route. */
+export function rethrowAsOutdatedPeer(error: unknown): never {
+  throw error instanceof ControlError && error.code === 'not-found' ? outdatedPeerError() : error;
+}

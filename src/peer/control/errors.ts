@@ -19,7 +19,7 @@ export const ControlErrorCodes = [
   'too-large',
   /** Only over TCP: the token is missing or wrong. */
   'unauthorized',
-  /** Only over TCP: the request comes from a web page or names an unknown host. */
+  /** Only over TCP: the request comes from another site, names an unknown host, or needs more than its sign-in. */
   'forbidden',
   /** Only over TCP: the client sent too many requests. */
   'rate-limited',

@@ -25,6 +25,8 @@ export interface Route {
   readonly path: string;
   /** Absent if only the control socket serves the route. */
   readonly access?: Access;
+  /** The fields of the body that a sign-in to the page may send. */
+  readonly pageFields?: readonly string[];
   readonly summary?: string;
   readonly body?: NamedSchemas;
   readonly query?: z.ZodObject;
@@ -66,6 +68,7 @@ export const routes = {
   submit: post('/api/tasks', {
     access: 'write',
     summary: 'Submits an issue or a prompt. Returns the existing task if there is one, unless `again` is true.',
+    pageFields: ['repo', 'issue', 'prompt'],
     body: { TaskRequest: schemas.taskRequestSchema, Submission: work.submissionSchema },
     response: { Submitted: schemas.submitReplySchema },
     successStatuses: [200, 201],
@@ -76,6 +79,11 @@ export const routes = {
     summary: 'What the agent printed, in pieces: continue at `nextOffset`.',
     query: schemas.logQuerySchema,
     response: { Log: schemas.logReplySchema },
+  }),
+  diff: get('/api/tasks/{id}/diff', {
+    access: 'read',
+    summary: "The task's saved or published work, as the output of `git diff`.",
+    response: { Diff: schemas.diffReplySchema },
   }),
   costs: get('/api/costs', {
     access: 'token',
@@ -91,6 +99,7 @@ export const routes = {
   retry: post('/api/tasks/{id}/retry', {
     access: 'write',
     summary: 'Starts the next round of a task that has ended, or passes words on to the agent that works on it.',
+    pageFields: ['answer'],
     body: { Retry: schemas.retryRequestSchema },
     response: { Submitted: schemas.submitReplySchema },
     successStatuses: [200, 201],
@@ -183,7 +192,11 @@ export const routes = {
     body: { Update: mesh.updateRequestSchema },
     response: { Rollout: mesh.rolloutSchema },
   }),
-  pageLink: post('/api/page-link', { response: { PageLink: schemas.pageLinkSchema } }),
+  pageLink: post('/api/page-link', {
+    body: { PageLinkRequest: schemas.pageLinkRequestSchema },
+    response: { PageLink: schemas.pageLinkSchema },
+  }),
+  signOut: post('/api/sign-out', { response: 'application/json' }),
 
   // Commands use the peer's login at the forge, because their own shell may have no token.
   forgeLogin: get('/api/github/login', { response: { Login: forge.loginSchema } }),

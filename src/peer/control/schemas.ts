@@ -243,5 +243,8 @@ export const errorJsonSchema = z.object({
 });
 export type ErrorJson = z.infer<typeof errorJsonSchema>;
 
-export const pageLinkSchema = z.object({ url: z.url() });
-export type PageLink = z.infer<typeof pageLinkSchema>;
+export const diffReplySchema = z.object({ diff: z.string(), truncated: z.boolean() });
+
+export const pageLinkRequestSchema = z.strictObject({ write: z.boolean().default(false) });
+/** An older peer omits `write`, and its links only read. */
+export const pageLinkSchema = z.object({ url: z.url(), write: z.boolean().default(false) });

@@ -29,6 +29,7 @@ export interface Home {
   /** The log of a peer that runs in the background. */
   readonly log: string;
   readonly apiToken: string;
+  readonly signInSalt: string;
   readonly sentNotifications: string;
   /** The cost history of agents, kept for a year. */
   readonly costs: string;
@@ -97,6 +98,7 @@ export function locateHome(env: Environment): Home {
     sandboxMarker: join(folder, 'had-sandbox'),
     log: join(folder, 'peer.log'),
     apiToken: join(folder, 'api-token'),
+    signInSalt: join(folder, 'sign-in-salt'),
     sentNotifications: join(folder, 'notifications.json'),
     costs: join(folder, 'costs'),
     legacyPulls: join(folder, 'pulls.json'),

@@ -88,3 +88,9 @@ it('a stranger’s title becomes one line of plain text', () => {
 function result(verified: boolean) {
   return { branch: 'peer/7', commit: null, pullRequest: pullRequest('open'), verified };
 }
+
+it('a notice links to the page, and keeps the address of a pull request', () => {
+  const page = 'https://mesh.example.org/#/tasks/abc';
+  expect(nextNotice(json(failed('no tests')), null, page)).toMatchObject({ page, url: page });
+  expect(nextNotice(json({ name: 'done', result: result(true) }), null, page)).toMatchObject({ page, url });
+});

@@ -1,56 +1,76 @@
-import { Hono } from 'hono';
-import { bodyLimit } from 'hono/body-limit';
+import { type Context, Hono } from 'hono';
+import { parseJson } from '../../../base/parse-json.ts';
 import type { HttpAddress } from '../../home/address.ts';
+import { limitBody } from '../app.ts';
 import { errorResponse } from '../errors.ts';
-import { httpRoutes, patternOf } from '../routes.ts';
+import { httpRoutes, patternOf, type Route } from '../routes.ts';
 import type { RequestHandler } from '../server.ts';
-import { createDefaultRateLimiters, rejectCrossOrigin, requireToken } from './guard.ts';
+import {
+  createAccessCheck,
+  createDefaultRateLimiters,
+  type HttpRateLimiters,
+  limitRate,
+  rejectCrossOrigin,
+  requireAccess,
+} from './guard.ts';
 import { type HttpListener, listenOn } from './listen.ts';
-import { addStatusPageRoutes } from './page/routes.ts';
-import { PageAuthenticator } from './page/sign-in.ts';
+import { addPageRoutes, setSecurityHeaders } from './page.ts';
+import { PageAuthenticator } from './sign-in.ts';
 
 export interface HttpOptions {
   readonly address: HttpAddress;
   readonly token: string;
-  readonly rateLimiters?: ReturnType<typeof createDefaultRateLimiters>;
+  /** Changes each time that all sign-ins are ended. */
+  readonly salt?: string;
+  /** The address of a TLS proxy that leads here. */
+  readonly pageUrl?: URL | null;
+  readonly rateLimiters?: HttpRateLimiters;
 }
 
 export interface HttpApi extends HttpListener {
+  readonly authenticator: PageAuthenticator;
+  readonly pageUrl: URL | null;
   /** Starts forwarding requests to the control API's handler. Earlier requests wait until this call. */
   serve(controlHandler: RequestHandler): void;
-  /** Returns the path of a new one-time sign-in link for the status page. */
-  createSignInPath(): string;
 }
 
 /** Prevents unauthenticated clients from exhausting the peer's file descriptors. */
 const maxConnections = 200;
-/** The sign-in form has one short field. The control API limits the body size of all other routes. */
-const maxSignInBytes = 4 * 1024;
 
 /**
- * Starts the HTTP API, which serves the control API over TCP to clients with the token.
+ * Starts the HTTP API, which serves the control API over TCP to clients with the token, and to the page.
  * @throws ControlError `no-socket` if the address cannot be used.
  */
-export async function openHttpApi({
-  address,
-  token,
-  rateLimiters = createDefaultRateLimiters(),
-}: HttpOptions): Promise<HttpApi> {
+export async function openHttpApi(options: HttpOptions): Promise<HttpApi> {
+  const { address, token, salt, pageUrl = null, rateLimiters = createDefaultRateLimiters() } = options;
   const { promise: controlHandler, resolve: serve } = Promise.withResolvers<RequestHandler>();
+  const authenticator = new PageAuthenticator(token, salt);
+  const accessOf = createAccessCheck(token, authenticator);
+
+  const forward = async (c: Context, { pageFields = [], response: type }: Route): Promise<Response> => {
+    if (accessOf(c) === 'write') {
+      const fields = Object.keys(parseJson(await c.req.raw.clone().text()) ?? {});
+      const extra = fields.find((field) => !pageFields.includes(field));
+      if (extra !== undefined) return errorResponse(c, 'forbidden', `${extra}: this field needs the token`);
+    }
+    const response = await (await controlHandler)(c.req.raw);
+    if (type !== 'text/event-stream') return response;
+    const whileSignedIn = new TransformStream({
+      transform: (chunk, stream) => (accessOf(c) === 'public' ? stream.terminate() : stream.enqueue(chunk)),
+    });
+    return new Response(response.body?.pipeThrough(whileSignedIn), response);
+  };
+
   const app = new Hono();
-  app.use(rejectCrossOrigin(address.host));
-  // Register the body size limit before the sign-in route, which reads the body of unauthenticated requests.
-  app.use('/sign-in', bodyLimit({ maxSize: maxSignInBytes, onError: (c) => c.text('the form is too large', 413) }));
-  const authenticator = new PageAuthenticator(token);
-  addStatusPageRoutes(app, { authenticator, controlHandler, anonymousLimiter: rateLimiters.withoutToken });
-  app.use(requireToken(token, rateLimiters));
+  app.use(setSecurityHeaders, rejectCrossOrigin(address.host, pageUrl), limitRate(accessOf, rateLimiters));
+  await addPageRoutes(app, authenticator);
   for (const route of httpRoutes)
-    app.on(route.method, patternOf(route), async (c) => (await controlHandler)(c.req.raw));
+    app.on(route.method, patternOf(route), requireAccess(accessOf, route.access), limitBody, (c) => forward(c, route));
+  app.use(requireAccess(accessOf, 'token'));
   app.notFound((c) =>
     errorResponse(c, 'not-found', `there is no ${c.req.method} ${c.req.path}: see /api/openapi.json`),
   );
 
-  const description = { label: 'the HTTP API', flag: '--http' };
-  const listener = await listenOn(address, app.fetch, maxConnections, description);
-  return { ...listener, serve, createSignInPath: () => `/?code=${authenticator.createCode(Date.now())}` };
+  const listener = await listenOn(address, app.fetch, maxConnections, { label: 'the HTTP API', flag: '--http' });
+  return { ...listener, authenticator, pageUrl, serve };
 }

@@ -272,6 +272,11 @@ export const settings = {
     flag: { usage: '--http <address>', help: 'serve the HTTP API there, such as 127.0.0.1:8080 or 8080' },
     description: 'Where to serve the [HTTP API](api.md).',
   },
+  pageUrl: {
+    type: t.httpsOrigin,
+    ifUnset: 'none',
+    description: 'The address of a TLS proxy on this PC that leads to [the page](api.md#a-page-for-your-phone).',
+  },
   webhook: {
     type: t.httpAddress(8081),
     ifUnset: 'off',

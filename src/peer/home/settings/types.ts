@@ -129,6 +129,11 @@ export const httpAddress = (examplePort: number): SettingType<string> => ({
   parseFlag: parseHttpEndpoint,
 });
 
+export const httpsOrigin: SettingType<string> = {
+  schema: (z) => z.string().refine((text) => /^https:\/\/[^/@]+\/?$/.test(text) && URL.canParse(text)),
+  expected: 'an address without a path, such as "https://mesh.example.org"',
+};
+
 export const commandOrUrl: SettingType<string> = {
   schema: (z) =>
     z

@@ -95,6 +95,11 @@ describe('a request with the token', () => {
     ['from another site', { origin: 'https://evil.example' }, 403],
     ['from a file or a sandboxed frame', { origin: 'null' }, 403],
     ['from another port of this PC', { host: 'localhost:8080', origin: 'http://localhost:3000' }, 403],
+    ['to the name of the TLS proxy', { host: 'mesh.example.org', origin: 'https://mesh.example.org' }, 200],
+    ['through a proxy that rewrites the host', { origin: 'https://mesh.example.org' }, 200],
+    ['for a script of another port', { 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'script' }, 403],
+    ['for a frame of another site', { 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'iframe' }, 403],
+    ['by a link on another site', { 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' }, 200],
     ['from the same address', { host: 'localhost:8080', origin: 'http://localhost:8080' }, 200],
   ])('%s, with the headers %j, gets the status %i', async (_, headers, status) => {
     expect(await withHeaders(headers)).toBe(status);
@@ -248,20 +253,4 @@ describe('the address of the HTTP API', () => {
 
 it('the HTTP API does not serve paths that only the commands need', async () => {
   expect(await errorOf(await served.ask('/api/github/login'))).toEqual([404, 'not-found']);
-});
-
-it('a device that is signed in may press the button of the same link again', async () => {
-  const signIn = (code: string, cookie: string): Promise<Response> =>
-    fetch(`${served.url}/sign-in`, {
-      method: 'POST',
-      redirect: 'manual',
-      headers: { cookie },
-      body: new URLSearchParams({ code }),
-    });
-  const code = served.signInCode();
-  const first = await signIn(code, '');
-  expect([first.status, first.headers.get('location')]).toEqual([303, '/']);
-  const [cookie = ''] = first.headers.get('set-cookie')?.split(';') ?? [];
-  expect((await signIn(code, cookie)).status).toBe(303);
-  expect((await signIn(code, '')).status).toBe(401);
 });

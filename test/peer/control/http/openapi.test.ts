@@ -26,6 +26,7 @@ beforeAll(async () => {
   served = await Served.start(service, {
     extras: {
       ...stubControlDeps,
+      handlers: { diff: () => ({ diff: '', truncated: false }) },
       createDraft: async ({ prompt = 'an issue' }) => ({ draft: { ...draft, prompt }, notes: ['a note'] }),
       watchService: { ...stubWatchService, prepare: async () => ({ watch: someWatch, notes: ['a note'] }) },
     },

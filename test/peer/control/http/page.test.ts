@@ -1,15 +1,18 @@
-import { expect, it } from 'vitest';
-import { PageAuthenticator } from '../../../../src/peer/control/http/page/sign-in.ts';
-import { FakeService } from '../fake-service.ts';
-import { Served } from './served.ts';
+import { createHmac } from 'node:crypto';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { stubControlDeps } from '../../../../src/peer/control/app.ts';
+import { type PageAccess, PageAuthenticator, signInTtlMs } from '../../../../src/peer/control/http/sign-in.ts';
+import { type Route, routes } from '../../../../src/peer/control/routes.ts';
+import { beta, draft, FakeService, makeView } from '../fake-service.ts';
+import { pageUrl, Served, token } from './served.ts';
 
 it('a link signs in once, and only for ten minutes', () => {
   const signIns = new PageAuthenticator('a secret token');
-  const [first, second] = [signIns.createCode(0), signIns.createCode(0)];
-  expect(signIns.redeemCode(first, 599_000)).toBe(true);
-  expect(signIns.redeemCode(first, 599_000)).toBe(false);
-  expect(signIns.redeemCode(second, 600_000)).toBe(false);
-  expect(signIns.redeemCode('', 0)).toBe(false);
+  const [first, second] = [signIns.createCode('read', 0), signIns.createCode('write', 0)];
+  expect(signIns.redeemCode(first, 599_000)).toBe('read');
+  expect(signIns.redeemCode(first, 599_000)).toBeNull();
+  expect(signIns.redeemCode(second, 600_000)).toBeNull();
+  expect(signIns.redeemCode('', 0)).toBeNull();
 });
 
 it('what a signed-in device keeps does not reveal the token, and ends with it', () => {
@@ -20,11 +23,125 @@ it('what a signed-in device keeps does not reveal the token, and ends with it', 
   expect(new PageAuthenticator('a secret token').isSignedIn(undefined)).toBe(false);
 });
 
-it.each([
-  ['with a length', (text: string) => text],
-  ['in chunks', (text: string) => new Blob([text]).stream()],
-])('the sign-in refuses a large form %s', async (_, bodyOf) => {
-  await using served = await Served.start(new FakeService());
-  const request = { method: 'POST', body: bodyOf('a'.repeat(10_000)), duplex: 'half' } as const;
-  expect((await fetch(`${served.url}/sign-in`, request)).status).toBe(413);
+it('the key to act expires, and its date cannot be changed', () => {
+  const signIns = new PageAuthenticator('a secret token');
+  const key = signIns.createWriteKey(1);
+  expect(signIns.isWriteKey(key, signInTtlMs)).toBe(true);
+  expect(signIns.isWriteKey(key, signInTtlMs + 1)).toBe(false);
+  expect(signIns.isWriteKey(`9${key}`, 1)).toBe(false);
+  expect(signIns.isWriteKey(signIns.sessionCookie, 1)).toBe(false);
+});
+
+describe('over HTTP', () => {
+  const view = makeView('Fix it');
+  const cancelPath = `/api/tasks/${view.task.id}/cancel`;
+  let service: FakeService;
+  let served: Served;
+
+  beforeEach(async () => {
+    service = new FakeService(view);
+    service.reply = () => ({ type: 'cancelled' });
+    // Every route has a handler, so that only the guard can refuse.
+    const handlers = Object.fromEntries(
+      Object.entries<Route>(routes).flatMap(([name, { access }]) =>
+        access && name !== 'diff' ? [] : [[name, () => ({})]],
+      ),
+    );
+    served = await Served.start(service, { extras: { ...stubControlDeps, handlers } });
+  });
+  afterEach(() => served[Symbol.asyncDispose]());
+
+  const redeem = (code: string, origin = served.url): Promise<Response> =>
+    served.ask('/sign-in', { method: 'POST', headers: { authorization: '', origin }, body: `code=${code}` });
+
+  /** The headers that the page sends afterwards. */
+  async function signIn(access: PageAccess, origin = served.url) {
+    const response = await redeem(served.signInCode(access), origin);
+    const [cookie = ''] = response.headers.get('set-cookie')?.split(';') ?? [];
+    return { cookie, origin, authorization: `Bearer ${((await response.json()) as { key: string }).key}` };
+  }
+
+  /** The names of all routes that the guard lets through. */
+  async function reachableWith(headers: Readonly<Record<string, string>>): Promise<readonly string[]> {
+    const names: string[] = [];
+    for (const [name, { method, path }] of Object.entries(routes)) {
+      const response = await served.ask(path.replace('{id}', view.task.id), { method, headers });
+      await response.body?.cancel();
+      if (response.status !== 401 && response.status !== 403) names.push(name);
+    }
+    return names.sort();
+  }
+  const reading = ['diff', 'events', 'health', 'log', 'peers', 'status'];
+
+  it('a read-only sign-in cannot act, by any route', async () => {
+    expect(await reachableWith(await signIn('read'))).toEqual(reading);
+    expect(service.commands).toEqual([]);
+  });
+
+  it('a phone that the released version has signed in still reads, and only that', async () => {
+    const cookie = `issue-mesh=${createHmac('sha256', token).update('issue-mesh page\n').digest('base64url')}`;
+    expect(await reachableWith({ cookie, origin: served.url, authorization: '' })).toEqual(reading);
+    // Its open page reloads on this status.
+    expect((await served.ask('/page/events', { headers: { cookie, authorization: '' } })).status).toBe(401);
+  });
+
+  it('a sign-in that may act reaches only what the page needs', async () => {
+    const acting = ['cancel', 'dismiss', 'retry', 'submit'];
+    expect(await reachableWith(await signIn('write'))).toEqual([...reading, ...acting].sort());
+  });
+
+  it.each([
+    ['/api/tasks', { prompt: 'x', repo: 'a/b', allowWorkflows: true }],
+    ['/api/tasks', { draft }],
+    [`/api/tasks/${view.task.id}/retry`, { budgetUsd: 500 }],
+  ])('it sends no other fields to %s than the page does', async (path, body) => {
+    expect((await served.ask(path, { method: 'POST', headers: await signIn('write'), body })).status).toBe(403);
+    expect(service.commands).toEqual([]);
+  });
+
+  it.each([
+    ['its key', { authorization: '' }, 403],
+    ['its cookie', { cookie: '' }, 401],
+    ['its origin', { origin: 'null' }, 403],
+    ['coming from the page', { 'sec-fetch-site': 'same-site' }, 403],
+  ])('it cannot act without %s', async (_, change, status) => {
+    const headers = { ...(await signIn('write')), ...change };
+    expect((await served.ask(cancelPath, { method: 'POST', headers })).status).toBe(status);
+    expect(service.commands).toEqual([]);
+  });
+
+  it('it acts through the TLS proxy, but not where the way is unknown', async () => {
+    const { origin, ...withoutOrigin } = await signIn('write', pageUrl.origin);
+    expect((await served.ask(cancelPath, { method: 'POST', headers: withoutOrigin })).status).toBe(403);
+    expect((await served.ask(cancelPath, { method: 'POST', headers: { ...withoutOrigin, origin } })).status).toBe(200);
+    const body = `code=${served.signInCode('write')}`;
+    expect((await served.ask('/sign-in', { method: 'POST', body })).status).toBe(403);
+  });
+
+  it('no script and no other site gets the cookie, and nothing may frame the page', async () => {
+    const { headers } = await redeem(served.signInCode('read'), pageUrl.origin);
+    expect(headers.get('set-cookie')).toMatch(/; HttpOnly; Secure; SameSite=Strict$/);
+    const policy = (await fetch(served.url)).headers.get('content-security-policy');
+    expect(policy).toMatch(/^default-src 'none'; script-src 'self';.* frame-ancestors 'none'/);
+  });
+
+  it('signing out ends sign-ins, unused links and open streams', async () => {
+    const [headers, unused] = [await signIn('write'), served.signInCode('write')];
+    const stream = await served.ask('/api/events', { headers });
+    served.signOutAll();
+    service.emit({ type: 'peer-up', peer: beta, name: 'beta' });
+    expect(await stream.text()).not.toContain('peer-up');
+    expect(await reachableWith(headers)).toEqual(['health']);
+    expect((await redeem(unused)).status).toBe(401);
+    const { cookie } = await signIn('read');
+    expect(await reachableWith({ ...headers, cookie })).toEqual(reading);
+  });
+
+  it.each([
+    ['with a length', (text: string) => text],
+    ['in chunks', (text: string) => new Blob([text]).stream()],
+  ])('the sign-in refuses a large form %s', async (_, bodyOf) => {
+    const request = { method: 'POST', body: bodyOf('a'.repeat(10_000)), duplex: 'half' } as const;
+    expect((await fetch(`${served.url}/sign-in`, request)).status).toBe(413);
+  });
 });

@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import type { ControlAppDeps } from '../../../../src/peer/control/app.ts';
 import type { HttpRateLimiters } from '../../../../src/peer/control/http/guard.ts';
 import { type HttpApi, openHttpApi } from '../../../../src/peer/control/http/server.ts';
+import type { PageAccess } from '../../../../src/peer/control/http/sign-in.ts';
 import { TokenBucket } from '../../../../src/peer/control/http/token-bucket.ts';
 import { type ControlServer, serveControl } from '../../../../src/peer/control/server.ts';
 import type { FakeService } from '../fake-service.ts';
 
+export const pageUrl = new URL('https://mesh.example.org');
 export const token = 'the-token-of-this-test';
 const manyRequests = (): TokenBucket => new TokenBucket(1_000_000, 1_000_000);
 const unlimited = (): HttpRateLimiters => ({ withToken: manyRequests(), withoutToken: manyRequests() });
@@ -38,7 +40,12 @@ export class Served implements AsyncDisposable {
     service: FakeService,
     { extras, onStop = () => {}, allowances = unlimited() }: ServedOptions = {},
   ): Promise<Served> {
-    const api = await openHttpApi({ address: { host: '127.0.0.1', port: 0 }, token, rateLimiters: allowances });
+    const api = await openHttpApi({
+      address: { host: '127.0.0.1', port: 0 },
+      token,
+      rateLimiters: allowances,
+      pageUrl,
+    });
     const folder = mkdtempSync(join(tmpdir(), 'http-'));
     const control = await serveControl(service, join(folder, 'socket'), onStop, extras);
     api.serve(control.fetch);
@@ -50,8 +57,12 @@ export class Served implements AsyncDisposable {
   }
 
   /** What a link to the page contains. */
-  signInCode(): string {
-    return new URL(this.#api.createSignInPath(), this.url).searchParams.get('code') ?? '';
+  signInCode(access: PageAccess): string {
+    return this.#api.authenticator.createCode(access, Date.now());
+  }
+
+  signOutAll(): void {
+    this.#api.authenticator.signOutAll('another salt');
   }
 
   /** Sends the token, unless `headers` contain another authorization. */

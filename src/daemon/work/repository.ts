@@ -1,12 +1,12 @@
 import { realpath } from 'node:fs/promises';
 import { parseRepository } from '../../agents/intake/repository.ts';
+import type { ProcessContext } from '../../base/process-context.ts';
 import { forgeAddress } from '../../forge/address.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { GitError, type GitRemote, redactUrlCredentials } from '../../git/git.ts';
 import { findLocalClone, type LocalClone, listRemotes } from '../../git/local/clone.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
-import type { Context } from '../context.ts';
 
 /** The git remote that points from a clone to a task's repository. */
 export interface RepositoryRemote {
@@ -19,7 +19,7 @@ export interface RepositoryRemote {
 export async function findRemoteFor(
   repository: Repository,
   clone: LocalClone,
-  { env }: Pick<Context, 'env'>,
+  { env }: Pick<ProcessContext, 'env'>,
 ): Promise<RepositoryRemote | null> {
   if (
     repository.type === 'path' &&
@@ -52,7 +52,7 @@ const normalizeAddress = (repository: Repository): string =>
  * retries with the GitHub login from the environment.
  */
 export async function withRemote<T>(
-  { env }: Pick<Context, 'env'>,
+  { env }: Pick<ProcessContext, 'env'>,
   repository: Repository,
   cloneRemote: RepositoryRemote | null,
   operation: (remote: GitRemote) => Promise<T>,

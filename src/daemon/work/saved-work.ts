@@ -2,21 +2,20 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatElapsed, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
+import type { ProcessContext } from '../../base/process-context.ts';
 import { type GitOptions, git, quietFetchArgs } from '../../git/git.ts';
 import { hasCommit } from '../../git/git-queries.ts';
 import { type BundlePack, splitBundle } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { readRemoteBranches } from '../../git/mirror.ts';
-import type { ControlClient } from '../../peer/control/client.ts';
-import { ControlError } from '../../peer/control/errors.ts';
+import { type ControlClient, rethrowAsOutdatedPeer } from '../../peer/control/client.ts';
 import type { LineageJson, WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { taskName } from '../../view/task-name.ts';
 import { isEnded } from '../../view/task-text.ts';
-import type { Context } from '../context.ts';
-import { taskName } from '../output/task-name.ts';
 import { findRemoteFor, isRemoteError, type RepositoryRemote, withRemote } from './repository.ts';
 
 /** Timeout for copying a checkpoint between PCs. Allows for the largest checkpoint on a slow network. */
@@ -28,20 +27,11 @@ export const transferTimeoutMs = 11 * 60_000;
  */
 export async function createScratchFolder({
   env,
-}: Pick<Context, 'env'>): Promise<AsyncDisposable & { readonly path: string }> {
+}: Pick<ProcessContext, 'env'>): Promise<AsyncDisposable & { readonly path: string }> {
   const { scratch } = locateHome(env);
   await mkdir(scratch, { recursive: true, mode: 0o700 });
   const path = await mkdtemp(join(scratch, 'work-'));
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
-}
-
-/**
- * Rethrows a `not-found` error as "the peer runs an older version". Callers have already checked that the task exists,
- * so the error means that the peer lacks the API route.
- */
-export function rethrowAsOutdatedPeer(error: unknown): never {
-  if (!(error instanceof ControlError && error.code === 'not-found')) throw error;
-  throw new CliError(ExitCodes.failed, 'the peer on this PC runs an older version: run `peer restart`');
 }
 
 export interface CurrentWork extends WorkJson {
@@ -54,7 +44,7 @@ export interface CurrentWork extends WorkJson {
  * checkpoint to this PC. People may have pushed to published work, so the result names the branch's tip.
  */
 export async function requestWork(
-  context: Pick<Context, 'env' | 'cwd'>,
+  context: Pick<ProcessContext, 'env' | 'cwd'>,
   client: ControlClient,
   { id }: TaskJson,
 ): Promise<CurrentWork> {
@@ -94,7 +84,7 @@ export const formatWorkAge = ({ branch, at }: NonNullable<WorkJson['work']>): st
   `${branch === null ? 'saved' : 'published'} at ${formatLocalTime(at)}, ${formatElapsed(Date.now() - Date.parse(at))} ago`;
 
 export interface FetchContext {
-  readonly context: Pick<Context, 'env'>;
+  readonly context: Pick<ProcessContext, 'env'>;
   readonly repository: WorkJson['repository'];
   readonly cloneRemote: RepositoryRemote | null;
   readonly gitOptions: GitOptions;

@@ -1,6 +1,7 @@
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { failedError } from '../../base/exit.ts';
+import { CliError, failedError } from '../../base/exit.ts';
+import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { type GitOptions, git } from '../../git/git.ts';
 import { findMergeBase, gitOutput, hasCommit, isAncestor } from '../../git/git-queries.ts';
@@ -8,11 +9,12 @@ import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { initBare } from '../../git/mirror.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
+import { ControlError } from '../../peer/control/errors.ts';
+import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
 import type { WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
-import type { Context } from '../context.ts';
 import { findRemoteFor } from './repository.ts';
 import {
   type CurrentWork,
@@ -48,7 +50,7 @@ type RunDiff = (flags: readonly string[], options: GitOptions) => ReturnType<typ
 
 /** Diffs a task's work for a person to read. The user's git settings apply. */
 export const computeDiff = (
-  context: Pick<Context, 'env' | 'cwd'>,
+  context: Pick<ProcessContext, 'env' | 'cwd'>,
   client: ControlClient,
   task: TaskJson,
   { stat = false, colours = false, columns = null }: DiffStyle = {},
@@ -68,7 +70,7 @@ export const computeDiff = (
  * @throws CliError if the patch contains one of this shell's secrets: a mask would end up in the patched file.
  */
 export const computePatch = (
-  context: Pick<Context, 'env' | 'cwd'>,
+  context: Pick<ProcessContext, 'env' | 'cwd'>,
   client: ControlClient,
   task: TaskJson,
 ): Promise<DatedWork & { readonly patch: Buffer }> =>
@@ -82,12 +84,42 @@ export const computePatch = (
     throw failedError(`no patch was printed, because it contains the secret ${secret.name}: ${fix}`);
   });
 
+/** More than a person reads on a page. */
+const maxPageDiffBytes = 512 * 1024;
+
+/** Serves diffs to the page, one at a time, because each may fetch a repository. */
+export function diffHandlers(context: ProcessContext, client: ControlClient): Handlers {
+  let queue: Promise<unknown> = Promise.resolve();
+  const readDiff = async (id: string): Promise<RouteReply<'diff'>> => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    const onOutput = (chunk: Buffer): void => {
+      if (bytes < maxPageDiffBytes) chunks.push(chunk);
+      bytes += chunk.length;
+    };
+    await withWork({ ...context, cwd: '/' }, client, await client.task(id), (runDiff) => runDiff([], { onOutput }));
+    const kept = Buffer.concat(chunks);
+    // Drop a line that was cut, because half a secret would not be masked.
+    const diff = secrets.redact(kept.toString('utf8', 0, kept.lastIndexOf('\n') + 1));
+    return { diff, truncated: kept.length < bytes };
+  };
+  return {
+    diff: ({ id }) => {
+      const reply = queue.then(() => readDiff(id));
+      queue = reply.catch(() => {});
+      return reply.catch((error) => {
+        throw error instanceof CliError ? new ControlError('conflict', error.message) : error;
+      });
+    },
+  };
+}
+
 /**
  * Fetches a task's work, and lets `read` diff it against its base. Needs no local clone and modifies none.
  * @throws CliError if the task has no work.
  */
 async function withWork<T>(
-  context: Pick<Context, 'env' | 'cwd'>,
+  context: Pick<ProcessContext, 'env' | 'cwd'>,
   client: ControlClient,
   task: TaskJson,
   read: (runDiff: RunDiff) => Promise<T>,
@@ -124,7 +156,7 @@ const historyDepth = 100;
  * through git alternates. Falls back to a shallow fetch.
  */
 async function createScratchRepository(
-  context: Pick<Context, 'env' | 'cwd'>,
+  context: Pick<ProcessContext, 'env' | 'cwd'>,
   { repository, lineage, targetTip }: CurrentWork,
   work: Diff['work'],
   scratchDir: string,

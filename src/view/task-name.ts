@@ -1,7 +1,7 @@
-import { sanitizeLine } from '../../base/console-text.ts';
-import { clip } from '../../base/lines.ts';
-import { formatTaskKey } from '../../protocol/values/task-key.ts';
-import type { TaskJson } from '../../view/task-json.ts';
+import { sanitizeLine } from '../base/console-text.ts';
+import { clip } from '../base/lines.ts';
+import { formatTaskKey } from '../protocol/values/task-key.ts';
+import type { TaskJson } from './task-json.ts';
 
 export const sanitizeTitle = (title: string): string => clip(sanitizeLine(title), 60);
 

@@ -1,0 +1,111 @@
+import { render } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { pluralize } from '../base/console-text.ts';
+import { formatUsd } from '../protocol/values/money.ts';
+import { createNameLookup } from '../view/task-text.ts';
+import { canAct, signIn } from './api.ts';
+import { NewTask, useAction } from './forms.tsx';
+import { useMesh } from './live.ts';
+import { Peers, TaskList } from './overview.tsx';
+import { TaskPage } from './task.tsx';
+
+/** The part of the address after `#`: `/`, `/new` or `/tasks/ID`. */
+function usePath(): string {
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
+  return hash.slice(1) || '/';
+}
+
+/** Moves the focus to a view that has opened, or back to its row. Keeps it on a row that moves to another group. */
+function useFocus(path: string, taskId: string | undefined): void {
+  const focusedId = document.activeElement?.id ?? '';
+  const lastTaskId = useRef('');
+  useLayoutEffect(() => document.getElementById(focusedId)?.focus({ preventScroll: true }));
+  useLayoutEffect(() => {
+    if (path === '/') return document.getElementById(lastTaskId.current)?.focus();
+    lastTaskId.current = taskId ?? '';
+    document.querySelector<HTMLElement>('main h2')?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [path, taskId]);
+}
+
+function App() {
+  const { status, connection } = useMesh();
+  const path = usePath();
+  const task = status?.tasks.find(({ id }) => path === `/tasks/${id}`);
+  useFocus(path, task?.id);
+  document.title = task?.title ?? status?.mesh ?? 'issue-mesh';
+  if (status === null)
+    return (
+      <main class="gate">
+        <h1>issue-mesh</h1>
+        {connection === 'signed-out' ? (
+          <p>
+            To sign in, run <code>peer status --link</code> on the PC and open the link.
+          </p>
+        ) : (
+          <p>Connecting to the PC…</p>
+        )}
+      </main>
+    );
+  const { mesh, peers, spend, tasks } = status;
+  return (
+    <>
+      <header class="row">
+        <h1>
+          <a href="#/">{mesh}</a>
+        </h1>
+        <span class="quiet">
+          {pluralize(peers.length, 'PC')}
+          {spend.meshUsd > 0 && ` · ${formatUsd(spend.meshUsd)} today`}
+        </span>
+        {canAct() ? (
+          <a href="#/new" class="button">
+            New task
+          </a>
+        ) : (
+          <span class="badge quiet">Read-only</span>
+        )}
+        {connection === 'lost' && <p role="alert">No connection to the PC. This is how it was.</p>}
+      </header>
+      <div class={path === '/' ? 'panes' : 'panes opened'}>
+        <TaskList tasks={tasks} openId={task?.id} />
+        <main>
+          {path === '/' ? (
+            <Peers status={status} />
+          ) : (
+            <a href="#/" class="back">
+              ‹ All tasks
+            </a>
+          )}
+          {path === '/new' && canAct() && <NewTask status={status} />}
+          {task && <TaskPage key={task.id} task={task} nameOf={createNameLookup(status)} />}
+          {path.startsWith('/tasks/') && !task && <p>This PC does not know the task yet.</p>}
+        </main>
+      </div>
+    </>
+  );
+}
+
+/** It takes a click, so that the preview of a link in a chat does not use up the code. */
+function SignIn({ code }: { code: string }) {
+  const { run, outcome } = useAction();
+  const submit = run(async () => {
+    await signIn(code);
+    location.replace('/');
+    return '';
+  });
+  return (
+    <main class="gate">
+      <h1>issue-mesh</h1>
+      <button type="button" class="primary" onClick={submit}>
+        Sign in on this device
+      </button>
+      {outcome}
+      <a href="/">I have signed in before</a>
+    </main>
+  );
+}
+
+const code = new URLSearchParams(location.search).get('code');
+render(code === null ? <App /> : <SignIn code={code} />, document.body);
