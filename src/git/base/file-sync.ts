@@ -34,7 +34,8 @@ export interface FolderPair {
   readonly base: string;
 }
 
-const maxBusyMs = 10;
+/** A reset runs while the result is published, and delays each of those hundreds of steps by this much. */
+const maxBusyMs = 1;
 /** Larger files are copied off the main thread. */
 const maxSyncCopyBytes = 1024 ** 2;
 const ownerRights = 0o700;

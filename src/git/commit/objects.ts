@@ -28,11 +28,6 @@ export async function borrowObjects(gitDir: string, scratch: string): Promise<Re
   return { GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(safeObjectsDir) };
 }
 
-/** Combines several results of `borrowObjects` into one environment. */
-export function mergeObjectEnvs(...objectEnvs: readonly Readonly<Record<string, string>>[]): Record<string, string> {
-  return { GIT_ALTERNATE_OBJECT_DIRECTORIES: objectEnvs.flatMap((env) => Object.values(env)).join(':') };
-}
-
 /** Hard-links the object files. Both folders are inside the attempt's folder, so they are on the same file system. */
 async function linkFiles(from: string, to: string): Promise<void> {
   await assertRealFolder(from);

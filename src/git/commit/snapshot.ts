@@ -16,7 +16,7 @@ import {
   rethrowAsBadResult,
 } from './import.ts';
 import { excludeLeftovers } from './leftovers.ts';
-import { borrowObjects, mergeObjectEnvs } from './objects.ts';
+import { borrowObjects } from './objects.ts';
 import { type Artifacts, findArtifacts, revertArtifacts } from './staging/artifacts.ts';
 import { diffFromAllParents, removeFromIndex } from './staging/index-files.ts';
 import { restoreLineEndings } from './staging/line-endings.ts';
@@ -138,10 +138,8 @@ export async function findArtifactsSince(
   const tree = await gitOutput(['write-tree'], indexOptions);
   // `tree` may exist only in the clone, because `git write-tree` skips objects that the clone already has. So keep the
   // clone's objects readable.
-  const env = mergeObjectEnvs(
-    cloneObjectsEnv,
-    sourceGitDir === null ? {} : await borrowObjects(sourceGitDir, request.scratch),
-  );
+  const sourceEnv = sourceGitDir === null ? {} : await borrowObjects(sourceGitDir, request.scratch);
+  const env = { GIT_ALTERNATE_OBJECT_DIRECTORIES: [cloneObjectsEnv, sourceEnv].flatMap(Object.values).join(':') };
   return findArtifacts(since, tree, packPathPrefix, { ...publishGitOptions(request), env });
 }
 

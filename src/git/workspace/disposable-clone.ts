@@ -1,5 +1,4 @@
 import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import { cloneGitOptions, cloneMirror } from '../clone.ts';
@@ -30,15 +29,9 @@ export interface DisposableCloneRequest {
 }
 
 /** Checks out a commit in a separate, disposable clone. */
-export async function createDisposableClone({
-  root,
-  repositoryName,
-  mirrorDir,
-  sourceGitDir,
-  commit,
-  signal,
-}: DisposableCloneRequest): Promise<DisposableClone> {
-  const { clone, executorDir, sessionDir } = attemptPaths(root);
+export async function createDisposableClone(request: DisposableCloneRequest): Promise<DisposableClone> {
+  const { root, repositoryName, mirrorDir, sourceGitDir, commit, signal } = request;
+  const { clone, executorDir, sessionDir, sandboxDir } = attemptPaths(root);
   for (const dir of [executorDir, sessionDir]) await mkdir(dir);
   await cloneMirror(clone, mirrorDir, signal);
   const options = cloneGitOptions(clone, signal);
@@ -49,7 +42,7 @@ export async function createDisposableClone({
     repositoryName,
     writableDirs: [executorDir, sessionDir],
     readableDirs: [mirrorDir],
-    stateDir: join(root, 'sandbox'),
+    stateDir: sandboxDir,
   };
   return { cwd: clone, folder: executorDir, sessionDir, attemptPaths: sandboxPaths };
 }

@@ -1,9 +1,12 @@
+import { readdir } from 'node:fs/promises';
+import { dirname, join, posix } from 'node:path';
+import { parentFoldersOf } from '../../git/commit/staging/artifacts.ts';
+import { isInsideClone, removeFolder } from '../../git/folders.ts';
 import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
 import type { Project } from '../projects.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
 import { isInFolder, type Tree } from '../tree.ts';
 import type { SetupStep } from './installer.ts';
-import { listUntracked, removeOutputs } from './outputs.ts';
 
 interface BuildOptions {
   /** The projects whose install has just run. */
@@ -100,5 +103,27 @@ export class Builder {
     this.#builtIds = isTrusted ? builtIds : new Set(this.builtIds.filter((id) => !freshIds.has(id)));
     if (isTrusted) this.#builtTree = rootTree;
     return steps;
+  }
+}
+
+/** Lists the untracked entries of a project's tracked folders. It never descends into them, so it is quick. */
+async function listUntracked(tree: Tree): Promise<ReadonlySet<string>> {
+  const folders = new Set(['', ...tree.paths.flatMap(parentFoldersOf)]);
+  const untracked = new Set<string>();
+  for (const folder of folders) {
+    for (const name of await readdir(join(tree.clone, tree.folder, folder)).catch(() => [])) {
+      const path = posix.join(folder, name);
+      if (name !== 'node_modules' && !folders.has(path) && !tree.has(path)) untracked.add(path);
+    }
+  }
+  return untracked;
+}
+
+/** Removes what a project's builds have made, unless it is tracked by now. */
+async function removeOutputs(tree: Tree, outputs: readonly string[]): Promise<void> {
+  const untracked = await listUntracked(tree);
+  for (const output of outputs.filter((path) => untracked.has(path))) {
+    const path = join(tree.clone, tree.folder, output);
+    if (await isInsideClone(tree.clone, dirname(path))) await removeFolder(path);
   }
 }
