@@ -46,10 +46,11 @@ export async function compareWithHand(project: BenchProject, source: string, rou
   await shell(mesh.folder, `git clone --quiet --bare '${source}' project.git`);
   await shell(mesh.folder, `git clone --quiet project.git other && git clone --quiet project.git mine`);
   await shell(join(mesh.folder, 'mine'), install);
-  const times: { readonly byMesh: number; readonly afterwards: number; readonly byHand: number }[] = [];
+  const times: Readonly<Record<'byMesh' | 'meshCpu' | 'afterwards' | 'byHand' | 'handCpu', number>>[] = [];
+  const readCpu = (): number => cpuSecondsOf(peer.pid) + cpuSecondsOf(process.pid, true);
   for (let round = 0; round <= rounds; round += 1) {
     await shell(join(mesh.folder, 'other'), `${edit(movedFile)} && ${commit} && git push --quiet`);
-    const byMesh = await secondsOf(async () => {
+    const [byMesh, meshCpu] = await measure(readCpu, async () => {
       const { id } = await peer.json<{ id: string }>(['submit', '--prompt', `Note ${round}`, '--repo', bare]);
       const { result } = await peer.done(id);
       if (result?.verified !== true) throw new Error(`the task is not verified: ${JSON.stringify(result)}`);
@@ -57,7 +58,8 @@ export async function compareWithHand(project: BenchProject, source: string, rou
     const afterwards = await cpuSecondsUntilIdle(peer.pid);
     const pull = `git fetch --quiet && git switch --quiet --create hand-${round} origin/HEAD`;
     const steps = `${pull} && ${edit(editedFile)} && (${test}) && ${commit} && git push --quiet origin HEAD`;
-    times.push({ byMesh, afterwards, byHand: await secondsOf(() => shell(join(mesh.folder, 'mine'), steps)) });
+    const [byHand, handCpu] = await measure(readCpu, () => shell(join(mesh.folder, 'mine'), steps));
+    times.push({ byMesh, meshCpu, afterwards, byHand, handCpu });
   }
   const median = (what: keyof (typeof times)[number]): number =>
     quantile(
@@ -67,22 +69,28 @@ export async function compareWithHand(project: BenchProject, source: string, rou
   return [
     figure(`${name}: by hand`, median('byHand'), 's'),
     figure(`${name}: submit to done`, median('byMesh'), 's', Math.round((1.2 * median('byHand') + 2) * 10) / 10),
+    figure(`${name}: CPU by hand`, median('handCpu'), 's'),
+    figure(`${name}: CPU until done`, median('meshCpu'), 's'),
     figure(`${name}: CPU afterwards`, median('afterwards'), 's', 3),
   ];
 }
 
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-  const begun = performance.now();
+/** Returns the seconds that passed, and those of CPU, which depend less on what else the machine does. */
+async function measure(readCpu: () => number, work: () => Promise<unknown>): Promise<readonly [number, number]> {
+  const [begun, cpu] = [performance.now(), readCpu()];
   await work();
-  return (performance.now() - begun) / 1_000;
+  return [(performance.now() - begun) / 1_000, readCpu() - cpu];
 }
 
-/** The CPU time of a process and its finished children, until they use almost none for two seconds. Linux only. */
+/** The CPU time of a process and its finished children. Linux only. */
+function cpuSecondsOf(pid: number, onlyChildren = false): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
+  return fields.slice(onlyChildren ? 13 : 11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+}
+
+/** Waits until the process uses almost no CPU for two seconds. */
 async function cpuSecondsUntilIdle(pid: number): Promise<number> {
-  const read = (): number => {
-    const ticks = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ').slice(11, 15) ?? [];
-    return ticks.reduce((sum, one) => sum + Number(one), 0) / 100;
-  };
+  const read = (): number => cpuSecondsOf(pid);
   const begun = read();
   for (let last = begun; ; last = read()) {
     await delay(2_000);
