@@ -61,12 +61,15 @@ export const hasHttpStatus = (code: ControlErrorCode): code is HttpErrorCode => 
 export const errorResponse = (c: Context, code: HttpErrorCode, message: string, candidates?: readonly string[]) =>
   c.json({ error: { code, message, candidates } }, HttpStatusByCode[code]);
 
+/** An empty body counts as `{}`. Returns undefined if the body is not JSON. */
+export const parseBody = (text: string): unknown => parseJson(text.trim() || '{}');
+
 /**
- * Parses the request body as JSON. An empty body counts as `{}`.
+ * Parses the request body as JSON.
  * @throws ControlError
  */
 export async function readJsonBody({ req }: Context): Promise<unknown> {
-  const body = parseJson((await req.text()).trim() || '{}');
+  const body = parseBody(await req.text());
   if (body !== undefined) return body;
   throw new ControlError('bad-request', 'the body is not JSON: check its quotes and line breaks');
 }

@@ -68,7 +68,7 @@ export const routes = {
   submit: post('/api/tasks', {
     access: 'write',
     summary: 'Submits an issue or a prompt. Returns the existing task if there is one, unless `again` is true.',
-    pageFields: ['repo', 'issue', 'prompt'],
+    pageFields: ['repo', 'issue', 'prompt', 'plan'],
     body: { TaskRequest: schemas.taskRequestSchema, Submission: work.submissionSchema },
     response: { Submitted: schemas.submitReplySchema },
     successStatuses: [200, 201],
@@ -99,7 +99,7 @@ export const routes = {
   retry: post('/api/tasks/{id}/retry', {
     access: 'write',
     summary: 'Starts the next round of a task that has ended, or passes words on to the agent that works on it.',
-    pageFields: ['answer'],
+    pageFields: ['answer', 'approve'],
     body: { Retry: schemas.retryRequestSchema },
     response: { Submitted: schemas.submitReplySchema },
     successStatuses: [200, 201],

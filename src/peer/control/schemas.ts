@@ -134,47 +134,26 @@ export const retryRequestSchema = z.strictObject({
 });
 export type RetryRequest = z.input<typeof retryRequestSchema>;
 
-/** The task's state after the submission. */
-const taskViewSchema = taskJsonSchema.optional();
-/** Notices to show to the user who sent the request. */
-const noticesSchema = z.array(z.string()).optional();
+/** The task's state after the submission, and notices to show to the user who sent the request. */
+const submitReplyBase = z.object({ view: taskJsonSchema.optional(), notes: z.array(z.string()).optional() });
 export const submitReplySchema = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('submitted'), task: taskIdSchema, view: taskViewSchema, notes: noticesSchema }),
+  submitReplyBase.extend({ type: z.literal('submitted'), task: taskIdSchema }),
   /** The task was submitted before. `ended` is true if it is no longer open. */
-  z.object({
-    type: z.literal('existing'),
-    task: taskIdSchema,
-    ended: z.boolean(),
-    view: taskViewSchema,
-    notes: noticesSchema,
-  }),
+  submitReplyBase.extend({ type: z.literal('existing'), task: taskIdSchema, ended: z.boolean() }),
   /**
    * The task is not yet stored on a majority of its electors (the peers that keep its state). `stored` and `electors`
    * are counts. The peer keeps retrying.
    */
-  z.object({
-    type: z.literal('pending'),
-    task: taskIdSchema,
-    stored: z.int(),
-    electors: z.int(),
-    view: taskViewSchema,
-    notes: noticesSchema,
-  }),
+  submitReplyBase.extend({ type: z.literal('pending'), task: taskIdSchema, stored: z.int(), electors: z.int() }),
   /** The task is still running, so the user's text was passed to its agent. */
-  z.object({ type: z.literal('noted'), task: taskIdSchema, view: taskViewSchema, notes: noticesSchema }),
+  submitReplyBase.extend({ type: z.literal('noted'), task: taskIdSchema }),
   /** The user's text will be passed to the agent once the task's leader responds. The peer keeps retrying. */
-  z.object({ type: z.literal('note-pending'), task: taskIdSchema, view: taskViewSchema, notes: noticesSchema }),
+  submitReplyBase.extend({ type: z.literal('note-pending'), task: taskIdSchema }),
   /**
    * `full` is set if the submitting peer has too many open tasks. The same request succeeds once some of those tasks
    * have ended.
    */
-  z.object({
-    type: z.literal('refused'),
-    reason: z.string(),
-    full: z.literal(true).optional(),
-    view: taskViewSchema,
-    notes: noticesSchema,
-  }),
+  submitReplyBase.extend({ type: z.literal('refused'), reason: z.string(), full: z.literal(true).optional() }),
 ]);
 export type SubmitReplyJson = z.infer<typeof submitReplySchema>;
 
@@ -192,10 +171,8 @@ export const cancelReplySchema = z.object({
   type: z.enum(['cancelled', 'cancel-pending', 'publishing', 'ended', 'unknown-task']),
   ...taskReferenceFields,
 });
-export type CancelReply = z.infer<typeof cancelReplySchema>;
 
 export const dismissReplySchema = z.object({ type: z.literal('dismissed'), ...taskReferenceFields });
-export type DismissReply = z.infer<typeof dismissReplySchema>;
 
 /** The reply to `adopt`, which continues a task after most of its electors are permanently lost. */
 export const adoptReplySchema = z.discriminatedUnion('type', [
@@ -207,7 +184,6 @@ export const adoptReplySchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('ended'), ...taskReferenceFields }),
   z.object({ type: z.literal('unknown-task'), ...taskReferenceFields }),
 ]);
-export type AdoptReply = z.infer<typeof adoptReplySchema>;
 
 /** A chunk of an attempt's log. If the log cannot be read, `unavailable` says why. */
 export const logReplySchema = z.union([
@@ -241,7 +217,6 @@ export const stopReplySchema = z.object({ type: z.literal('stopping'), pid: z.in
 export const errorJsonSchema = z.object({
   error: z.object({ code: z.enum(ControlErrorCodes), message: z.string(), candidates: z.array(z.string()).optional() }),
 });
-export type ErrorJson = z.infer<typeof errorJsonSchema>;
 
 export const diffReplySchema = z.object({ diff: z.string(), truncated: z.boolean() });
 

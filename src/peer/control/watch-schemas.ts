@@ -94,4 +94,3 @@ export const unwatchReplySchema = z.object({
   /** The repository's current name. Absent if the repository was not watched. */
   repository: z.string().exactOptional(),
 });
-export type UnwatchReply = z.infer<typeof unwatchReplySchema>;

@@ -1,8 +1,7 @@
 import { type Context, Hono } from 'hono';
-import { parseJson } from '../../../base/parse-json.ts';
 import type { HttpAddress } from '../../home/address.ts';
 import { limitBody } from '../app.ts';
-import { errorResponse } from '../errors.ts';
+import { errorResponse, parseBody } from '../errors.ts';
 import { httpRoutes, patternOf, type Route } from '../routes.ts';
 import type { RequestHandler } from '../server.ts';
 import {
@@ -49,7 +48,7 @@ export async function openHttpApi(options: HttpOptions): Promise<HttpApi> {
 
   const forward = async (c: Context, { pageFields = [], response: type }: Route): Promise<Response> => {
     if (accessOf(c) === 'write') {
-      const fields = Object.keys(parseJson(await c.req.raw.clone().text()) ?? {});
+      const fields = Object.keys(parseBody(await c.req.raw.clone().text()) ?? {});
       const extra = fields.find((field) => !pageFields.includes(field));
       if (extra !== undefined) return errorResponse(c, 'forbidden', `${extra}: this field needs the token`);
     }

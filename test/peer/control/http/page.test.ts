@@ -93,6 +93,7 @@ describe('over HTTP', () => {
   it.each([
     ['/api/tasks', { prompt: 'x', repo: 'a/b', allowWorkflows: true }],
     ['/api/tasks', { draft }],
+    ['/api/tasks', `\u00a0${JSON.stringify({ draft })}`],
     [`/api/tasks/${view.task.id}/retry`, { budgetUsd: 500 }],
   ])('it sends no other fields to %s than the page does', async (path, body) => {
     expect((await served.ask(path, { method: 'POST', headers: await signIn('write'), body })).status).toBe(403);
