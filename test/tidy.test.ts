@@ -136,6 +136,23 @@ const libp2pOnlyInTheNetwork: Rule = ({ path, imports }) =>
         .filter(({ from }) => /^(?:libp2p$|libp2p\/|@libp2p\/|@chainsafe\/|@multiformats\/)/.test(from))
         .map(({ from }) => `imports ${from}`);
 
+/**
+ * Only `src/forge/` knows a kind of forge. Elsewhere its name is a word in a text, or a released name: `noGitHub`, the
+ * repository type `github`, a route or a variable.
+ */
+const forgeNeutral: Rule = (source) =>
+  isUnder(source.path, ['src/forge'])
+    ? []
+    : [
+        ...source.imports
+          .map((one) => (isOurs(one) ? targetOf(source, one) : one.from))
+          .filter((target) => isUnder(target, ['src/forge/github', 'src/forge/gitea', '@octokit']))
+          .map((target) => `imports ${target}`),
+        ...(source.code.match(/\b\w*(?:[gG]itHub|[gG]itea|Github|[fF]orgejo)\w*/g) ?? [])
+          .filter((name) => !/^(?:noGitHub|GitHub|gitea|forgejo)$/i.test(name))
+          .map((name) => `has the name ${name}`),
+      ];
+
 /** A test that measures time or memory fails on a busy machine. `npm run bench` and `npm run test:soak` measure. */
 const timeless: Rule = ({ path, code }) => [
   ...(/process\.(?:memory|cpu)Usage\(/.test(code) && !isUnder(path, ['test/soak']) ? ['measures the process'] : []),
@@ -181,10 +198,15 @@ function importCycles(sources: readonly Source[]): readonly string[] {
   return found;
 }
 
-const rules = { pure, layered, libp2pOnlyInTheNetwork, timeless, exportsByName, supervised } satisfies Record<
-  string,
-  Rule
->;
+const rules = {
+  pure,
+  layered,
+  libp2pOnlyInTheNetwork,
+  forgeNeutral,
+  timeless,
+  exportsByName,
+  supervised,
+} satisfies Record<string, Rule>;
 
 const violations = (rule: Rule, sources: readonly Source[]): readonly string[] =>
   sources.flatMap((source) => rule(source).map((what) => `${source.path} ${what}`));
@@ -217,6 +239,10 @@ describe('the source', () => {
 
   it('imports libp2p only for the network and the identity', () => {
     expect(violations(rules.libp2pOnlyInTheNetwork, sources)).toEqual([]);
+  });
+
+  it('knows a kind of forge only in src/forge', () => {
+    expect(violations(rules.forgeNeutral, sources)).toEqual([]);
   });
 
   it('has no test that depends on the speed of the machine', () => {
@@ -272,6 +298,10 @@ describe('the rules', () => {
     ['layered', 'src/elsewhere/a.ts', ''],
     ['libp2pOnlyInTheNetwork', 'src/peer/a.ts', "import { tcp } from '@libp2p/tcp';"],
     ['libp2pOnlyInTheNetwork', 'src/peer/home/a.ts', "import { createLibp2p } from 'libp2p';"],
+    ['layered', 'src/forge/a.ts', "import { b } from '../watch/b.ts';"],
+    ['forgeNeutral', 'src/watch/a.ts', "import type { B } from '../forge/github/b.ts';"],
+    ['forgeNeutral', 'src/cli/a.ts', "const b = import('@octokit/rest');"],
+    ['forgeNeutral', 'src/daemon/a.ts', 'const isOnGitea = true;'],
     ['timeless', 'test/a.test.ts', 'expect(performance.now() - start).toBeLessThan(5_000);'],
     ['timeless', 'test/a.test.ts', "it('works', () => {\n}, 120_000);"],
     ['timeless', 'test/a.test.ts', "it('works', { timeout: 60_000 }, () => {});"],
@@ -300,6 +330,7 @@ describe('the rules', () => {
       "import { b } from '../../peer/b.ts';\nimport { c } from '../../agents/c.ts';",
     ],
     ['libp2pOnlyInTheNetwork', 'src/peer/home/identity.ts', "import { keys } from '@libp2p/crypto/keys';"],
+    ['forgeNeutral', 'src/view/a.ts', "const text = noGitHub ? 'GitHub wants GITHUB_TOKEN' : 'github';"],
     ['supervised', 'src/cli/a.ts', 'const add = (): void => void list.push(1);'],
     ['timeless', 'test/a.test.ts', 'expect(until).toBeLessThan(Date.now() + 1);'],
   ])('%s accepts %s with %s', (rule, path, text) => {

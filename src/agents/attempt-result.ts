@@ -109,7 +109,7 @@ const causeByGitError: Readonly<Partial<Record<GitErrorCode, Cause>>> = {
 };
 
 /** Maps git authentication failures to token failures, because git authenticates to GitHub with the GitHub token. */
-export function toGitHubCause(cause: Cause, server?: string): Cause {
+export function toForgeCause(cause: Cause, server?: string): Cause {
   switch (cause.code) {
     case 'git-login-rejected':
     case 'token-rejected':

@@ -20,8 +20,8 @@ import { findExistingAncestor, type Home, inspectHome, locateHome } from '../pee
 import { findTools } from '../sandbox/files/tools.ts';
 import { agentsText, unavailableText } from '../view/peer-text.ts';
 import type { Context } from './context.ts';
-import { fetchPeerLogin } from './github/peer-queries.ts';
-import { checkGitHubPermissions } from './github/permissions.ts';
+import { fetchPeerLogin } from './forge/peer-queries.ts';
+import { checkForgePermissions } from './forge/permissions.ts';
 import { ServiceFiles } from './service/start-script.ts';
 
 type CheckFunction<Args extends readonly unknown[]> = (...args: Args) => Promise<Finding | readonly Finding[]>;
@@ -61,8 +61,8 @@ export async function runDoctorChecks(
     runIfStateFolderUsable('disk', checkDiskSpace),
     runIfStateFolderUsable('kept work', checkUnsavedWork),
     runIfStateFolderUsable('clones', checkUndeletableClones),
-    runCheck(forgeAddress(env).name, () => checkGitHubLogin(env, client)),
-    runCheck(`${forgeAddress(env).name} rights`, () => checkGitHubPermissions(cwd, env, client)),
+    runCheck(forgeAddress(env).name, () => checkForgeLogin(env, client)),
+    runCheck(`${forgeAddress(env).name} rights`, () => checkForgePermissions(cwd, env, client)),
     runCheck('network', async () =>
       (await isBehindWslNat(env)) ? warningFinding(wslNatWarning) : checkNetworkInterfaces(),
     ),
@@ -181,7 +181,7 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
  * Reports the running peer's GitHub login, or the login in this terminal's environment if no peer responds. Also warns
  * if GitHub rejects the terminal's login, because the next `peer start` here would use it.
  */
-async function checkGitHubLogin(env: Env, client: ControlClient): Promise<readonly Finding[]> {
+async function checkForgeLogin(env: Env, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);
   if (peerLogin === null) return [loginFinding(env, await readShellLogin(env), '', '')];
   const peerFinding = loginFinding(env, peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');

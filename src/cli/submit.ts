@@ -9,7 +9,7 @@ import { sanitizeTitle, taskName } from '../view/task-name.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
 import { type FollowGuard, follow } from './follow/follow.ts';
-import { createSubmissionLookups } from './github/peer-queries.ts';
+import { createSubmissionLookups } from './forge/peer-queries.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
 import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';

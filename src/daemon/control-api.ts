@@ -6,7 +6,7 @@ import { serveControl } from '../peer/control/server.ts';
 import { socketPath } from '../peer/home/socket.ts';
 import { pageHandlers } from './http-api.ts';
 import { memberHandlers } from './mesh/routes.ts';
-import { forgeHandlers } from './requests/github.ts';
+import { forgeHandlers } from './requests/forge.ts';
 import { createPauseSaver } from './requests/pause.ts';
 import { createDraftBuilder } from './requests/tasks.ts';
 import type { RunningPeer } from './running-peer.ts';

@@ -81,7 +81,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   const { peer, isNewMesh, stop, crash, stopped } = await launchPeer(startRequest, options, offer, resources);
   const { service, rollout } = peer;
   if (!host.isAlone) {
-    watcher = await startGitHubJobs(peer);
+    watcher = await startForgeJobs(peer);
     await startNotifications(peer, httpApi);
   }
   const costLedger = resources.use(await openCostLedger(service, { path: home.costs, log }));
@@ -183,7 +183,7 @@ const saveNameOnRename = (home: Home, service: PeerService): (() => void) =>
   service.subscribe((event) => (event.type === 'renamed' ? saveNameAfterConflict(home, event.name) : null));
 
 /** Starts the jobs that poll watched repositories and update progress comments on issues. */
-async function startGitHubJobs(peer: RunningPeer): Promise<RunningWatcher> {
+async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   const { context, home, service, offer, log, resources } = peer;
   await importLegacyEndedPulls(service, home.legacyPulls);
   const watcher = startWatching(context, service, offer.catalogue, log, new IdlePullCache(home.idlePulls));

@@ -29,7 +29,7 @@ export class Writers {
     return isWriter;
   }
 
-  /** Like `has`, but once the forge has denied a query, only the owner counts. `login` is null for a deleted account. */
+  /** Like `has`, but after a denied query only the owner counts. `login` is null for a deleted account. */
   async hasKnown(login: string | null): Promise<boolean> {
     if (login === null) return false;
     if (this.#isDenied) return login.toLowerCase() === this.#forge.name.owner.toLowerCase();

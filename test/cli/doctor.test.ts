@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { forgeHandlers } from '../../src/daemon/requests/github.ts';
+import { forgeHandlers } from '../../src/daemon/requests/forge.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';

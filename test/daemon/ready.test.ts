@@ -27,7 +27,7 @@ it('the first start prints the agent and the login that it found, the next comma
     addresses: () => ['/ip4/10.0.0.7/tcp/4001/p2p/x', '/ip6/x'],
   });
   expect(ready).toBe('ready: laptop in the mesh home, on 10.0.0.7:4001');
-  expect(overviewText({ agents, github: valid, forge, api: null, firstStart: { joinCode } }, 80).split('\n')).toEqual([
+  expect(overviewText({ agents, login: valid, forge, api: null, firstStart: { joinCode } }, 80).split('\n')).toEqual([
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY',
     '  GitHub    logged in as octocat',
     '  stop      Ctrl-C; to run it without this terminal: peer start --background',
@@ -40,7 +40,7 @@ it('the first start prints the agent and the login that it found, the next comma
 
 it('a start without an agent and a login says in a few short lines how to get both', () => {
   const lines = overviewText(
-    { agents: none, github: { type: 'none' }, forge, api: null, firstStart: { joinCode } },
+    { agents: none, login: { type: 'none' }, forge, api: null, firstStart: { joinCode } },
     80,
   ).split('\n');
   expect(lines.join(' ').replaceAll(/ +/g, ' ')).toMatch(
@@ -52,13 +52,13 @@ it('a start without an agent and a login says in a few short lines how to get bo
 });
 
 it('the next command works without a login to GitHub', () => {
-  const text = overviewText({ agents, github: { type: 'none' }, forge, api: null, firstStart: { joinCode } }, 200);
+  const text = overviewText({ agents, login: { type: 'none' }, forge, api: null, firstStart: { joinCode } }, 200);
   expect(text).toContain("peer submit --prompt 'What to do' --repo ./my-repository");
 });
 
 it('a later start prints only the agent and the login, or why GitHub cannot be used', () => {
-  const text = (github: StartupOverview['github']): string =>
-    overviewText({ agents, github, forge, api: null, firstStart: null }, null);
+  const text = (login: StartupOverview['login']): string =>
+    overviewText({ agents, login, forge, api: null, firstStart: null }, null);
   expect(text(valid)).toBe(
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY\n  GitHub    logged in as octocat',
   );
@@ -71,7 +71,7 @@ it('several agents are listed in the order in which they are used, and those tha
   const key = { executor: { name: 'anthropic' }, choiceReason: 'as asked' } as ChosenAgent;
   const missing = { reason: 'command: no command: give `peer start` a --command CMD', fixes: [], isFatal: true };
   const several = { agents: [claude, key], unavailable: [missing] } as const;
-  const text = overviewText({ agents: several, github: valid, forge, api: null, firstStart: null }, null);
+  const text = overviewText({ agents: several, login: valid, forge, api: null, firstStart: null }, null);
   expect(text.split('\n').slice(0, 3)).toEqual([
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY',
     '  then      anthropic',
@@ -81,11 +81,11 @@ it('several agents are listed in the order in which they are used, and those tha
 
 it('a rejected token is reported with what this PC cannot do, and the fix', () => {
   const error = new ForgeError('unauthorized', 'GitHub refused the token (401)', 'renew GITHUB_TOKEN', 401);
-  const text = overviewText({ agents, github: { type: 'refused', error }, forge, api: null, firstStart: null }, 200);
+  const text = overviewText({ agents, login: { type: 'refused', error }, forge, api: null, firstStart: null }, 200);
   expect(text).toContain('opens no pull requests, because GitHub refused the token (401): renew GITHUB_TOKEN');
 });
 
 it('the join code is not written into a log file', () => {
-  const text = overviewText({ agents, github: valid, forge, api: null, firstStart: { joinCode: null } }, null);
+  const text = overviewText({ agents, login: valid, forge, api: null, firstStart: { joinCode: null } }, null);
   expect(text).toMatch(/more PCs +`peer invite` here prints the code for `peer join CODE` there$/);
 });

@@ -27,7 +27,7 @@ import {
   failedResult,
   refusedResult,
   stoppedResult,
-  toGitHubCause,
+  toForgeCause,
 } from '../attempt-result.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
@@ -433,7 +433,7 @@ export class JobRun {
     // The refusal contains only a short cause, so log the full error.
     this.#reporter.log(String(error));
     const { repository } = this.#job.task.body;
-    return repository.type === 'github' ? refusedResult(toGitHubCause(result.why, repository.server)) : result;
+    return repository.type === 'github' ? refusedResult(toForgeCause(result.why, repository.server)) : result;
   }
 }
 

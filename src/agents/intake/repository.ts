@@ -34,11 +34,11 @@ export function normalizeRepositoryName(text: string, env: Environment): string 
   const input = stripGitPlusPrefix(cleanPastedText(text)).replace(/^github:(?!\/\/)/, '');
   if (isPath(input)) return resolve(input.replace(/^~(?=\/|$)/, homedir()));
   const slug = input.replace(/\/$/, '');
-  const repository = slugPattern.test(slug) ? toGitHubRepository(...slug.split('/')) : null;
+  const repository = slugPattern.test(slug) ? toHostedRepository(...slug.split('/')) : null;
   if (repository !== null) return formatRepository(repository);
   const { host = null, owner, name } = parseForgeReference(input, env) ?? {};
-  const isOnGitHub = host !== null && [true, false].some((isHttp) => isGitHubHost(host, isHttp, env));
-  return isOnGitHub ? `${owner}/${name}` : input;
+  const isOnForge = host !== null && [true, false].some((isHttp) => isForgeHost(host, isHttp, env));
+  return isOnForge ? `${owner}/${name}` : input;
 }
 
 /** The context in which the user's input is resolved. */
@@ -64,7 +64,7 @@ const scpUrlPattern = /^(?:[\w.-]+@)?(?<host>\w[\w.-]*):(?!\/\/|:)(?<path>\S+)$/
 export async function parseRepository(text: string, context: InputContext): Promise<Repository> {
   if (isPath(text.trim())) return repositoryFromPath(text.trim(), context);
   const input = stripGitPlusPrefix(cleanPastedText(text));
-  if (slugPattern.test(input)) return toGitHubRepository(...input.split('/')) ?? throwNotARepository(input);
+  if (slugPattern.test(input)) return toHostedRepository(...input.split('/')) ?? throwNotARepository(input);
   const url = input === '' || hasProtocol(input) ? input : stripCredentials(await expandGitUrl(input, context.cwd));
   if (hasProtocol(url)) return repositoryFromUrl(url, context);
   if (isPath(url)) return repositoryFromPath(url, context);
@@ -73,7 +73,7 @@ export async function parseRepository(text: string, context: InputContext): Prom
   if (url !== '' && isFolder(resolve(context.cwd, url))) return repositoryFromPath(url, context);
   // The text is not an existing folder, so treat `owner/name/` as a GitHub name with a stray trailing slash.
   const slug = url.replace(/\/$/, '');
-  if (slugPattern.test(slug)) return toGitHubRepository(...slug.split('/')) ?? throwNotARepository(input);
+  if (slugPattern.test(slug)) return toHostedRepository(...slug.split('/')) ?? throwNotARepository(input);
   return schemelessUrlPattern.test(url) ? repositoryFromUrl(`https://${url}`, context) : throwNotARepository(input);
 }
 
@@ -89,7 +89,7 @@ function throwNotARepository(text: string): never {
   throw new RepositoryError('not-a-repository', `"${text.slice(0, 200)}" is not a repository: ${fix}`);
 }
 
-function toGitHubRepository(owner = '', rawName = ''): Repository | null {
+function toHostedRepository(owner = '', rawName = ''): Repository | null {
   const name = rawName.replace(/\.git$/, '');
   return slugPattern.test(`${owner}/${name}`) && !/^\.{1,2}$/.test(name) ? { type: 'github', owner, name } : null;
 }
@@ -120,13 +120,13 @@ async function repositoryFromServer(
   { env }: InputContext,
 ): Promise<Repository> {
   const isHttp = /^https?:/i.test(text);
-  const skipsAliasLookup = isHttp || isGitHubHost(host.toLowerCase(), isHttp, env);
+  const skipsAliasLookup = isHttp || isForgeHost(host.toLowerCase(), isHttp, env);
   const server = skipsAliasLookup ? host.toLowerCase() : await resolveSshAlias(host);
   // npm writes `github:owner/name`. Accept that shorthand unless `github` is an ssh alias for another host.
   const isNpmShorthand = server === 'github' && text.startsWith('github:');
-  if (!isNpmShorthand && !isGitHubHost(server, isHttp, env)) return { type: 'git', url: text };
+  if (!isNpmShorthand && !isForgeHost(server, isHttp, env)) return { type: 'git', url: text };
   const { owner, name } = parseForgeReference(`https://${host}/${path.replace(/^\/+/, '')}`, env) ?? {};
-  return toGitHubRepository(owner ?? '', name ?? '') ?? throwNotARepository(text);
+  return toHostedRepository(owner ?? '', name ?? '') ?? throwNotARepository(text);
 }
 
 /**
@@ -145,14 +145,14 @@ function parseForgeReference(text: string, env: Environment): Reference | null {
   return parseReference(text.replace(`${host}${pathname}/`, `${host}/`));
 }
 
-function isGitHubHost(host: string, isHttp: boolean, env: Environment): boolean {
+function isForgeHost(host: string, isHttp: boolean, env: Environment): boolean {
   const { url: serverUrl } = forgeAddress(env);
   if (!URL.canParse(serverUrl)) return false;
   const server = new URL(serverUrl);
-  const gitHubHosts = isHttp
+  const forgeHosts = isHttp
     ? [server.host, `www.${server.host}`, `api.${server.host}`]
     : [server.hostname, `ssh.${server.hostname}`];
-  return gitHubHosts.includes(host);
+  return forgeHosts.includes(host);
 }
 
 async function repositoryFromPath(text: string, { cwd, host }: InputContext): Promise<Repository> {
@@ -194,7 +194,7 @@ export function parseIssue(text: string, env: Environment): IssueReference {
     number = null,
     isPull = false,
   } = parseForgeReference(text, env) ?? {};
-  if (host !== null && !isGitHubHost(host, true, env)) {
+  if (host !== null && !isForgeHost(host, true, env)) {
     const forge = forgeAddress(env);
     const fix = `only ${forge.url} is known here; set ${forge.urlVariable} for another`;
     throw new RepositoryError('not-an-issue', `${host} is not the ${forge.name} in use: ${fix}`);

@@ -6,7 +6,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/task-name.ts';
 import { hasLostMajority, isEnded } from '../../view/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
-import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';

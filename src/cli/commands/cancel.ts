@@ -7,7 +7,7 @@ import { isEnded } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
-import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { collectTaskReferences, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';

@@ -4,7 +4,7 @@ import type { LogChunkJson } from '../../peer/control/schemas.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';
-import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseAttemptNumber, parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 

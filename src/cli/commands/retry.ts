@@ -11,7 +11,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseModelName, parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { printSubmission } from '../output/print-submission.ts';
 import { withProgress } from '../output/progress.ts';

@@ -6,7 +6,7 @@ import { type Status, Statuses } from '../../view/statuses.ts';
 import { createNameLookup, latestWebUrlOf } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
 import type { JsonOutput } from '../output/json-output.ts';

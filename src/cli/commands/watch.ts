@@ -6,7 +6,7 @@ import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
 import { createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
-import { isWatched } from '../github/is-watched.ts';
+import { isWatched } from '../forge/is-watched.ts';
 import { parseCommaList } from '../option-parsers.ts';
 import { describeWatches, describeWatchReply } from '../output/describe-watches.ts';
 import { withProgress } from '../output/progress.ts';
@@ -67,7 +67,7 @@ export function addUnwatchCommand(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer unwatch --repo acme/widgets')
     .action(async ({ repo, json }: { readonly repo: string; readonly json?: boolean }) => {
-      const name = await resolveGitHubRepository(context, repo);
+      const name = await resolveHostedRepository(context, repo);
       await using connection = await connectToMesh(context, { needsTasks: true });
       const reply = await connection.client.call('unwatch', { body: { repo: name } });
       if (json === true) return context.out(JSON.stringify(reply));
@@ -82,7 +82,7 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
   if (json) return context.out(JSON.stringify(watches));
   const { peer } = await connection.client.peers();
   context.out(describeWatches(watches, peer, Date.now(), context.columns));
-  const currentRepository = await resolveGitHubRepository(context, undefined).catch(() => null);
+  const currentRepository = await resolveHostedRepository(context, undefined).catch(() => null);
   if (currentRepository !== null && !isWatched(currentRepository, watches.watches))
     context.err(`note: ${currentRepository} is not watched: start with \`peer watch --repo ${currentRepository}\``);
 }
@@ -99,7 +99,7 @@ async function saveWatch(
   const request: WatchRequest = {
     ...watchOptions,
     ...bots,
-    repo: await resolveGitHubRepository(context, repo),
+    repo: await resolveHostedRepository(context, repo),
     backlog,
   };
   const client = clientOf(context);
@@ -115,7 +115,7 @@ async function saveWatch(
 }
 
 /** Resolves `repo` to `owner/name`. If `repo` is absent or is the path of a clone, uses the clone's origin. */
-async function resolveGitHubRepository(context: Context, repo: string | undefined): Promise<string> {
+async function resolveHostedRepository(context: Context, repo: string | undefined): Promise<string> {
   const { resolveRepository } = await import('../../daemon/requests/draft.ts');
   const fix = 'go to your clone, or add --repo OWNER/NAME';
   const noCloneMessage = (): string => `name the repository to watch: ${fix}`;

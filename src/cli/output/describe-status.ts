@@ -37,7 +37,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
     versionLines(status),
     watchLines(status),
     spendingLines(status.spend),
-    [...unavailablePeerLines(status.peers), ...missingGitHubAccessLines(status.peers)],
+    [...unavailablePeerLines(status.peers), ...missingLoginLines(status.peers)],
     agentLines(status.peers, nowMs),
     missingSandboxLines(status.peers),
     duplicateWorkLines(status.tasks),
@@ -79,7 +79,7 @@ const unavailablePeerLines = (peers: StatusJson['peers']): readonly string[] =>
   );
 
 /** Returns the lines that name the PCs without GitHub access. PCs with the same reason share a line. */
-function missingGitHubAccessLines(peers: StatusJson['peers']): readonly string[] {
+function missingLoginLines(peers: StatusJson['peers']): readonly string[] {
   const peersByReason = Map.groupBy(peers, ({ noGitHub }) => noGitHub?.reason);
   return [...peersByReason.values()].flatMap((group) => {
     const cause = group[0]?.noGitHub?.why;

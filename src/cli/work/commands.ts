@@ -5,7 +5,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/task-name.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
-import { resolveTaskArgument } from '../github/resolve-task-argument.ts';
+import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';

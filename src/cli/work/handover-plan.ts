@@ -13,7 +13,7 @@ import type { LineageJson } from '../../peer/control/work-schemas.ts';
 import { type ContinuedBranch, formatRepository } from '../../protocol/record.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { Context } from '../context.ts';
-import { findPull } from '../github/peer-queries.ts';
+import { findPull } from '../forge/peer-queries.ts';
 import type { SubmitFlags } from '../submit-flags.ts';
 
 /** Where the work in a person's clone belongs. */

@@ -95,7 +95,7 @@ export async function checkStart(checkContext: CheckContext): Promise<StartRepor
   );
   await runCheck('identity', () => checkIdentity(checkContext));
   await runCheck('mesh', () => checkMesh(checkContext));
-  await runCheck(forgeAddress(checkContext.context.env).name, () => checkGitHubUrls(checkContext));
+  await runCheck(forgeAddress(checkContext.context.env).name, () => checkForgeUrls(checkContext));
   if (resolvedContext !== null) await runCheck('secrets', () => checkServerSecrets(resolvedContext));
   const hasPassed = checks.every(({ state }) => state !== 'bad');
   if (!hasPassed || resolvedContext === null || offer === null || catalogue === null) return { checks, startup: null };
@@ -287,7 +287,7 @@ async function checkIdentity({ home }: CheckContext): Promise<CheckResult<null>>
   return [[goodFinding(storedIdentity?.peer ?? 'none yet: the first `peer start` creates one')], null];
 }
 
-async function checkGitHubUrls({ context }: CheckContext): Promise<CheckResult<null>> {
+async function checkForgeUrls({ context }: CheckContext): Promise<CheckResult<null>> {
   const isInvalid = (url = ''): boolean => url !== '' && !(URL.canParse(url) && /^https?:/i.test(url));
   const invalidVariables = (['GITHUB_API_URL', 'GITHUB_SERVER_URL', 'GITEA_SERVER_URL'] as const).filter((name) =>
     isInvalid(context.env[name]),

@@ -67,7 +67,7 @@ const maxTargetCandidates = 5;
 /** The work that a user requests: a prompt, or an issue that has not been fetched yet. */
 export type SubmitRequest = (
   | { readonly type: 'prompt'; readonly prompt: string; readonly repository: Repository }
-  | { readonly type: 'issue'; readonly number: number; readonly repository: GitHubRepository }
+  | { readonly type: 'issue'; readonly number: number; readonly repository: HostedRepository }
 ) & {
   /**
    * The possible ways to split a `…/tree/…` URL into a branch and a folder. There can be several, because a branch name
@@ -76,7 +76,7 @@ export type SubmitRequest = (
   readonly targetCandidates?: readonly Pick<TaskTarget, 'base' | 'path'>[];
 };
 
-type GitHubRepository = Extract<Repository, { type: 'github' }>;
+type HostedRepository = Extract<Repository, { type: 'github' }>;
 
 export async function createPromptRequest(
   context: RequestContext,
@@ -311,7 +311,7 @@ export const contentFromPrompt = ({ prompt, repository }: Pick<Draft, 'prompt' |
   labels: [],
 });
 
-const slugOf = ({ owner, name }: GitHubRepository): string => `${owner}/${name}`.toLowerCase();
+const slugOf = ({ owner, name }: HostedRepository): string => `${owner}/${name}`.toLowerCase();
 
 /** Placeholder host id. The peer that receives the draft replaces it with its own id. */
 const unassignedHost = 'unassigned' as HostId;

@@ -16,7 +16,7 @@ export interface HttpApiInfo {
 export interface StartupOverview {
   readonly agents: ChosenAgents | ExecutorChoiceFailure;
   /** The result of checking the GitHub login. Null if GitHub has not answered yet. */
-  readonly github: TokenCheckResult | null;
+  readonly login: TokenCheckResult | null;
   readonly forge: ForgeAddress;
   readonly api: HttpApiInfo | null;
   /**
@@ -54,19 +54,19 @@ function toHostPort(multiaddr: string): string {
 
 /** Formats the summary of this PC's capabilities. On the first start, adds the next steps. */
 export function overviewText(
-  { agents, github, forge, api, firstStart }: StartupOverview,
+  { agents, login, forge, api, firstStart }: StartupOverview,
   columns: number | null,
 ): string {
   const rows: readonly Row[] = [
     ...agentRows(agents),
-    [forge.name, gitHubText(github, forge)],
+    [forge.name, loginText(login, forge)],
     ...(api === null ? [] : [['API', `${api.url}, token in ${api.tokenIn}`] as const]),
     ...(columns === null
       ? []
       : [['stop', 'Ctrl-C; to run it without this terminal: peer start --background'] as const]),
     ...(firstStart === null || 'reason' in agents
       ? []
-      : [['next', `in another terminal: ${exampleCommand(github)}`] as const]),
+      : [['next', `in another terminal: ${exampleCommand(login)}`] as const]),
     ...(firstStart === null ? [] : [morePcsRow(firstStart.joinCode)]),
   ];
   const lines = rows.flatMap(([label, text]) =>
@@ -80,8 +80,8 @@ export function overviewText(
 }
 
 /** Suggests a first command. Without a GitHub login, only local folders and other git servers work. */
-const exampleCommand = (gitHubLogin: TokenCheckResult | null): string =>
-  gitHubLogin?.type === 'none'
+const exampleCommand = (login: TokenCheckResult | null): string =>
+  login?.type === 'none'
     ? "peer submit --prompt 'What to do' --repo ./my-repository"
     : 'peer submit 7 --repo OWNER/NAME';
 
@@ -101,17 +101,17 @@ function agentRows(agentChoice: ChosenAgents | ExecutorChoiceFailure): readonly 
   ];
 }
 
-function gitHubText(gitHubLogin: TokenCheckResult | null, { loginAdvice }: ForgeAddress): string {
-  switch (gitHubLogin?.type) {
+function loginText(login: TokenCheckResult | null, { loginAdvice }: ForgeAddress): string {
+  switch (login?.type) {
     case undefined:
       return 'does not answer yet';
     case 'valid':
-      return `logged in as ${gitHubLogin.login}`;
+      return `logged in as ${login.login}`;
     case 'none':
       return `no login, so this PC opens no pull requests: ${loginAdvice}, then start again`;
     case 'refused':
-      return gitHubLogin.error.code === 'unauthorized'
-        ? `this PC opens no pull requests, because ${gitHubLogin.error.message}`
-        : gitHubLogin.error.message;
+      return login.error.code === 'unauthorized'
+        ? `this PC opens no pull requests, because ${login.error.message}`
+        : login.error.message;
   }
 }

@@ -15,7 +15,7 @@ import type { RunningPeer } from '../running-peer.ts';
 import { defaultColumns, type HttpApiInfo, overviewText, readyJson, readyText, type StartupOverview } from './ready.ts';
 
 /** How long the startup overview waits for the check of the GitHub token. */
-const gitHubWaitMs = 3_000;
+const loginWaitMs = 3_000;
 
 /**
  * Prints the startup overview asynchronously, because the overview waits for the check of the GitHub token. With JSON
@@ -28,7 +28,7 @@ export function announceStart(peer: RunningPeer, api: HttpApiInfo | null, isNewM
   const tokenCheckPromise = checkToken(context.env);
   const overview = {
     agents: offer.agentChoice,
-    github: tokenCheckPromise,
+    login: tokenCheckPromise,
     forge: forgeAddress(context.env),
     api,
     firstStart: isFirstStart ? { joinCode } : null,
@@ -92,20 +92,20 @@ export function printReady(
 }
 
 /**
- * Prints the startup overview below the ready line. If the token check takes longer than `gitHubWaitMs`, prints without
+ * Prints the startup overview below the ready line. If the token check takes longer than `loginWaitMs`, prints without
  * its result and logs any token problem later.
  */
 async function printOverview(
   context: ProcessContext,
-  { github, ...overview }: Omit<StartupOverview, 'github'> & { readonly github: Promise<TokenCheckResult> },
+  { login, ...overview }: Omit<StartupOverview, 'login'> & { readonly login: Promise<TokenCheckResult> },
   log: Log,
 ): Promise<void> {
-  const earlyTokenCheck = await Promise.race([github, delay(gitHubWaitMs, null, { ref: false })]);
+  const earlyTokenCheck = await Promise.race([login, delay(loginWaitMs, null, { ref: false })]);
   // Some terminals do not report their width.
   const columns = context.screenColumns ?? (context.isTerminal ? defaultColumns : null);
-  const text = overviewText({ ...overview, github: earlyTokenCheck }, columns);
+  const text = overviewText({ ...overview, login: earlyTokenCheck }, columns);
   // Bypass redaction: the join code is a secret, but the user needs to see it.
   if (overview.firstStart?.joinCode) stderrWriter().writeLine(text);
   else context.err(text);
-  if (earlyTokenCheck === null) warnIfNoLogin(await github, overview.forge, log);
+  if (earlyTokenCheck === null) warnIfNoLogin(await login, overview.forge, log);
 }

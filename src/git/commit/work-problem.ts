@@ -61,12 +61,12 @@ export async function findContentProblem(
   { commit, parents }: CommittedWork,
   { baseFiles, files }: Pick<StagedWork, 'baseFiles' | 'files'>,
 ): Promise<WorkProblem | null> {
-  const { publishDir: gitDir, scratch, lentFiles, isOnGitHub, signal } = request;
+  const { publishDir: gitDir, scratch, lentFiles, limitsFileSize, signal } = request;
   const commitToCheck = { gitDir, commit, parents, scratch, signal };
   const [leaks, lfsFiles, oversizedFiles] = await awaitAll([
     findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal }),
     baseFiles.some(isAttributesFile) || files.some(isAttributesFile) ? findLfsChanges(commitToCheck) : [],
-    isOnGitHub ? findLargeFiles(commitToCheck) : [],
+    limitsFileSize ? findLargeFiles(commitToCheck) : [],
   ]);
   if (leaks.length > 0) return { code: 'secrets', leaks };
   if (lfsFiles.length > 0) return { code: 'lfs-changes', files: lfsFiles };

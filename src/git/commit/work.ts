@@ -26,7 +26,7 @@ export interface SnapshotRequest extends ReadWorkRequest, CommitMetadata {
   readonly branch: string;
   /** Whether changes to CI workflow files may be published. */
   readonly allowWorkflows: boolean;
-  readonly isOnGitHub: boolean;
+  readonly limitsFileSize: boolean;
   /** The task's title and prompt. */
   readonly taskText: string;
 }

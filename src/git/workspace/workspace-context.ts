@@ -42,7 +42,7 @@ export const commitMetadataOf = ({ task, title, attempt, eventId, identity, coAu
   review: null,
   branch: resultBranchOf(task),
   allowWorkflows: task.body.allowWorkflows ?? false,
-  isOnGitHub: task.body.repository.type === 'github' && task.body.repository.server === undefined,
+  limitsFileSize: task.body.repository.type === 'github' && task.body.repository.server === undefined,
   taskText: `${task.body.title}\n${task.body.prompt}`,
 });
 

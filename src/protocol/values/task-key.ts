@@ -47,14 +47,14 @@ export const addTimestampToKey = (key: TaskKey, at: number): TaskKey => key.repl
 
 /** Moves a key from one `owner/name` to another. Returns null if the key does not belong to `from`. */
 export const replaceKeyRepository = (key: TaskKey, from: string, to: string): TaskKey | null =>
-  gitHubKeyPattern.exec(key)?.[1] === from ? (key.replace(`:${from}`, `:${to}`) as TaskKey) : null;
+  issueOrPullKeyPattern.exec(key)?.[1] === from ? (key.replace(`:${from}`, `:${to}`) as TaskKey) : null;
 
-const gitHubKeyPattern = /^github:([^#!]+)([#!])(\d+)(?::(?:\d+:)?([a-z]+):(.*))?$/;
+const issueOrPullKeyPattern = /^github:([^#!]+)([#!])(\d+)(?::(?:\d+:)?([a-z]+):(.*))?$/;
 
 /** Parses a task key. Returns null for an unknown format, which a newer issue-mesh version may have created. */
 export function parseTaskKey(key: string): ParsedTaskKey | null {
   if (key.startsWith('prompt:')) return { type: 'prompt' };
-  const [, repository = '', separator, digits, kindName, id = ''] = gitHubKeyPattern.exec(key) ?? [];
+  const [, repository = '', separator, digits, kindName, id = ''] = issueOrPullKeyPattern.exec(key) ?? [];
   const number = Number(digits);
   if (separator === '#') return { type: 'issue', repository, number };
   const kind = PullEventKinds.find((candidate) => candidate === kindName);

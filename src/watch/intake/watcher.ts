@@ -8,7 +8,7 @@ import { type RejectedTrigger, RepositoryWatcher, type TriggerListener } from '.
 
 export const pollIntervalMs = 30_000;
 const maxBackoffMs = 5 * 60_000;
-/** Delay between a webhook and the poll that it triggers, because the forge often sends several webhooks for one event. */
+/** Delay between a webhook and the poll that it triggers, because one event often causes several webhooks. */
 const webhookDebounceMs = 2_000;
 /** How often a PC checks its access to a repository that another PC polls. */
 const accessCheckIntervalMs = 6 * 3_600_000;

@@ -17,7 +17,7 @@ export interface ReportSnapshot {
   readonly pcNameOf: NonNullable<WorkerNameLookup>;
   /** Null until the repository has been fetched. `at` is the time of the fetch. */
   readonly repository: { readonly isPrivate: boolean; readonly defaultBranch: string; readonly at: number } | null;
-  /** True if the forge API quota is low. The mesh then leaves the remaining quota to the user. */
+  /** True if the forge's API quota is low. The mesh then leaves the remaining quota to the user. */
   readonly isQuotaLow: boolean;
 }
 

@@ -72,11 +72,11 @@ export class ProgressComments {
   /** The failed tasks whose notice is posted, or is being posted. */
   readonly #noticedTasks = new Map<string, true>();
   #isClosed = false;
-  /** The forge login that this PC comments as. Fetched lazily. */
+  /** The login that this PC comments as. Fetched lazily. */
   #login: string | null = null;
 
   /**
-   * `startedAt` is this peer's start time. `quotaAvailableAt` returns the time at which the mesh may use the forge API
+   * `startedAt` is this peer's start time. `quotaAvailableAt` returns the time at which the mesh may use the API
    * quota again. Until that time, the remaining quota is reserved for the user.
    */
   constructor(server: ForgeServer, clock: Clock, startedAt: WallMs, quotaAvailableAt: () => WallMs) {

@@ -13,8 +13,8 @@ import {
 } from './state.ts';
 
 /**
- * Runs the planner's queries and actions against the forge and the mesh. A step that throws is planned again at the next
- * poll.
+ * Runs the planner's queries and actions against the forge and the mesh. A step that throws is planned again at the
+ * next poll.
  */
 export interface PlanRunner {
   runQuery(query: PullQuery): Promise<PullQueryResults[keyof PullQueryResults]>;

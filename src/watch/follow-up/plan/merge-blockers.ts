@@ -42,7 +42,7 @@ export const planThreadQuery = (input: PlanInput, maxAgeMs: number): PullQuery |
     ? null
     : queryIfStale(input, 'conversations', `${input.pull.comments.length}`, maxAgeMs);
 
-/** Whether a review by a code owner may be missing. The forge requests these reviews automatically, except on a draft. */
+/** Whether a review by a code owner may be missing. The forge requests these by itself, except on a draft. */
 const mayNeedCodeOwnerReview = ({ pull }: PlanInput): boolean => pull.pendingReviewerCount > 0 && !pull.isDraft;
 
 /** Counts the unresolved threads that block the merge. Returns 0 if the base does not require resolved threads. */

@@ -71,7 +71,7 @@ export const isNextInLineToMerge = ({ isAutoMergeEnabled, isDraft, isBehind, che
   isAutoMergeEnabled && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
 
 /**
- * Whether the mesh must merge the base into the branch. If the base requires up-to-date branches, the forge's auto-merge
+ * Whether the mesh must merge the base into the branch. If the base requires up-to-date branches, auto-merge
  * waits but does not update the branch itself.
  */
 const needsBranchUpdate = ({ canAutoMerge, pull: { isAutoMergeEnabled, isBehind, checks } }: PlanInput): boolean =>

@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { formatPermissionReport } from '../../../../src/cli/github/permissions.ts';
+import { formatPermissionReport } from '../../../../src/cli/forge/permissions.ts';
 import { openForge } from '../../../../src/forge/open.ts';
 import { useFolder } from '../../../agents/support.ts';
 import { name, Setup } from '../setup.ts';

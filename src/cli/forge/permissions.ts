@@ -19,7 +19,7 @@ export interface PermissionFinding {
  * running peer's login, or else the login in this shell's environment. Returns an empty list if there is no login.
  * @throws ControlError
  */
-export async function checkGitHubPermissions(
+export async function checkForgePermissions(
   cwd: string,
   env: Environment,
   client: ControlClient,
