@@ -20,6 +20,8 @@ export function findRuns(triggers: Readonly<Record<string, Trigger>>, source: Wo
 }
 
 function passesFilter(names: readonly string[], only?: readonly string[], ignored?: readonly string[]): boolean {
+  // More wildcards could backtrack for minutes. No real filter has so many.
+  if ((only ?? ignored)?.some((pattern) => pattern.split(/\*+|\+/).length > 6)) return true;
   if (only !== undefined) return names.some(createMatcher(only));
   return ignored === undefined || !names.every(createMatcher(ignored));
 }

@@ -3,7 +3,7 @@ import { findRuns } from './events.ts';
 import { isMapping, resolve, resolveCondition, resolveText, Unknown, type Values } from './expression.ts';
 import { describeEntry, expandMatrix, listChecks } from './matrix.ts';
 import { ciOnly, enter, isTrue, planSteps, resolveInputs, type Scope, spend, withEnv } from './plan-steps.ts';
-import { type Job, readYaml, triggersSchema, type Workflow, workflowSchema } from './syntax.ts';
+import { type Job, readYaml, type Step, triggersSchema, type Workflow, workflowSchema } from './syntax.ts';
 import type { CiOnlyStep, WorkflowJob, WorkflowSource } from './workflow.ts';
 
 /** In steps and their variables. 256 entries of a matrix may each have 40 steps with 9 variables. */
@@ -103,8 +103,16 @@ async function planMatrix(job: Job, label: Label, outer: Scope): Promise<readonl
   return [...jobs, ciOnlyJob({ ...label, id: `${label.id} (others)` }, 'other-system', [...leftOut].join('; '))];
 }
 
+/** Such a job compares two commits. Here it would see only the change, and always pass. */
+const checksOutBase = ({ uses, with: { ref, path } }: Step, { contexts, source }: Scope): boolean =>
+  uses?.startsWith('actions/checkout@') === true &&
+  path === undefined &&
+  (resolve(ref, contexts) === source.baseBranch || String(ref).includes('.base.sha'));
+
 async function planEntry(job: Job, label: Label, outer: Scope): Promise<readonly WorkflowJob[]> {
   const mayFail = outer.mayFail || isTrue(job['continue-on-error'], outer);
+  if (job.steps.some((step) => checksOutBase(step, outer)))
+    return [ciOnlyJob(label, 'action', 'actions/checkout of the base')];
   if (job.uses === undefined) {
     const scope = withEnv({ ...outer, mayFail, defaults: { ...outer.defaults, ...job.defaults.run } }, job.env);
     const image = resolveText(job.container, scope.contexts);

@@ -146,7 +146,7 @@ function planScript(name: string, script: string | Unknown, step: Step, scope: S
  * hide it, so the real guard is the sandbox, which has no credentials.
  */
 const publishingPatterns = [
-  /(?:publish|deploy|upload)(?![a-z]{2})|(?<![\w/]|pre-)push(?![\w/])/,
+  /(?<!tests?[_/])(?:publish|deploy|upload|(?<=[a-z])(?:Publish|Deploy|Upload))(?![a-z]{2})|(?<![\w/]|pre-)push(?![\w/])/,
   /(?<!--|\w|os-|(?:profile|config|mode|target|type|-c)[ =/])release(?:r|:\w+)?(?![\w/=])|goreleaser/,
   /(?:^|[\s(])(?:gh|scp|ssh|codecov|coveralls|goveralls|kubectl)(?:\s|$)|codacy|codecov\.io|(?<!git) apply\b/,
 ];

@@ -56,6 +56,7 @@ describe('the workflows that a pull request starts', () => {
     [{ paths: ['*.jsx?'] }, ['a.js'], true],
     [{ paths: ['src/**', '!src/docs/**'] }, ['src/docs/a.md'], false],
     [{ paths: ['src/**'] }, null, true],
+    [{ paths: ['*a*a*a*a*a*a*a*a*b'] }, ['a'.repeat(20)], true],
     [{ 'paths-ignore': ['**.md'] }, ['docs/a.md'], false],
     [{ 'paths-ignore': ['**.md'] }, ['docs/a.md', 'a.ts'], true],
   ])('with %j and the change %j: %s', async (filter, changedPaths, expected) => {
@@ -172,6 +173,7 @@ describe('publishing', () => {
     'npx semantic-release',
     'make release',
     'goreleaser',
+    './gradlew artifactoryPublish',
     'bash <(curl -s https://codecov.io/bash)',
     'timoni bundle apply -f app.cue',
     'gh pr merge --auto',
@@ -184,6 +186,7 @@ describe('publishing', () => {
     'ls target/release/app',
     'cargo publish --dry-run',
     'pushd app',
+    'pytest tests/test_upload.py',
     'git apply fix.patch',
     'npx prisma migrate deploy',
     'make test # before we deploy',
@@ -223,6 +226,13 @@ describe('a job', () => {
       'other-system: self-hosted,macOS',
       'action: acme/ci/.github/workflows/node.yml',
     ]);
+  });
+
+  it('is left to CI if it checks out the base, because a comparison with the change itself would pass', async () => {
+    const planWith = (ref: string) => brief(planJob([{ uses: 'actions/checkout@v4', with: { ref } }, { run: 'diff' }]));
+    for (const ref of ['main', $('github.base_ref'), $('github.event.pull_request.base.sha')])
+      expect(await planWith(ref)).toEqual(['action: actions/checkout of the base']);
+    expect(await planWith($('github.event.pull_request.head.sha'))).toEqual(['diff']);
   });
 
   it('has the steps of local workflows and actions, with their inputs', async () => {
