@@ -36,6 +36,8 @@ export interface DryRunRequest {
 export interface DryRunResult extends CheckedView {
   /** The verdict that a harmless change would get. Null if checks are disabled. */
   readonly verdict: Verdict | null;
+  /** Why a change to some other source file would not be verified. */
+  readonly gap: string | null;
 }
 
 /**
@@ -101,5 +103,6 @@ async function setUpAndCheck(checkout: Checkout, request: DryRunRequest, baseBra
   });
   const baseRuns = new Map(checked.runs.map((run) => [run.check.id, run]));
   const verdict = computeVerdict({ ...checked, plan: { ...checked.plan, sources: [] }, baseRuns });
-  return { ...checked, verdict: settings.verify === false ? null : verdict };
+  const gap = verdict.type === 'passed' ? computeVerdict({ ...checked, baseRuns }).reason : null;
+  return { ...checked, gap, verdict: settings.verify === false ? null : verdict };
 }

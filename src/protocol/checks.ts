@@ -44,13 +44,16 @@ export const CheckReasons = [
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 
+export const maxPackedChecks = 16;
+export const maxCommandLength = 60;
+
 /**
  * The checks of a result, each as its command, its result and its reason. The form is compact, because older peers pass
  * on only `Limits.unknownFields` bytes of a result's new fields.
  */
 export const packedChecksSchema = z
-  .array(z.tuple([z.string().max(200), z.int().nonnegative(), z.int().nonnegative().optional()]))
-  .max(100);
+  .array(z.tuple([z.string().max(maxCommandLength), z.int().nonnegative(), z.int().nonnegative().optional()]))
+  .max(maxPackedChecks);
 export type PackedChecks = z.infer<typeof packedChecksSchema>;
 
 export const packCheck = (command: string, result: CheckResult, reason?: CheckReason): PackedChecks[number] =>

@@ -63,6 +63,13 @@ it.skipIf((await whyNoSandbox()) !== null)(
   },
 );
 
+it('names sources that no test covers', async () => {
+  const { stdout } = await rehearse(
+    repositoryWith({ 'package.json': '{"scripts": {"test": "true"}}', 'api/a.rb': '' }),
+  );
+  expect(stdout).toContain('no tests were found for `api/a.rb`');
+});
+
 it('says that a repository without tests cannot be verified', async () => {
   const { code, stdout } = await rehearse(repositoryWith({ 'a.md': '' }));
   expect([code, stdout]).toEqual([0, expect.stringMatching(/! +test +none were found/)]);

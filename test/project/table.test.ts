@@ -117,6 +117,7 @@ describe('a change runs', () => {
 
   test('no test of a language that has none, and says so', async () => {
     expect(await untested({ 'package.json': tested }, 'a.rb', 'a.js', 'a.md', 'docs/conf.py')).toEqual(['a.rb']);
+    expect(await untested({ 'package.json': tested }, 'src/com/example/A.java')).toHaveLength(1);
   });
 
   test('the checks that a project declares first, except those that its tests run', async () => {

@@ -30,6 +30,8 @@ export function largest(schema: z.core.$ZodType): unknown {
     }
     case 'array':
       return new Array(mostIn(def)).fill(largest(def.element));
+    case 'tuple':
+      return def.items.map(largest);
     case 'union':
       return larger(def.options.map(largest));
     case 'nullable':

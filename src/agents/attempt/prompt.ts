@@ -148,7 +148,7 @@ function formatInstructions({ body }: Task, { checkCommands, pullTemplate, hints
   if (checkCommands.length > 1)
     lines.push(
       "- These are the repository's checks, and they are run on your commit afterwards. Do not break one that works. If the repository has a formatter, run it.",
-      ...checkCommands.map((command) => `  - \`${command}\``),
+      ...checkCommands.map((command) => `  - \`${command.replaceAll('\n', '\n    ')}\``),
     );
   lines.push(...hints.map((hint) => `- ${hint}`));
   return lines.join('\n');

@@ -53,8 +53,8 @@ export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askF
 }
 
 /**
- * Work that is ready to publish. `commit` is in the repository at `workspace.publishDir`. Tests have write access to
- * that repository, so do not trust it after tests have run.
+ * Work that is ready to publish. `commit` is in the repository at `workspace.publishDir`. Without a sandbox, checks
+ * can write to that repository, so the commit is copied to a new one before it is pushed.
  */
 export interface FinishedOutcome {
   readonly type: 'finished';

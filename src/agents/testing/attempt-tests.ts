@@ -1,11 +1,13 @@
 import { join, relative } from 'node:path';
+import { shellQuote } from '../../base/console-text.ts';
 import { exists } from '../../base/files/inspect.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
-import { oneLine } from '../../base/lines.ts';
+import { clip } from '../../base/lines.ts';
 import { Checkout } from '../../project/checkout.ts';
 import { createCommand } from '../../project/ecosystems/ecosystem.ts';
 import type { Deadline } from '../../project/shell/shell.ts';
 import type { Check } from '../../project/testing/check.ts';
+import { commandNotFoundCode } from '../../project/testing/compute-verdict.ts';
 import { toCheck } from '../../project/testing/plan.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import { Tree } from '../../project/tree.ts';
@@ -53,10 +55,12 @@ export class AttemptTests {
   get commandLines(): readonly string[] {
     const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
     const lines = this.#initialChecks.flatMap(({ command: { name, folder, promptLine = name } }) => {
-      const line = oneLine(promptLine.replaceAll(/\s*\\\n\s*/g, ' ').replaceAll('\n', '; '), 500);
-      return line === '' ? [] : [folder === cwd ? line : `(cd ${relative(cwd, folder)} && ${line})`];
+      const [line, path] = [clip(promptLine, 1_000), relative(cwd, folder)];
+      const cd = `cd ${/^[\w./-]+$/.test(path) ? path : shellQuote(path)}`;
+      return line === '' ? [] : [path === '' ? line : line.includes('\n') ? `${cd}\n${line}` : `(${cd} && ${line})`];
     });
-    return [...new Set(lines)].slice(0, maxPromptLines);
+    // The project's tests come last.
+    return [...new Set(lines)].slice(-maxPromptLines);
   }
 
   /** Checks that this PC has the executables that the project's tests need. Throws if any is missing. */
@@ -86,7 +90,7 @@ export class AttemptTests {
   async hasCommitHook(): Promise<boolean> {
     const gitDir = join(this.#context.workspace.clone, '.git');
     const config = (await readRegularFile(join(gitDir, 'config'), 1024 * 1024)) ?? '';
-    return /^\s*hooksPath\s*=/im.test(config) || exists(join(gitDir, 'hooks', 'pre-commit'));
+    return /hooksPath/i.test(config) || exists(join(gitDir, 'hooks', 'pre-commit'));
   }
 
   /**
@@ -97,7 +101,7 @@ export class AttemptTests {
     const stage = 'export GIT_INDEX_FILE="$TMPDIR/hook-index"; git read-tree HEAD && git add --all';
     const line = `${findHookScript}\n${stage} && { git diff --cached --quiet || "$hook"; }`;
     const failure = await this.checkout.shell.run('check', toHookCommand(line), deadline);
-    this.#hasHookFailed = failure !== null;
+    this.#hasHookFailed = failure !== null && failure.obstacle === null && failure.exitCode !== commandNotFoundCode;
     await this.#context.workspace.makeReadable();
   }
 
@@ -114,7 +118,7 @@ export class AttemptTests {
 
   async verify(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
     const { commit } = await this.#context.workspace.getBaseline(deadline.signal);
-    const line = `${findHookScript}\ngit reset --quiet --soft ${commit} && "$hook"`;
+    const line = `${findHookScript}\ntrap "git reset --quiet --soft $(git rev-parse HEAD)" EXIT\ngit reset --quiet --soft ${commit} && "$hook"`;
     const hookChecks = this.#hasHookFailed ? [toCheck('lint', toHookCommand(line))] : [];
     return this.checkout.withFreePorts(() => this.#verifier.verify(change, hookChecks, deadline), deadline);
   }

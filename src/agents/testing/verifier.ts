@@ -8,7 +8,7 @@ import { commandNotFoundCode, computeVerdict, isSameFailure } from '../../projec
 import type { CheckPlan } from '../../project/testing/plan.ts';
 import { type CheckedView, type CheckRequest, checkView } from '../../project/testing/run-checks.ts';
 import { createVerdict, type Verdict } from '../../project/testing/verdict.ts';
-import { findWeakenedChecks } from '../../project/testing/weakened-checks.ts';
+import { findWeakenings } from '../../project/testing/weakened-checks.ts';
 import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
@@ -25,6 +25,8 @@ export interface ChangeUnderTest {
   /** Null if checks are disabled. */
   readonly plan: CheckPlan | null;
 }
+
+const isTimeout = (run: CheckRun): boolean => run.type === 'failed' && run.failure.exitCode === null;
 
 /**
  * Judges the commits of one attempt. What is checked is what is published: the commit, in a fresh view of the base, in a
@@ -66,32 +68,35 @@ export class Verifier {
     if (expectedPlan.checks.length + extraChecks.length === 0)
       return computeVerdict({ plan: expectedPlan, runs: [], baseRuns: new Map(), suspectedObstacle: null });
     const keyOf = await this.#getCacheKeyOf();
-    const getCachedRun = (id: string) => this.#context.baseResultCache.get(keyOf(id));
+    const getKnownRun = (id: string) => this.#baseRuns.get(id) ?? this.#context.baseResultCache.get(keyOf(id));
+    const hangingRuns: CheckRun[] = [];
     const checked = await this.#checkAt(target, '', {
       changedPaths,
       deadline,
-      selectChecks: (checks) => [...extraChecks, ...checks],
-      isKnownFailure: (run) => isSameFailure(run, getCachedRun(run.check.id)),
+      selectChecks: (checks) =>
+        [...extraChecks, ...checks].filter(({ id, kind }) => {
+          const known = getKnownRun(id);
+          if (kind === 'test' || known === undefined || !isTimeout(known)) return true;
+          hangingRuns.push(known);
+          return false;
+        }),
+      isKnownFailure: (run) => isSameFailure(run, getKnownRun(run.check.id)),
     });
-    const { runs } = checked;
-    const weakenedIds = await this.#findWeakenedIds(change, runs, deadline.signal);
-    const neededIds = [
-      ...weakenedIds,
-      ...runs.filter((run) => this.#needsComparison(run)).map(({ check }) => check.id),
-    ];
-    const unknownIds = neededIds.filter((id) => getCachedRun(id) === undefined);
+    const runs = [...checked.runs, ...hangingRuns];
+    const weakenings = await this.#findWeakenings(change, runs, deadline.signal);
+    const neededIds = runs
+      .filter((run) => (weakenings.get(run.check.id) ?? 'script') !== 'script' || this.#needsComparison(run))
+      .map(({ check }) => check.id);
+    const unknownIds = neededIds.filter((id) => getKnownRun(id) === undefined);
     const freshRuns =
       unknownIds.length === 0 ? [] : await this.#checkBase(change, extraChecks, runs, unknownIds, deadline);
     // If the attempt has run out of time, a timeout on the base does not count as a failure.
     const hadTimeLeft = deadline.remainingLimits().wallMs > 1;
-    for (const run of freshRuns) {
-      // Do not keep a timeout: the next attempt may have more time.
-      const isTimeout = run.type === 'failed' && run.failure.exitCode === null;
-      if (!isTimeout) this.#context.baseResultCache.set(keyOf(run.check.id), run);
-      else if (hadTimeLeft) this.#baseRuns.set(run.check.id, run);
-    }
-    for (const run of neededIds.flatMap((id) => getCachedRun(id) ?? [])) this.#baseRuns.set(run.check.id, run);
-    const verdict = computeVerdict({ ...checked, baseRuns: this.#baseRuns, weakenedIds });
+    const knownRuns = neededIds.flatMap((id) => getKnownRun(id) ?? []);
+    const finishedRuns = freshRuns.filter((run) => hadTimeLeft || !isTimeout(run));
+    for (const run of finishedRuns) this.#context.baseResultCache.set(keyOf(run.check.id), run);
+    for (const run of [...knownRuns, ...finishedRuns]) this.#baseRuns.set(run.check.id, run);
+    const verdict = computeVerdict({ ...checked, runs, baseRuns: this.#baseRuns, weakenings });
     // A failure that was seen does not go away with its test.
     const hidesFailure = this.#hasFailed && verdict.problem?.code === 'removed';
     this.#hasFailed ||= verdict.type === 'failed';
@@ -106,19 +111,15 @@ export class Verifier {
     return this.#context.task.body.verify === null || obstacle !== null || exitCode === commandNotFoundCode;
   }
 
-  async #findWeakenedIds({ target, changedPaths }: ChangeUnderTest, runs: readonly CheckRun[], signal: AbortSignal) {
+  async #findWeakenings({ target, changedPaths }: ChangeUnderTest, runs: readonly CheckRun[], signal: AbortSignal) {
     const { workspace } = this.#context;
     const options = { gitDir: workspace.publishDir, signal };
-    const weakened = await findWeakenedChecks(
-      runs.flatMap(({ type, check }) => (type === 'passed' || type === 'no-tests' ? [check] : [])),
-      {
-        changedPaths,
-        patch: await readPatch((await workspace.getBaseline(signal)).commit, target.commit, options),
-        readBefore: (path) => this.#readBaseFile(path),
-        readAfter: (path) => readCommitFile(target.commit, path, options),
-      },
-    );
-    return weakened.map(({ id }) => id);
+    return findWeakenings(runs, {
+      changedPaths,
+      patch: await readPatch((await workspace.getBaseline(signal)).commit, target.commit, options),
+      readBefore: (path) => this.#readBaseFile(path),
+      readAfter: (path) => readCommitFile(target.commit, path, options),
+    });
   }
 
   /** Runs the checks with these ids on the base, after all that came before them and may have prepared the view. */

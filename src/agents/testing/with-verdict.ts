@@ -1,6 +1,6 @@
 import { clip } from '../../base/lines.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
-import { CheckResults, packCheck } from '../../protocol/checks.ts';
+import { CheckResults, maxCommandLength, maxPackedChecks, packCheck } from '../../protocol/checks.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -27,8 +27,8 @@ const fits = ({ branch: _, commit: __, pullRequest: ___, ...newerFields }: TaskR
 /** Shortens the commands, and then leaves out the checks that matter least, until the result fits. */
 function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult | undefined {
   const sorted = checks.toSorted((a, b) => CheckResults.indexOf(a.result) - CheckResults.indexOf(b.result));
-  for (let count = Math.min(sorted.length, 50); count > 0; count -= 1) {
-    for (const maxLength of [200, 40, 24]) {
+  for (let count = Math.min(sorted.length, maxPackedChecks); count > 0; count -= 1) {
+    for (const maxLength of [maxCommandLength, 40, 24]) {
       const packed = sorted
         .slice(0, count)
         .map((one) => packCheck(clip(formatWithFolder(one.name, one.folder), maxLength), one.result, one.cause?.code));

@@ -10,7 +10,7 @@ import { suggestedSettingFor } from '../../view/test-problem-text.ts';
  * config.json lines that would help.
  */
 export function summarizeDryRun(
-  { setup, verdict }: DryRunResult,
+  { setup, verdict, gap }: DryRunResult,
   repository: string,
 ): { readonly checks: readonly Check[]; readonly settings: readonly string[] } {
   const warn = (name: string, text: string): Check => ({ name, ...warningFinding(sanitizeLine(text)) });
@@ -20,6 +20,7 @@ export function summarizeDryRun(
     ...setup.steps.flatMap(({ type, command: { name, program } }) =>
       type === 'lacks-program' ? [warn('install', `\`${name}\` needs \`${program}\`, which is not on this PC`)] : [],
     ),
+    ...(gap === null ? [] : [warn('test', `${gap}, so a change there cannot be verified`)]),
     ...(hasSetupFailed ? [{ name: 'setup', ...badFinding('it has failed') }] : []),
     ...(verdict?.checks ?? [])
       .filter(({ result }) => result === 'ci-only' || result === 'not-run')

@@ -41,7 +41,7 @@ const uncountedPatterns: Readonly<Record<string, RegExp>> = {
 };
 
 /** A passed test in the Test Anything Protocol. It counts only if no runner has printed a summary. */
-const tapPattern = /^\s*ok (?!.*# (?:SKIP|TODO))/i;
+const tapPattern = /^\s*ok (?!.*(?:# SKIP|# TODO|\[no tests to run\]))/i;
 
 export class TestCounter {
   readonly #ecosystems = new Set<string>();

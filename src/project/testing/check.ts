@@ -21,6 +21,8 @@ export interface Check {
   readonly isRequired: boolean;
   /** What the repository's CI gives it, and this PC does not. */
   readonly lacks?: CheckCause | undefined;
+  /** Set for a step whose tests may be those of another folder, or only a part of what CI runs. */
+  readonly isPartial?: boolean;
   /** The id of its job in a workflow. */
   readonly job?: string;
 }

@@ -7,6 +7,7 @@ import type { CommandFailure, CommandStage } from '../shell/shell.ts';
 import type { CheckCause, CheckRun } from './check.ts';
 import type { CheckPlan } from './plan.ts';
 import { type CheckReport, createVerdict, type FailureReport, toProblemSubject, type Verdict } from './verdict.ts';
+import type { Weakening } from './weakened-checks.ts';
 
 export const commandNotFoundCode = 127;
 
@@ -17,8 +18,8 @@ export interface VerdictInput {
   readonly runs: readonly CheckRun[];
   /** The runs on the base, by check id, as far as they are known. */
   readonly baseRuns: ReadonlyMap<string, CheckRun>;
-  /** The ids of the checks that the change may have weakened. */
-  readonly weakenedIds?: readonly string[];
+  /** By check id, how the change may have weakened it. */
+  readonly weakenings?: ReadonlyMap<string, Weakening>;
   /** A problem of this PC that the output does not mention, but that may explain failures. */
   readonly suspectedObstacle: CheckCause | null;
 }
@@ -73,7 +74,10 @@ const noCommandReason = 'no test command was given, and none was found in the re
 /** Tests of one project do not vouch for another. */
 const coversSource = ({ check, tests }: CheckRun, { testedBy, ecosystem, folder }: SourceFile): boolean =>
   testedBy.includes(check.project?.id ?? '') ||
-  (check.kind === 'step' && check.command.folder === folder && tests?.ecosystems.includes(ecosystem) === true);
+  (check.kind === 'step' &&
+    !check.isPartial &&
+    check.command.folder === folder &&
+    tests?.ecosystems.includes(ecosystem) === true);
 
 function judge(run: CheckRun, input: VerdictInput): Judgement {
   const { id, command, isRequired } = run.check;
@@ -94,7 +98,8 @@ function judge(run: CheckRun, input: VerdictInput): Judgement {
       return { result: 'failed', failure };
     }
   }
-  if (hasLostTests(run, baseRun, input.weakenedIds?.includes(id) === true))
+  const weakening = input.weakenings?.get(id);
+  if (weakening === 'script' || hasLostTests(run, baseRun, weakening === 'tests'))
     return { result: 'removed', verdict: 'not-run' };
   return { result: run.type === 'no-tests' ? 'no-tests' : 'passed' };
 }
@@ -124,6 +129,11 @@ function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: Verd
   const comparison = compareRuns(run, baseRun);
   // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
   const isBrokenTool = !check.isRequired && run.tests === null && !failure.summary.hasLocation;
+  // `gofmt -l` only lists files.
+  const namesChangedFile = input.plan.sources.some(
+    ({ path }) => failure.tail.includes(path) && !baseRun.failure.tail.includes(path),
+  );
+  if (isBrokenTool && namesChangedFile) return { result: 'failed', failure: report };
   if (comparison.type === 'worse' && !(isBrokenTool && baseRun.tests === null))
     return { result: 'failed', failure: { ...report, newFailures: comparison.added } };
   const isProgramMissing = [failure, baseRun.failure].every(({ exitCode }) => exitCode === commandNotFoundCode);

@@ -8,6 +8,7 @@ import type { CommandFailure, CommandResult, Deadline } from '../shell/shell.ts'
 import { type Check, type CheckRun, checkIdOf } from './check.ts';
 import type { VerdictInput } from './compute-verdict.ts';
 import { type PlanRequest, toCheck } from './plan.ts';
+import { testsPattern } from './workflow-checks.ts';
 
 /** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
 export const noTestsExitCode = 93;
@@ -81,12 +82,15 @@ export async function runChecks(
 /** Finds the step of CI that has done what a project's check would do. */
 function findStandIn(runs: readonly CheckRun[], { command, project }: Check): CheckRun | undefined {
   const steps = runs.filter(({ check }) => check.kind === 'step' && check.command.folder === command.folder);
-  const withTests = steps.filter(({ tests }) => tests?.ecosystems.includes(project?.ecosystem.name ?? ''));
   const withoutRun = (name: string): string => name.replace(' run ', ' ');
+  const hasBrokenTestStep = steps.some(
+    ({ type, tests, check }) => type === 'failed' && tests === null && testsPattern.test(check.command.name),
+  );
+  const hasRunTests = ({ type, tests, check }: CheckRun): boolean =>
+    type === 'passed' && !check.isPartial && tests?.ecosystems.includes(project?.ecosystem.name ?? '') === true;
   return (
-    withTests.find(({ type }) => type === 'passed') ??
-    steps.find(({ check }) => withoutRun(check.command.name) === withoutRun(command.name)) ??
-    withTests.find(({ type }) => type !== 'no-tests')
+    (hasBrokenTestStep ? undefined : steps.find(hasRunTests)) ??
+    steps.find(({ check }) => withoutRun(check.command.name) === withoutRun(command.name))
   );
 }
 

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
-import type { Check } from './check.ts';
+import type { Check, CheckRun } from './check.ts';
 
 /** Reads a file of one commit. Returns null if it has no such file. */
 export type ReadFile = (path: string) => Promise<string | null>;
@@ -21,17 +21,28 @@ const skipPattern =
 const testFilePattern = /(?:^|[/._-])(?:tests?|specs?)[/._-]|Tests?\.\w+$/;
 
 /**
- * Returns the checks that the change may have weakened: it has replaced a script that they run, or it deletes or skips
- * more tests than it adds. This is only a suspicion. The number of tests that pass on the base decides, if it is known.
+ * `script`: a script that the check runs has lost a command. `tests`: the change seems to delete or skip more tests than it
+ * adds. `manifest`: the output has no count of tests, and the change has edited a file that could switch them off. In the
+ * last two cases, the number of tests that pass on the base decides if it is known.
  */
-export async function findWeakenedChecks(checks: readonly Check[], change: ChangeText): Promise<readonly Check[]> {
+export type Weakening = 'script' | 'tests' | 'manifest';
+
+/** Returns how the change may have weakened the checks that have not failed, by check id. */
+export async function findWeakenings(
+  runs: readonly CheckRun[],
+  change: ChangeText,
+): Promise<ReadonlyMap<string, Weakening>> {
   const hasFewerTests = countAddedTests(change.patch) < 0;
-  const weakened: Check[] = [];
-  for (const check of checks) {
+  const weakenings = new Map<string, Weakening>();
+  for (const { check, type, tests } of runs) {
+    if (type !== 'passed' && type !== 'no-tests') continue;
     const runsTests = check.kind === 'test' || check.isRequired;
-    if ((runsTests && hasFewerTests) || (await hasReplacedScript(check, change))) weakened.push(check);
+    const isManifest = (path: string) => check.project?.ecosystem.markerFilePattern.test(posix.basename(path));
+    if (await hasReplacedScript(check, change)) weakenings.set(check.id, 'script');
+    else if (runsTests && hasFewerTests) weakenings.set(check.id, 'tests');
+    else if (runsTests && tests === null && change.changedPaths.some(isManifest)) weakenings.set(check.id, 'manifest');
   }
-  return weakened;
+  return weakenings;
 }
 
 /** Counts tests, or test files if their tests have no known form. */

@@ -8,7 +8,8 @@ import type { Check, CheckCause, SkippedCheck } from './check.ts';
 const plainInstallPattern =
   /^(?:npm (?:ci|i|install|clean-install)|yarn(?: install)?|(?:pnpm|bun) (?:i|install)|(?:bundle|composer) install)(?: +(?!-g|--global|--prefix)-\S+)*$/;
 
-const testsPattern = /test\b|\b[tn]ox\b/;
+export const testsPattern = /tests?\b|\b[tn]ox\b/i;
+const otherFolderPattern = /(?:^|\s|\()(?:cd|pushd|--prefix|--cwd|--dir|--manifest-path|-C)[ =]/;
 const runStepsOf = ({ steps }: WorkflowJob): readonly RunStep[] => steps.filter((step) => step.type === 'run');
 const seemsToTest = (job: WorkflowJob): boolean => runStepsOf(job).some(({ script }) => testsPattern.test(script));
 
@@ -16,7 +17,7 @@ const seemsToTest = (job: WorkflowJob): boolean => runStepsOf(job).some(({ scrip
 const nameOf = ({ name, script }: RunStep): string => oneLine(script.trim().includes('\n') ? name : script, 200);
 
 /**
- * Turns the jobs of the repository's CI into checks. The jobs share one view, so a step that several jobs have runs once.
+ * Turns the jobs of the repository's CI into checks. The jobs share one view, so steps with which several jobs begin run once.
  * Jobs without tests come first, because they are quick. Steps assume a machine that is thrown away, so they run only in
  * a sandbox.
  */
@@ -24,16 +25,24 @@ export function toWorkflowChecks(jobs: readonly WorkflowJob[], projects: readonl
   const checks = new Map<string, Check>();
   const skipped = new Map<string, SkippedCheck>();
   const quickFirst = jobs.toSorted((a, b) => Number(seemsToTest(a)) - Number(seemsToTest(b)));
+  const hasSkippedTests = jobs.some(({ steps }) =>
+    steps.some((step) => step.type === 'ci-only' && step.reason !== 'other-system' && testsPattern.test(step.name)),
+  );
   for (const [jobNumber, job] of quickFirst.entries()) {
+    let history = '';
     for (const [index, step] of job.steps.entries()) {
       if (step.type === 'ci-only') {
         const cause = { code: step.reason, subject: step.subject };
         skipped.set(step.name, { name: step.name, folder: '', result: 'ci-only', cause });
       } else if (step.mayFail) continue;
       else if (isConfined) {
+        const { command, project } = toCommand(step, jobNumber, projects);
         // A step that writes GITHUB_ENV or GITHUB_PATH prepares its own job.
-        const key = JSON.stringify([step.script, step.folder, step.env, step.script.includes('GITHUB_') && job.id]);
-        const check = { ...toCommand(step, jobNumber, projects), lacks: findLack(job, index, true), job: job.id };
+        const ownKey = JSON.stringify([step.script, step.folder, step.env, step.script.includes('GITHUB_') && job.id]);
+        if (project === null) history += ownKey;
+        const key = project === null ? history : ownKey;
+        const isPartial = hasSkippedTests || otherFolderPattern.test(step.script);
+        const check = { command, project, isPartial, lacks: findLack(job, index, true), job: job.id };
         if (!checks.has(key)) checks.set(key, { ...check, id: `${job.id} ${index}`, kind: 'step', isRequired: false });
       } else if (!plainInstallPattern.test(step.script.trim())) {
         const cause = { code: 'no-sandbox', subject: '' } as const;

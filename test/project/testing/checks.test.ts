@@ -51,8 +51,8 @@ function workflow(steps: readonly (string | object)[], job: object = {}) {
 }
 
 describe.skipIf(reason !== null)('the steps of the repository’s CI', () => {
-  test('are named to the agent, run once each, and are listed with what only CI can run', async () => {
-    pc.personPushes(workflow([lint, 'make test', lint, { uses: 'acme/scan@v1' }, 'npm publish']));
+  test('are named to the agent, replace the detected tests, and are listed with what only CI can run', async () => {
+    pc.personPushes(workflow([lint, 'make test', { uses: 'acme/scan@v1' }, 'npm publish']));
     const { log, body, ...result } = await work('echo "int a;" > a.c');
     expect(result).toMatchObject({
       verified: true,
@@ -62,6 +62,31 @@ describe.skipIf(reason !== null)('the steps of the repository’s CI', () => {
     expect(log).toContain(`  - \`${lint}\`\n  - \`make test\`\n`);
     expect(log.match(/verifying: (make test|! grep)/g)).toHaveLength(2);
     expect(body).toContain(`Verified: 2 checks pass.\n\n| check | result |\n| --- | --- |\n| \`${lint}\` | passes |\n`);
+  });
+
+  test('run again after another step, and once if two jobs begin alike', async () => {
+    const steps = ['git diff --exit-code', 'cp a.c generated.c', 'git diff --exit-code'].map((run) => ({ run }));
+    const job = { 'runs-on': 'ubuntu-latest', steps };
+    const ci = JSON.stringify({ on: 'pull_request', jobs: { one: job, two: job } });
+    pc.personPushes({ ...workflow([]), 'generated.c': '', '.github/workflows/ci.yml': ci });
+    expect((await work('echo "int a;" > a.c')).checks).toEqual([
+      'git diff --exit-code failed',
+      'git diff --exit-code passed',
+      'cp a.c generated.c passed',
+      'make test passed',
+    ]);
+  });
+
+  test('do not vouch for the root if they test another folder', async () => {
+    const project = { 'package.json': '{"scripts": {"test": "node --test a.test.js"}}', 'a.test.js': '' };
+    const web = { 'web/package.json': project['package.json'], 'web/a.test.js': '' };
+    pc.personPushes({ ...workflow(['cd web && npm test']), ...project, ...web });
+    expect((await work('echo "throw 1" > a.test.js')).checks).toContain('npm test failed');
+  });
+
+  test('fail if they list a changed file, although they list others on the base', async () => {
+    pc.personPushes({ ...workflow(['! grep -l ugly *.c', 'make test']), 'old.c': 'ugly' });
+    expect(await work('echo ugly > a.c')).toMatchObject({ verified: false });
   });
 
   test('give the agent all failures at once', async () => {
@@ -181,6 +206,7 @@ describe('a change is not verified', () => {
 
   test.each([
     ['skips a test', "sed -i \"s/test('b'/test.skip('b'/\" a.test.js"],
+    ['switches the tests off', 'sed -i "s/node --test/exit 0 \\&\\& &/" package.json'],
     ['replaces the test script', 'sed -i "s/node --test/true/" package.json'],
   ])('if it %s', async (_, script) => {
     pc.personPushes(node({ 'a.test.js': twoTests }));
@@ -189,6 +215,12 @@ describe('a change is not verified', () => {
       isDraft: false,
       checks: ['npm test removed'],
     });
+  });
+
+  test('if it takes the linter out of the test script', async () => {
+    pc.personPushes({ ...suite, Makefile: `test:\n\t@${lint}\n\t@sh run.sh\n` });
+    const result = await workWithoutSandbox('echo debugger > a.c; sed -i /debugger/d Makefile');
+    expect(result).toMatchObject({ verified: null, checks: ['make test removed'] });
   });
 
   test('if it deletes the test that has failed', async () => {

@@ -37,5 +37,6 @@ test.each<[string, string, number | null]>([
 
 test('lines of TAP count if there is no summary, and other output says nothing', () => {
   expect(count('ok 1\nnot ok 2\nok 3 # SKIP')).toEqual({ ecosystems: [], passed: 1 });
+  expect(count('ok example.org/a 0.002s [no tests to run]')).toBeNull();
   expect(count('All checks passed!\nFound 2 errors')).toBeNull();
 });
