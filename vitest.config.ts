@@ -57,6 +57,7 @@ const builtPrograms = {
 /** Starting these tests last would leave a core idle. */
 const longest = [
   'project/real-tools',
+  'project/setup/incremental',
   'e2e/released',
   'e2e/package',
   'e2e/update',
