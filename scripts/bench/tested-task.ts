@@ -61,6 +61,9 @@ export async function compareWithHand(project: BenchProject, source: string, rou
     const [byHand, handCpu] = await measure(readCpu, () => shell(join(mesh.folder, 'mine'), steps));
     times.push({ byMesh, meshCpu, afterwards, byHand, handCpu });
   }
+  // At its end, the mesh would search half a million files for credentials.
+  await peer.end();
+  await shell(mesh.folder, 'rm -rf mine solo/downloads');
   const median = (what: keyof (typeof times)[number]): number =>
     quantile(
       times.slice(1).map((one) => one[what]),
