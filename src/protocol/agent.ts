@@ -123,6 +123,8 @@ export type AgentReport =
       readonly keptIn?: string;
       /** A question that the user must answer before the agent can continue. Implies `final`. */
       readonly question?: string;
+      /** The plan that `question` is about. */
+      readonly plan?: string;
     }
   /**
    * This PC cannot do the task, at least for now. This does not count as a failure of the task, and any finished work

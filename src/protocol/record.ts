@@ -118,6 +118,17 @@ const earlierWorkShape = {
   continues: continuedBranchSchema.optional(),
 };
 
+/** `wanted`: the agent only presents a plan. `approved`: it carries out the plan in the task's `answers`. */
+const planSchema = z.enum(['wanted', 'approved']).optional();
+
+/** One run of a schedule. `slot` is its local time as digits, such as `202612280900`. */
+const scheduledRunSchema = z.object({
+  name: z.string().regex(/^[a-z\d][\w-]{0,59}$/i),
+  slot: z.string().regex(/^\d{12}$/),
+});
+export type ScheduledRun = z.infer<typeof scheduledRunSchema>;
+export const scheduleNameSchema = scheduledRunSchema.shape.name;
+
 const knownSourceSchema = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('issue'),
@@ -127,9 +138,15 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     labels: z.array(z.string().max(100)).max(100),
     /** Absent if a user submitted the issue manually. */
     trigger: triggerSchema.optional(),
+    plan: planSchema,
     ...earlierWorkShape,
   }),
-  z.object({ type: z.literal('prompt'), ...earlierWorkShape }),
+  z.object({
+    type: z.literal('prompt'),
+    plan: planSchema,
+    schedule: scheduledRunSchema.optional(),
+    ...earlierWorkShape,
+  }),
   /** A follow-up on an open pull request, which adds one commit to its branch. */
   z.object({
     type: z.literal('pull'),
@@ -199,22 +216,36 @@ export function existingBranchOf({ source }: { readonly source: TaskSource }): E
 export const buildsOnEarlierWork = ({ source }: { readonly source: TaskSource }): boolean =>
   source.type !== 'pull' && (source.handover ?? source.continues) !== undefined;
 
+export const isPlanning = ({ source }: { readonly source: TaskSource }): boolean =>
+  source.type !== 'pull' && source.plan === 'wanted';
+
+export const scheduledRunOf = ({ source }: { readonly source: TaskSource }): ScheduledRun | null =>
+  source.type === 'prompt' ? (source.schedule ?? null) : null;
+
 /**
- * Encodes a draft for the wire. If it builds on earlier work, its source's type gets the suffix `-continued`. An older
- * peer would rewrite the person's commits, or open a second pull request. The unknown type makes that peer decline the
- * task instead.
- *
- * An older peer would also take the result on a person's own pull request for one that the mesh opened, and follow up
- * on it. So that task's repository gets an unknown type too, as does one that an older peer would look for on GitHub.
+ * Returns the suffix that the type of a draft's source gets on the wire, or null if it needs none. The unknown type
+ * makes an older peer decline the task. That peer would skip the approval of a plan, choose another branch for a
+ * schedule, rewrite a person's commits, or open a second pull request.
+ */
+export function sourceSuffixOf(draft: { readonly source: TaskSource }): string | null {
+  if (draft.source.type !== 'pull' && draft.source.plan !== undefined) return 'plan';
+  if (scheduledRunOf(draft) !== null) return 'schedule';
+  return buildsOnEarlierWork(draft) ? 'continued' : null;
+}
+
+/**
+ * Encodes a draft for the wire. An older peer would take the result on a person's own pull request for one that the
+ * mesh opened, and follow up on it. So that task's repository gets an unknown type too, as does one that an older peer
+ * would look for on GitHub.
  */
 export function encodeDraft<Request extends Pick<Draft, 'source' | 'repository'>>(draft: Request): Request {
   const { source, repository } = draft;
-  const isContinued = buildsOnEarlierWork(draft);
-  const isAdopted = isContinued && repository.type === 'github' && existingBranchOf(draft)?.isAdopted === true;
+  const suffix = sourceSuffixOf(draft);
+  const isAdopted = suffix !== null && repository.type === 'github' && existingBranchOf(draft)?.isAdopted === true;
   const isElsewhere = repository.type === 'github' && repository.server !== undefined;
   return {
     ...draft,
-    ...(isContinued && { source: { ...source, type: `${source.type}-continued` } }),
+    ...(suffix !== null && { source: { ...source, type: `${source.type}-${suffix}` } }),
     ...(isAdopted && { repository: { ...repository, type: hiddenTypes.adopted } }),
     ...(isElsewhere && { repository: { ...repository, type: hiddenTypes.elsewhere } }),
   };
@@ -223,23 +254,30 @@ export function encodeDraft<Request extends Pick<Draft, 'source' | 'repository'>
 /** Older peers use the suffix `-handover`. */
 function decodeSource(value: unknown): unknown {
   if (!hasType(value)) return value;
-  const [, type] = /^(issue|prompt)-(?:continued|handover)$/.exec(value.type) ?? [];
-  return type !== undefined && ('handover' in value || 'continues' in value) ? { ...value, type } : value;
+  const [, type] = /^(issue|prompt)-(?:continued|handover|plan|schedule)$/.exec(value.type) ?? [];
+  return type !== undefined && ['handover', 'continues', 'plan', 'schedule'].some((field) => field in value)
+    ? { ...value, type }
+    : value;
 }
 
 /**
- * Maximum number of issue labels in a source that builds on earlier work. Older peers do not recognize such a source,
+ * Maximum number of issue labels in a source with a suffix. Older peers do not recognize such a source,
  * and store it only if it is small.
  */
-const maxLabelsWithEarlierWork = 10;
+const maxLabelsWithSuffix = 10;
+
+const withFewLabels = (source: Exclude<TaskSource, { type: 'pull' }>): typeof source =>
+  source.type === 'issue' ? { ...source, labels: source.labels.slice(0, maxLabelsWithSuffix) } : source;
 
 /** Returns the draft with these fields instead of its own earlier work. */
 export function withEarlierWork(draft: Draft, work: z.infer<z.ZodObject<typeof earlierWorkShape>>): Draft {
   if (draft.source.type === 'pull') return draft;
   const { handover, localBranch, continues, ...source } = draft.source;
-  const labels = source.type === 'issue' && { labels: source.labels.slice(0, maxLabelsWithEarlierWork) };
-  return { ...draft, source: { ...source, ...labels, ...work } };
+  return { ...draft, source: { ...withFewLabels(source), ...work } };
 }
+
+export const withPlan = (source: TaskSource, plan: 'wanted' | 'approved'): TaskSource =>
+  source.type === 'pull' ? source : { ...withFewLabels(source), plan };
 
 const draftShape = {
   key: taskKeySchema,
@@ -283,7 +321,14 @@ const draftShape = {
   }),
   /** The questions that agents asked in earlier rounds of this task, with the user's answers. */
   answers: z
-    .array(z.object({ question: z.string().max(Limits.question), answer: z.string().min(1).max(Limits.answer) }))
+    .array(
+      z.object({
+        question: z.string().max(Limits.question),
+        answer: z.string().min(1).max(Limits.answer),
+        /** The plan that the question is about. Only the latest plan is kept. */
+        plan: z.string().max(Limits.plan).optional(),
+      }),
+    )
     .max(Limits.questionsPerTask)
     .optional(),
   priority: openEnum(Priorities),
@@ -408,8 +453,9 @@ export function verifyTask(
 export function resultBranchOf(task: Pick<Task, 'id' | 'body'>): string {
   const { source, round, branch } = task.body;
   const suffix = round > 1 ? `-${round}` : '';
-  const newName =
-    source.type === 'issue' ? (branch ?? `peer/issue-${source.number}`) : `peer/task-${task.id.slice(0, 8)}`;
+  const run = scheduledRunOf(task.body);
+  const promptBranch = run === null ? `peer/task-${task.id.slice(0, 8)}` : scheduleBranchOf(run);
+  const newName = source.type === 'issue' ? (branch ?? `peer/issue-${source.number}`) : promptBranch;
   return existingBranchOf(task.body)?.branch ?? `${newName}${suffix}`;
 }
 
@@ -421,6 +467,8 @@ export function candidateBranchesOf(task: Pick<Task, 'id' | 'body'>, eventId: st
   const defaultName = resultBranchOf(task);
   return task.body.source.type === 'issue' ? [defaultName, `${defaultName}-${eventId.slice(0, 8)}`] : [defaultName];
 }
+
+export const scheduleBranchOf = ({ name, slot }: ScheduledRun): string => `peer/schedule/${name}/${slot}`;
 
 export const isBranchForIssue = (issue: number, branch: string): boolean =>
   branch === `peer/issue-${issue}` || branch.startsWith(`peer/issue-${issue}-`);

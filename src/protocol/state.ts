@@ -33,6 +33,8 @@ export const resultSchema = extensible({
     url: z.string().max(1_000),
     state: z.enum(['open', 'closed', 'merged']),
   }).nullable(),
+  /** Set if a schedule had nothing to do. Its branch then does not exist. */
+  nothingToDo: z.literal(true).optional(),
   /** Whether the repository's checks passed. Absent or null if they prove nothing. */
   verified: z.boolean().nullable().optional(),
   /** Why the tests did not pass, if the change is not at fault. */
@@ -64,6 +66,8 @@ const knownOutcomeSchema = z.discriminatedUnion('type', [
     keptIn: z.string().max(Limits.reason).optional(),
     /** A question that the user must answer before the agent can continue. */
     question: z.string().max(Limits.question).optional(),
+    /** Set if the question is about a plan. See `plan.ts`. */
+    planLength: z.int().positive().optional(),
     /**
      * Name of the PC on which a user took over the work. If set, the agent did not really fail: it saved its work and
      * stopped.

@@ -126,3 +126,9 @@ export type PullRequestStatus = Readonly<z.infer<typeof pullStatusSchema>>;
 
 export const pullIdOf = ({ repository, number }: Pick<PullRequestStatus, 'repository' | 'number'>): string =>
   `${repository}!${number}`;
+
+export const defaultLabel = 'peer';
+
+/** Whether an issue has a label such as `peer:plan`. It starts work like the watch's own label, but with a plan. */
+export const hasPlanLabel = (labels: readonly string[], watchLabel: string): boolean =>
+  labels.some((label) => label.toLowerCase() === `${watchLabel.toLowerCase()}:plan`);

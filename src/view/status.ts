@@ -18,7 +18,7 @@ export function statusOf(task: StatusInput): Status {
     case 'publishing':
       return waiting === null ? 'working' : 'waiting';
     case 'done':
-      return dismissed ? 'dismissed' : resultStatus(task);
+      return dismissed || task.result?.nothingToDo ? 'dismissed' : resultStatus(task);
     case 'cancelled':
     case 'failed':
       if (retriedAs !== null || resolution?.state === 'taken') return 'continued';

@@ -155,6 +155,8 @@ export const taskJsonSchema = z.object({
           unknownSince: timestampSchema.exactOptional(),
         })
         .nullable(),
+      /** Set if a schedule had nothing to do. The branch then does not exist, and the status is `dismissed`. */
+      nothingToDo: z.literal(true).exactOptional(),
       /** Whether the repository's checks passed, or null if they prove nothing. */
       verified: z.boolean().nullable(),
       /**

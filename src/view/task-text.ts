@@ -59,7 +59,8 @@ export const hasLostMajority = ({ electors }: Pick<TaskJson, 'electors'>): boole
   electors.filter(({ reachable }) => reachable).length < majorityOf(electors.length);
 
 /** Returns the status as a display word. `stalled` means that the task's electors are unreachable. */
-export function statusWord({ status, state, waiting, answered, resolution }: TaskJson): string {
+export function statusWord({ status, state, waiting, answered, resolution, result }: TaskJson): string {
+  if (result?.nothingToDo) return 'done';
   switch (status) {
     case 'waiting':
       return waiting?.type === 'unreachable' ? 'stalled' : 'waiting';
@@ -111,7 +112,11 @@ export function splitQuestion(message: string): {
 }
 
 /** Tells the user how to answer the agent's question. */
-export const answerHint = ({ id }: Pick<TaskJson, 'id'>): string => `\`peer answer ${id.slice(0, 8)} TEXT\` answers`;
+export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>): string {
+  const shortId = id.slice(0, 8);
+  if (plan === undefined) return `\`peer answer ${shortId} TEXT\` answers`;
+  return `\`peer task ${shortId}\` shows the plan; \`peer answer ${shortId} TEXT\` corrects it; \`peer answer ${shortId} --approve\` approves it`;
+}
 
 /** Suggests the user's next step for a task that failed or asked a question. */
 export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | null {
@@ -147,6 +152,7 @@ export const peersText = (peers: TaskJson['electors']): string =>
 /** Describes the result: the pull request, or else the branch and a command that shows it. */
 export function resultText({ id, repository, result, attempts }: TaskJson): string {
   if (result === null) return '-';
+  if (result.nothingToDo) return 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
   const testsFailText = `not ready: its tests fail (\`peer logs ${id.slice(0, 8)}\`)`;

@@ -116,6 +116,37 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['new']);
   });
 
+  it('latest: it leads a task that needs a plan and passes the plan on, but never works on it', async () => {
+    const steps = Array.from({ length: 400 }, (_, index) => `Step ${index} of a long plan.`).join('\n');
+    const plans = "if grep -q 'Plan first'; then seq -f 'Step %g of a long plan.' 0 399; else echo x > done.txt; fi";
+    const program = releasedProgram('latest');
+    const starts = [{ name: 'old', program }, { name: 'new' }, { name: 'late' }, { name: 'witness', program }];
+    await using scene = await Scene.start(starts, plans);
+    const [old, updated, late] = [scene.peer('old'), scene.peer('new'), scene.peer('late')];
+    await late.end('SIGTERM');
+    await succeeds(updated, 'pause');
+    const id = (await succeeds(updated, 'submit', '7', '--repo', slug, '--plan')).trim();
+    const explain = () => succeeds(updated, 'task', id);
+    await waitFor('the older PCs decline', async () => (await explain()).includes('an older version'), explain);
+    await succeeds(updated, 'resume');
+    const { leader, history } = await old.taskWhere(id, 'it asks', ({ question }) => question != null);
+    expect(history.findLast(({ event }) => event === 'ended')?.by ?? leader).not.toBe(updated.id);
+
+    // An answer on the older PC is no approval, whatever it says.
+    await succeeds(old, 'answer', id, 'approve');
+    const asked = await waitFor('a second plan', async () =>
+      (await tasksOf(old)).find(({ round, question }) => round === 2 && question != null),
+    );
+    await updated.end('SIGTERM');
+    await late.start();
+    await late.taskWhere(asked.id, 'the plan has come from an older PC', (task) => 'plan' in task);
+    expect(await late.json(['task', asked.id])).toMatchObject({ plan: steps });
+    expect(Object.keys(scene.branches())).toEqual(['main']);
+    const approved = await late.json<{ id: string }>(['answer', asked.id, '--approve']);
+    const { attempts } = await old.done(approved.id);
+    expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['late']);
+  });
+
   it('words for an agent stay with the updated PCs: another one still follows the task, and says what it cannot do', async () => {
     const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('oldest') }];
     await using scene = await Scene.start(starts, untilLetGo('cat >> heard.txt; echo fixed'));

@@ -16,7 +16,8 @@ import {
   type StopReason,
 } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
-import { eventIdOf, existingBranchOf } from '../../protocol/record.ts';
+import { planQuestion } from '../../protocol/plan.ts';
+import { eventIdOf, existingBranchOf, isPlanning } from '../../protocol/record.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
@@ -180,6 +181,7 @@ export class JobRun {
     // `#workLoop` is null until an agent starts. Before that, the clone contains no work that could be lost.
     const shouldDiscard =
       this.#workLoop === null ||
+      isPlanning(this.#job.task.body) ||
       result?.type === 'done' ||
       this.#stopReason === 'cancelled' ||
       isWorkObsolete ||
@@ -311,7 +313,7 @@ export class JobRun {
    */
   #needsCheckpoint(outcome: WorkOutcome, { isNewWork }: Publisher): boolean {
     const isReplyOnly = outcome.type === 'unchanged' && !isNewWork;
-    const isUnfinished = ['quota', 'failed', 'asked'].includes(outcome.type) || isReplyOnly;
+    const isUnfinished = ['quota', 'failed', 'asked', 'planned'].includes(outcome.type) || isReplyOnly;
     return isUnfinished || (this.#isHandingOver && !(outcome.type === 'interrupted' && outcome.isSaved));
   }
 
@@ -451,6 +453,8 @@ function toUnfinishedResult(
         ...failedResult(`the agent asks: ${outcome.question}`, costUsd, true),
         question: outcome.question,
       };
+    case 'planned':
+      return { ...failedResult('the agent has a plan', costUsd, true), question: planQuestion, plan: outcome.plan };
     case 'quota':
       return { ...outcome, costUsd };
     case 'interrupted':

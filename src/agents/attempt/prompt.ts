@@ -1,6 +1,13 @@
 import { oneLine } from '../../base/lines.ts';
 import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies.ts';
-import { type Draft, existingBranchOf, handoverOf, type Task, type TaskSource } from '../../protocol/record.ts';
+import {
+  type Draft,
+  existingBranchOf,
+  handoverOf,
+  scheduledRunOf,
+  type Task,
+  type TaskSource,
+} from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';
 import { markAsMeshRules } from './mesh-rules.ts';
@@ -142,6 +149,8 @@ function formatInstructions({ body }: Task, { checkCommands, pullTemplate, hints
     lines.push(
       '- Change CI workflows (`.github/workflows` and the like) only where the task asks for it. Those changes are not published with the rest: the reviewer gets them as a patch, and tests run without them.',
     );
+  if (scheduledRunOf(body) !== null)
+    lines.push('- This task runs on a schedule. If there is nothing to do this time, change nothing and say so.');
   if (body.path !== null) lines.push(`- The task concerns the folder \`${body.path}\` of a larger repository.`);
   if (checkCommands.length === 1)
     lines.push(`- This command must pass when you are done: \`${checkCommands[0]}\`. It is run for you afterwards.`);

@@ -1,9 +1,18 @@
 import type { Task } from '../../protocol/record.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { markAsMeshRules } from './mesh-rules.ts';
 
 const questionPrefix = 'QUESTION:';
 
 /** The part of the prompt that tells an agent how to ask the user a question. */
 export const questionInstruction = `Only if you cannot go on without an answer from a person, stop, and end your last message with a line that starts with \`${questionPrefix}\`.`;
+
+/** Ends every prompt until a person has approved a plan. */
+export const planInstruction = markAsMeshRules(
+  `Plan first: the rules on changing and committing apply only after a person has approved your plan. For now, read the code and change nothing. Any change is thrown away. Your last message must be your whole plan, not only what is new in it: what you will change, where, why, and how you will test it. Put your questions into the plan. Use Markdown, and at most ${Limits.plan} characters.`,
+);
+
+const approvalInstruction = 'The plan is approved: carry it out now. Nothing that you changed while planning was kept.';
 
 /** Returns the question (possibly several lines) at the end of an agent's last message, or null if there is none. */
 export function parseQuestion(summary: string | null): string | null {
@@ -17,9 +26,14 @@ export function parseQuestion(summary: string | null): string | null {
  * Formats the users' answers to earlier questions, and their other comments, for the agent's prompt. Returns an empty
  * string if there are none.
  */
-export const formatAnswers = ({ body: { answers = [] } }: Pick<Task, 'body'>): string =>
-  answers
-    .map(({ question, answer }) =>
-      question === '' ? `People have also said:\n\n${answer}\n` : `You asked: ${question}\nThe answer is: ${answer}\n`,
-    )
-    .join('\n');
+export function formatAnswers({ body: { answers = [], source } }: Pick<Task, 'body'>): string {
+  const isApproved = source.type !== 'pull' && source.plan === 'approved';
+  const formatEntry = ({ question, answer, plan }: (typeof answers)[number]): string => {
+    if (question === '') return `People have also said:\n\n${answer}\n`;
+    const exchange = `You asked: ${question}\nThe answer is: ${answer}\n`;
+    if (plan === undefined) return exchange;
+    const verdict = isApproved ? approvalInstruction : 'The plan is not approved yet.';
+    return `Your plan was:\n\n<plan>\n${plan}\n</plan>\n\n${exchange}${verdict}\n`;
+  };
+  return answers.map(formatEntry).join('\n');
+}

@@ -7,8 +7,9 @@ import { type Deadline, testTimeoutMs } from '../../project/shell/shell.ts';
 import { isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
-import type { Task } from '../../protocol/record.ts';
+import { isPlanning, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
@@ -34,7 +35,7 @@ import {
   type PromptContext,
 } from './prompt.ts';
 import { findPullTemplate, type PullTemplate } from './pull-template.ts';
-import { parseQuestion } from './questions.ts';
+import { parseQuestion, planInstruction } from './questions.ts';
 
 export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askForReview' | 'verify'> {
   readonly job: Job;
@@ -66,6 +67,7 @@ export interface FinishedOutcome {
 export type WorkOutcome =
   | FinishedOutcome
   | { readonly type: 'unchanged'; readonly summary: string | null }
+  | { readonly type: 'planned'; readonly plan: string }
   /** `isSaved`: the work was checkpointed after the agent had finished. */
   | { readonly type: 'interrupted'; readonly isSaved: boolean }
   /** `hasIgnoredFixRequests`: the problem remained although the agent was asked to fix it as often as allowed. */
@@ -143,6 +145,7 @@ export class WorkLoop {
     try {
       this.#template = await this.#findTemplate(this.#deps.job.task);
       const outcome = await this.#startFirstRun();
+      if (isPlanning(this.#deps.job.task.body)) return await this.#takePlan(outcome);
       return outcome.type === 'finished'
         ? await this.#fixUntilDone(outcome.summary)
         : this.#toUnfinishedOutcome(outcome);
@@ -150,6 +153,17 @@ export class WorkLoop {
       if (!this.#signal.aborted) throw error;
       return { type: 'interrupted', isSaved: this.#isCheckpointCurrent };
     }
+  }
+
+  /** The agent's last message is its plan, whatever it has done. A person must see all that they approve. */
+  async #takePlan(outcome: ExecutorOutcome, mayShorten = true): Promise<WorkOutcome> {
+    if (outcome.type !== 'finished' && outcome.type !== 'asked') return this.#toUnfinishedOutcome(outcome);
+    const plan = (outcome.type === 'asked' ? outcome.question : outcome.summary)?.toWellFormed();
+    if (!plan) return { type: 'failed', reason: 'the agent presented no plan' };
+    if (plan.length <= Limits.plan) return { type: 'planned', plan };
+    if (mayShorten && this.#runs.canContinue)
+      return this.#takePlan(await this.#runAgent('Your plan is too long: shorten it.'), false);
+    return { type: 'failed', reason: `the plan has over ${Limits.plan} characters`, hasIgnoredFixRequests: true };
   }
 
   /** Reruns the agent until its work is publishable and the tests pass, or until a limit is reached. */
@@ -395,7 +409,9 @@ export class WorkLoop {
     let outcome = await this.#runOnce(nextMessage, prompt);
     while ((outcome.type === 'finished' || outcome.type === 'asked') && this.#deps.notes.hasPending) {
       if (!this.#runs.canContinue) break;
-      const previousSummary = outcome.type === 'finished' ? outcome.summary : null;
+      // A new plan replaces the one before it.
+      const previousSummary =
+        outcome.type === 'finished' && !isPlanning(this.#deps.job.task.body) ? outcome.summary : null;
       const next = await this.#runOnce('', prompt);
       outcome = next.type === 'finished' ? { ...next, summary: joinSummaries(previousSummary, next.summary) } : next;
     }
@@ -408,12 +424,14 @@ export class WorkLoop {
     await this.#discardEarlyFetch();
     if (notes.hasPending) reportProgress('the agent is told what people have said');
     const { acknowledgedText, pendingText } = notes.takePromptText();
+    const isPlan = isPlanning(this.#deps.job.task.body);
+    const lastWords = isPlan ? planInstruction : '';
     this.#isCheckpointCurrent = false;
     const run = (): Promise<ExecutorOutcome> =>
       this.#runs.run(executor, {
         specialist: this.#fixCount > 0 ? withModelAfterFailure(specialist) : specialist,
-        prompt: appendText(prompt, nextMessage === null ? acknowledgedText + pendingText : acknowledgedText),
-        followUp: nextMessage === null ? null : appendText(nextMessage, pendingText),
+        prompt: appendText(prompt, nextMessage === null ? acknowledgedText + pendingText : acknowledgedText, lastWords),
+        followUp: nextMessage === null ? null : appendText(nextMessage, pendingText, lastWords),
         noteChannel: {
           subscribe: (listener) => notes.subscribe(listener),
           acknowledge: (key) => {
@@ -435,7 +453,7 @@ export class WorkLoop {
         return run().finally(() => checkpointer.stop());
       });
       this.hasAgentStarted = true;
-      const question = outcome.type === 'finished' ? parseQuestion(outcome.summary) : null;
+      const question = outcome.type === 'finished' && !isPlan ? parseQuestion(outcome.summary) : null;
       return question === null ? outcome : { type: 'asked', question };
     } finally {
       await workspace.makeReadable();
@@ -455,7 +473,7 @@ function buildFixPrompt(result: CheckedWork): string | null {
   return result.type === 'finished' && isChangeAtFault(result.verdict) ? buildFixTestsPrompt(result.verdict) : null;
 }
 
-const appendText = (text: string, suffix: string): string => [text, suffix].filter((part) => part !== '').join('\n');
+const appendText = (...parts: readonly string[]): string => parts.filter((part) => part !== '').join('\n');
 
 const joinSummaries = (first: string | null, second: string | null): string | null =>
   first === null || second === null ? (first ?? second) : `${first}\n\n${second}`;

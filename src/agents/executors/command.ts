@@ -2,7 +2,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeFreshFile } from '../../base/files/fresh-file.ts';
 import { clip, TailBuffer } from '../../base/lines.ts';
-import { resultBranchOf } from '../../protocol/record.ts';
+import { isPlanning, resultBranchOf } from '../../protocol/record.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
 import { describeTimeout, runWithTimeLimits, type TimedCommandExit } from '../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
@@ -11,6 +12,7 @@ import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimi
 
 const maxTailLines = 10;
 const maxTailLineLength = 300;
+const maxPlanLines = 1_000;
 
 /**
  * Runs any shell command as an agent, in the task's clone. The contract with the command:
@@ -40,7 +42,9 @@ export class CommandExecutor implements Executor {
     // For a pull request, the agent's output ends with one reply per review comment, so keep more lines.
     const { threads = [], reviews = [], comments = [] } = source.type === 'pull' ? source : {};
     const replyCount = threads.length + reviews.length + comments.length;
-    const tail = new TailBuffer(maxTailLines * (1 + replyCount), maxTailLineLength);
+    const tail = isPlanning(context.task.body)
+      ? new TailBuffer(maxPlanLines, Limits.plan)
+      : new TailBuffer(maxTailLines * (1 + replyCount), maxTailLineLength);
     const { command, confined, readable } = await prepareShellCommand(this.#command, context, stdin);
     const exit = await runWithTimeLimits(confined, limits, signal, (line, stream) => {
       onEvent({ type: 'output', line, stream });

@@ -5,7 +5,7 @@ import { buildReplies, type ChangeSummary, splitReplies } from '../../forge/text
 import { WorkspaceError } from '../../git/errors.ts';
 import { type Mirror, readBranchTip } from '../../git/mirror.ts';
 import { toVerifiedFlag } from '../../project/testing/verdict.ts';
-import { candidateBranchesOf } from '../../protocol/record.ts';
+import { candidateBranchesOf, scheduledRunOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
@@ -125,7 +125,12 @@ export class NewBranchPublisher implements Publisher {
   }
 
   async endWithoutChanges(summary: string | null): Promise<PublishOutcome> {
-    return unchangedResult(summary, null, true);
+    if (scheduledRunOf(this.#deps.job.task.body) === null) return unchangedResult(summary, null, true);
+    return {
+      type: 'done',
+      result: { branch: this.#branch, commit: null, pullRequest: null, nothingToDo: true },
+      costUsd: null,
+    };
   }
 
   #judge(tip: BranchTip | null, commit: CommitId | null, branch: string): TipVerdict {

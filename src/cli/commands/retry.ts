@@ -18,6 +18,7 @@ import { withProgress } from '../output/progress.ts';
 
 interface Flags {
   readonly allowWorkflows?: boolean;
+  readonly approve?: boolean;
   readonly model?: string;
   readonly budgetUsd?: number;
   /** Time limit of each attempt, in milliseconds. */
@@ -71,7 +72,8 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .command('answer')
     .description("tell a task's agent something: while it works, when it asks, or afterwards")
     .argument('<id>', taskArgumentHelp, parseTaskReference)
-    .argument('<text...>', 'what to tell the agent, or - for standard input')
+    .argument('[text...]', 'what to tell the agent, or - for standard input')
+    .option('--approve', "approve the agent's plan; a text without this flag corrects the plan")
     .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed, 3 cancelled')
     .option('--json', 'as JSON')
     .addHelpText(
@@ -85,9 +87,16 @@ a comment that starts with /peer does the same.
 Example:
   peer answer 7 'Use the new client.'`,
     )
-    .action(async (id: string, args: readonly string[], flags: Pick<Flags, 'follow' | 'json'>) => {
-      await startNextRound(context, id, { answer: await readTextArgument(context, args, 'answer is') }, flags);
-    });
+    .action(
+      async (
+        id: string,
+        args: readonly string[],
+        { approve, ...flags }: Pick<Flags, 'approve' | 'follow' | 'json'>,
+      ) => {
+        const text = approve && args.length === 0 ? {} : { answer: await readTextArgument(context, args, 'answer is') };
+        await startNextRound(context, id, { ...text, ...(approve && { approve }) }, flags);
+      },
+    );
 }
 
 /**
@@ -116,7 +125,8 @@ async function startNextRound(
   await using connection = await connectToMesh(context, { needsTasks: true });
   const { client } = connection;
   const taskRef = await resolveTaskArgument(context, client, id);
-  const warning = request?.answer === undefined ? await findRepeatWarning(client, taskRef) : null;
+  const isAnswer = request?.answer !== undefined || request?.approve === true;
+  const warning = isAnswer ? null : await findRepeatWarning(client, taskRef);
   if (warning !== null) context.err(`note: ${sanitizeLine(warning)}`);
   const reply = await withProgress(
     context,
@@ -125,8 +135,8 @@ async function startNextRound(
   );
   if (reply.type === 'refused') throw new CliError(ExitCodes.failed, reply.reason);
   // With --follow, the text ends in "as", because the new task's id is printed right after it.
-  const answeredText = `answered, the work goes on${flags.follow === true ? ' as' : ''}`;
-  const task = printSubmission(context, reply, flags, request?.answer === undefined ? undefined : answeredText);
+  const answeredText = `${request?.approve ? 'approved' : 'answered'}, the work goes on${flags.follow === true ? ' as' : ''}`;
+  const task = printSubmission(context, reply, flags, isAnswer ? answeredText : undefined);
   if (task === null) return;
   const { follow } = await import('../follow/follow.ts');
   await follow(context, client, task.id, flags.json === true);

@@ -30,6 +30,7 @@ export const addTaskOptions = (command: Command): Command =>
       "command that tests the result, which is a draft if it fails (default: the repository's tests)",
       createTextParser(2_000),
     )
+    .option('--plan', 'first present a plan, and change nothing until `peer answer --approve`')
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
     .option('--all-comments', 'let the agent read comments by people without write access, too')
     .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', parseCommaList)

@@ -13,6 +13,7 @@ import {
 } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';
 import type { Context } from '../context.ts';
+import { planLines } from '../output/describe-task.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { wrapLines } from '../output/table.ts';
 import { formatTaskEvent } from './event-text.ts';
@@ -103,6 +104,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
       const time = new Date(lastPrintedMs).toTimeString().slice(0, 8);
       print(context, `${time}  ${text}`, time.length + 2);
     }
+    if (isFinal(task) && task.plan !== undefined) context.out(planLines(task.plan, context.columns).join('\n'));
     if (isFinal(task)) for (const line of formatResultLines(task, nameOf)) print(context, line, 2);
   };
 }

@@ -44,6 +44,7 @@ export function describeTask(
       wrapWithIndent(0),
     ),
     details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
+    task.plan === undefined ? [] : planLines(task.plan, columns),
     formatTableSection(['CHECK', 'RESULT'], checkRows(task)),
     formatTableSection(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
     formatTableSection(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, allTasks, nameOf)),
@@ -58,6 +59,10 @@ export function describeTask(
       .map(wrapWithIndent(25)),
   );
 }
+
+/** Marks the lines of a plan, so that none can pass for this program's own. */
+export const planLines = (plan: string, columns: number | null): readonly string[] =>
+  plan.split('\n').map((line) => wrapLines(`| ${sanitizeLine(line)}`.trimEnd(), columns, 2));
 
 /** Returns the task's history without the reasons why attempts ended. The attempt table already shows those reasons. */
 const historyWithoutReasons = (task: TaskJson): TaskJson['history'] =>

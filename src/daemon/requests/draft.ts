@@ -16,11 +16,12 @@ import { forgeAddress, withServer } from '../../forge/address.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { type Draft, formatRepository, type Repository } from '../../protocol/record.ts';
+import { type Draft, formatRepository, type Repository, withPlan } from '../../protocol/record.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
+import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
 import type { IssueSnapshot } from '../../watch/intake/read-issue.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
@@ -34,6 +35,8 @@ export interface TaskOptions {
   readonly base?: string;
   /** The command that tests the change. */
   readonly verify?: string;
+  /** Whether the agent presents a plan first. */
+  readonly plan?: boolean;
   readonly allowWorkflows?: boolean;
   readonly model?: string;
   /** Whether to include issue comments by users without write access. */
@@ -259,8 +262,10 @@ export async function buildDraft(
       ? inferRequirements({ title: content.title, text: content.prompt, labels })
       : explicitRequirements(flags.requires);
   const pullRequestLabels = flags.label ?? config.labels ?? [];
+  const needsPlan = flags.plan || hasPlanLabel(labels, defaultLabel);
   return {
     ...withServer(content, env),
+    ...(needsPlan && { source: withPlan(content.source, 'wanted') }),
     ...(pullRequestLabels.length > 0 && { labels: [...pullRequestLabels] }),
     ...(flags.model !== undefined && { model: flags.model }),
     base: flags.base ?? null,

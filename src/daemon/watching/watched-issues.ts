@@ -15,6 +15,7 @@ import {
   draftOf as draftOfTask,
   draftSchema,
   existingBranchOf,
+  isPlanning,
   type TaskSource,
   type Trigger as TriggerRecord,
 } from '../../protocol/record.ts';
@@ -24,7 +25,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
 import { extractPullKeyPrefix, issueKey, parseIssueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { hasPlanLabel, type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
@@ -135,15 +136,20 @@ export class WatchedIssues implements WatcherMesh {
    * @throws ForgeError
    */
   async submit(
-    { owner, name, budgetUsd, base }: WatchedRepository,
+    { owner, name, label, budgetUsd, base }: WatchedRepository,
     triggerEvent: TriggerEvent,
   ): Promise<SubmitOutcome> {
     const { issue: number, specialties } = triggerEvent;
     const trigger = toTriggerRecord(triggerEvent);
     const issue = await fetchIssue(openForge(this.#requestOrigin.env).repository({ owner, name }), number, { trigger });
     if (issue.state === 'closed') return { refused: 'the issue is closed: reopen it first' };
+    const lastTask = this.#latestTask({ owner, name }, number)?.task.body;
     const flags = {
       priority: 'normal',
+      // A comment that only says to start again is no approval.
+      plan:
+        hasPlanLabel(issue.labels, label) ||
+        (trigger.event === 'comment' && lastTask !== undefined && isPlanning(lastTask)),
       ...(specialties.length > 0 && { requires: specialties }),
       ...(budgetUsd !== null && { budgetUsd }),
       ...(base !== undefined && { base }),
@@ -166,16 +172,23 @@ export class WatchedIssues implements WatcherMesh {
 
   /** Submits a comment as the answer to the agent's question. Returns null if the issue has no open question. */
   async #submitAnswer(repository: RepositoryName, { issue, text }: TriggerEvent): Promise<SubmitOutcome | null> {
+    const latest = this.#latestTask(repository, issue);
+    const answer = stripPeerCommand(text);
+    if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined || answer === '')
+      return null;
+    const response = isPlanning(latest.task.body) && /^approve[.!]?$/i.test(answer) ? { approve: true } : { answer };
+    const reply = await this.#service.sendCommand({ type: 'retry', task: latest.task.id, ...response });
+    // If the question was already answered, return null. The caller then submits the comment as a new round.
+    return 'task' in reply ? { task: reply.task } : null;
+  }
+
+  #latestTask(repository: RepositoryName, issue: number): TaskView | null {
     const view = this.#lookup();
     const latestRound = view
       .rounds(issueKey(repository, issue))
       .toSorted((a, b) => a.round - b.round)
       .at(-1);
-    const answer = stripPeerCommand(text);
-    if (latestRound?.end?.name !== 'failed' || latestRound.end.question === undefined || answer === '') return null;
-    const reply = await this.#service.sendCommand({ type: 'retry', task: latestRound.task, answer });
-    // If the question was already answered, return null. The caller then submits the comment as a new round.
-    return 'task' in reply ? { task: reply.task } : null;
+    return latestRound === undefined ? null : view.task(latestRound.task);
   }
 
   /**
@@ -285,9 +298,11 @@ export class WatchedIssues implements WatcherMesh {
     }
     const limits = { ...baseDraft.limits, budgetUsd: unspentUsd };
     const source = originalTask === null ? draft.source : { ...draft.source, origin: formatOriginalTask(baseDraft) };
+    // The plan is carried out.
+    const answers = baseDraft.answers?.filter(({ plan }) => plan === undefined);
     const reply = await this.#service.sendCommand({
       type: 'submit',
-      draft: draftSchema.parse({ ...baseDraft, ...draft, source, limits }),
+      draft: draftSchema.parse({ ...baseDraft, ...draft, source, limits, answers }),
       again: false,
     });
     return reply.type === 'refused' ? 'later' : 'done';

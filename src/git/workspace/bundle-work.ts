@@ -19,6 +19,8 @@ export interface BundleWorkRequest {
   readonly existingCommit: (CommittedWork & { readonly gitDir: string }) | null;
   /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
+  /** If true, the agent's changes are left out. Commits that a person handed over stay. */
+  readonly isSessionOnly?: boolean;
   /** Lets the mirror fetch what the agent has fetched. Resolves to false if that fails. */
   readonly syncMirror: () => Promise<boolean>;
 }
@@ -40,7 +42,7 @@ export async function bundleWork(request: BundleWorkRequest, options: SaveOption
 }
 
 async function writeBundle(
-  { outputDir, snapshotRequest, existingCommit, sessionDir, syncMirror }: BundleWorkRequest,
+  { outputDir, snapshotRequest, existingCommit, sessionDir, isSessionOnly, syncMirror }: BundleWorkRequest,
   { hasSession, isFinished, staysOnPc, whileSuspended }: SaveOptions,
 ) {
   const { scratch, clone, remoteBase: base, baseFiles, lentFiles, signal } = snapshotRequest;
@@ -55,6 +57,7 @@ async function writeBundle(
       await removeBlockingFifos([clone, sessionDir], skippedFolders);
       return [await saveSession(), await readWork(snapshotRequest)] as const;
     });
+    if (isSessionOnly) return { sessionCommit, commit: snapshotRequest.base, parents: [snapshotRequest.base] };
     return { sessionCommit, ...(await commitWorkInProgress(snapshotRequest, work, isMirrorCurrent)) };
   };
   // If a commit already exists, the agent has exited and needs no suspending.

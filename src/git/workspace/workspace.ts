@@ -1,6 +1,7 @@
 import { chmod, mkdtemp, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
+import { isPlanning } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import type { View } from '../base/view.ts';
@@ -326,8 +327,17 @@ export class Workspace {
     const request = this.#snapshotRequest(join(folder, 'scratch'), signal);
     const existingCommit = options.commit && { ...this.#toCommittedWork(options.commit), gitDir: this.publishDir };
     const syncMirror = () => this.#syncMirror(signal);
+    // Whatever an agent changes before its plan is approved must reach no later attempt.
+    const isSessionOnly = isPlanning(this.#context.task.body);
     return bundleWork(
-      { outputDir: folder, snapshotRequest: request, existingCommit, sessionDir: this.sessionDir, syncMirror },
+      {
+        outputDir: folder,
+        snapshotRequest: request,
+        existingCommit,
+        sessionDir: this.sessionDir,
+        isSessionOnly,
+        syncMirror,
+      },
       options,
     );
   }

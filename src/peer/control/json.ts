@@ -1,6 +1,7 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { unpackCheck } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
+import { findPlan, isPlanPart } from '../../protocol/plan.ts';
 import { formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
   type AttemptRecord,
@@ -47,6 +48,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
   const phase = terminalPhaseOf(view.state) ?? view.state.phase;
   const liveCostUsd = activePhase(view.state) === null ? null : (view.progress?.costUsd ?? null);
   const question = (phase.name === 'failed' && phase.question) || null;
+  const plan = findPlan(view);
   const { resolution } = view;
   const isDismissed = resolution?.state === 'dismissed' || resolution?.state === 'taken';
   return withStatus({
@@ -88,6 +90,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
         : null,
     question: retriedAs === null && !isDismissed ? question : null,
     ...(retriedAs !== null && question !== null && { answered: question }),
+    ...(plan !== null && { plan }),
     ...(isDismissed && { dismissed: true as const }),
     ...(resolution && { resolution: { ...resolution, at: toIso(resolution.at) } }),
     stalled: view.stalled && stallText(view.stalled, toIsoTime),
@@ -95,7 +98,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     cancelPending: view.cancelPending,
     // The saved work of a retried task is shown on the retry instead.
     keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
-    history: view.story.map(historyEntryJson),
+    history: view.story.filter((event) => !isPlanPart(event)).map(historyEntryJson),
   });
 }
 
@@ -334,7 +337,7 @@ const savedWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
 
 /** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
 const resultJson = (
-  { branch, commit, pullRequest, verified, testProblem, checks, omittedChecks, secondLook }: TaskResult,
+  { branch, commit, pullRequest, nothingToDo, verified, testProblem, checks, omittedChecks, secondLook }: TaskResult,
   endedAt: WallMs | null,
   pull: PullRequestStatus | null = null,
 ): NonNullable<TaskJson['result']> => ({
@@ -349,6 +352,7 @@ const resultJson = (
     ...(pull?.waitsFor !== undefined && { waitsFor: pull.waitsFor }),
     ...stalenessJson(pull?.state ?? pullRequest.state, pull?.at ?? endedAt),
   },
+  ...(nothingToDo && { nothingToDo }),
   verified: verified ?? null,
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
   ...(checks !== undefined && { checks: checks.map(unpackCheck) }),

@@ -1,5 +1,6 @@
 import { isSameVersion } from '../../protocol/ballot.ts';
 import type { MessageOf } from '../../protocol/messages.ts';
+import { findPlan, planLengthOf } from '../../protocol/plan.ts';
 import type { Task } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { compareStamps, type Summary, stampOf } from '../../protocol/summary.ts';
@@ -103,12 +104,20 @@ export class TaskUpdates {
     if (catalogue.get(task) === undefined) return this.#onUnknownTask(from, summary, step);
     const activeRegister = generations.activeRegister(task);
     if (!catalogue.applySummary(summary, step)) return;
+    this.#requestMissingPlan(task, step);
     generations.onTaskUpdated(task, activeRegister, step);
     leaders.onTaskUpdated(task, step);
     worker.onTaskUpdate(task, step);
     if (summary.state.phase.name !== 'open') bidder.clearBids(task);
     this.#reevaluateTasksWithSameKey(task, step);
     bidder.scheduleBids(step);
+  }
+
+  /** Sync compares only states, so it would not bring a plan that this peer has missed. */
+  #requestMissingPlan(task: TaskId, step: Step): void {
+    const entry = this.#deps.catalogue.get(task);
+    if (entry === undefined || planLengthOf(entry.state) === null || findPlan(entry) !== null) return;
+    step.sendAll(this.#deps.membership.neighbours(), { type: 'need-summary', task });
   }
 
   #onUnknownTask(from: PeerId, summary: Summary, step: Step): void {

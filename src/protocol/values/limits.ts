@@ -48,6 +48,8 @@ export const Limits = {
   specialties: 16,
   /** An agent's question to the user. */
   question: 1_000,
+  /** An agent's plan, which a user must approve. */
+  plan: 16_000,
   /** A user's answer to a question, or the text of a note. */
   answer: 2_000,
   /** Question and answer pairs per task. */

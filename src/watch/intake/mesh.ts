@@ -4,7 +4,7 @@ import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import type { FollowUpMesh } from '../follow-up/pull-mesh.ts';
 import type { IssueRound, TriggerEvent } from './triggers.ts';
 
-export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'base'>;
+export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'label' | 'budgetUsd' | 'base'>;
 
 /** The submitted task, or the reason for the refusal. If `isFull`, a retry can succeed once other tasks have ended. */
 export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };

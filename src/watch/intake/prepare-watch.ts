@@ -1,11 +1,9 @@
 import { ForgeError, nullIfInaccessible } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
-import { serverHashOf, type Watch } from '../../protocol/watch.ts';
+import { defaultLabel, serverHashOf, type Watch } from '../../protocol/watch.ts';
 import { findAutoMergeProblem } from '../follow-up/follower.ts';
 import { requireWriteAccess } from '../writers.ts';
-
-export const defaultLabel = 'peer';
 
 /** A user's request to watch a repository. If it is already watched, omitted settings keep their current values. */
 export interface WatchOptions extends RepositoryName {

@@ -2,7 +2,7 @@ import { isMeshComment } from '../../forge/text/marker.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { Account, IssueEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import { hasPlanLabel, type Watch } from '../../protocol/watch.ts';
 import type { CommandIntent } from './command-intent.ts';
 import { parsePeerCommand } from './peer-command.ts';
 
@@ -42,7 +42,8 @@ export function toTrigger(
   if (event.type !== 'comment') {
     const bareTrigger = { ...common, comment: null, text: '', specialties: [], isBareCommand: true, isVague: false };
     if (event.type === 'closed') return { ...bareTrigger, type: 'stop', event: 'closed' };
-    if (event.label.toLowerCase() !== watch.label.toLowerCase()) return null;
+    if (event.label.toLowerCase() !== watch.label.toLowerCase() && !hasPlanLabel([event.label], watch.label))
+      return null;
     return { ...bareTrigger, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
   }
   // The mesh's own comments may quote a `/peer` line.

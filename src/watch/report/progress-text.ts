@@ -44,7 +44,8 @@ export function formatNotice(reportedTask: ReportedTask): string {
   const { task } = reportedTask;
   const text = parsePullKey(task.key) === null ? formatState(reportedTask, null) : formatFollowUpFailure(task, null);
   const login = task.trigger?.by ?? '';
-  return `**issue-mesh** ${text}${/^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : ''}`;
+  const plan = task.plan === undefined ? '' : `\n\n---\n\n${sanitizeSummary(task.plan)}`;
+  return `**issue-mesh** ${text}${plan}${/^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : ''}`;
 }
 
 function formatIssueStaysOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
@@ -73,6 +74,8 @@ function formatState({ task, pull }: ReportedTask, nameOf: WorkerNameLookup): st
       return `is done${task.result?.verified === false ? ', but its tests fail' : ''}: ${resultRef}${stoppedNotice}`;
     }
     case 'failed':
+      if (task.plan !== undefined && task.question !== null)
+        return 'has a plan. To approve it, comment `/peer approve`. Any other comment that starts with `/peer` corrects it.';
       return task.question === null
         ? `failed: ${sanitizeLine(task.reason ?? '')}\n\n${formatRetryHint(task)}`
         : `asks: ${sanitizeLine(task.question)}\n\nTo answer, write a comment that starts with \`/peer\`.`;

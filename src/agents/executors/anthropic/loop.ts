@@ -10,6 +10,7 @@ import { describeToolUse, summarizeToolInput, type Toolset } from './tools.ts';
 import {
   type AgentLoopOutcome,
   type AgentRequest,
+  maxSummaryLength,
   maxTextLength,
   type NoteMessage,
   type SendWireMessage,
@@ -135,8 +136,8 @@ export class AgentLoop {
       case 'stop_sequence': {
         if (text.trim() !== '') this.#summaries.push(text.trim());
         if (await this.#deliverNotes()) return null;
-        const summary = this.#summaries.join('\n\n');
-        return { type: 'finished', summary: summary === '' ? null : clip(summary, maxTextLength) };
+        const summary = this.#summaries.join('\n\n').replaceAll(/(?![\n\t])\p{Cc}/gu, '');
+        return { type: 'finished', summary: summary === '' ? null : clip(summary, maxSummaryLength) };
       }
       case 'max_tokens':
         await conversation.rejectReply(

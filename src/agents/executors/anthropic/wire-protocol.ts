@@ -36,6 +36,8 @@ export type NoteMessage = z.infer<typeof noteMessageSchema>;
  * turn one character into six (`\u001b`). With this limit, no message is split.
  */
 export const maxTextLength = 8_000;
+/** A summary has no control characters, and so more room. This exceeds `Limits.plan`, so no plan is cut unnoticed. */
+export const maxSummaryLength = 20_000;
 const textSchema = z.string().max(64 * 1024);
 
 const outcomeSchema = z.discriminatedUnion('type', [

@@ -47,7 +47,7 @@ export function taskHandlers(
       return respond(c, { reply, notices: built.notes });
     },
     retry: async ({ id, body }, c) => {
-      const found = requireTask(service, id, body.answer === undefined ? findTaskToRetry : findTask);
+      const found = requireTask(service, id, body.answer === undefined && !body.approve ? findTaskToRetry : findTask);
       if (found.type === 'found') return respond(c, await retryTask(service, found.view, body), found);
       const reason = 'it ended too long ago, and its prompt is no longer stored';
       throw new ControlError('conflict', `${reason}: submit it with --again`);

@@ -31,6 +31,8 @@ export interface RetryResult {
  * - Published work gets a round on the same branch. Only a retry of work that is no draft repeats it on a new branch.
  */
 export async function retryTask(service: PeerService, found: TaskView, request: RetryRequest): Promise<RetryResult> {
+  // An approval is for the plan that the user has read, not for a newer one.
+  if (request.approve) return { reply: await service.sendCommand({ type: 'retry', task: found.task.id, ...request }) };
   const { answer, words, allowWorkflows, model, budgetUsd, timeoutMs } = request;
   const text = words ?? answer;
   const lineage = findLineage(service.view(), found);

@@ -1,4 +1,12 @@
-import { buildsOnEarlierWork, type Draft, draftOf, handoverOf, withEarlierWork } from '../../../protocol/record.ts';
+import { findPlan } from '../../../protocol/plan.ts';
+import {
+  buildsOnEarlierWork,
+  type Draft,
+  draftOf,
+  handoverOf,
+  withEarlierWork,
+  withPlan,
+} from '../../../protocol/record.ts';
 import { notesWithText } from '../../../protocol/state.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { raisePriority } from '../../../protocol/values/names.ts';
@@ -12,16 +20,32 @@ export type RetryCommand = Extract<Command, { type: 'retry' }>;
  * Builds the task draft for a retry of `entry`, with the user's overrides applied. `question` is the agent's question
  * that the user is answering, or null.
  */
-export function createRetryDraft(
-  { task, state }: CatalogueEntry,
-  command: RetryCommand,
-  question: string | null,
-): Draft {
+export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, question: string | null): Draft {
+  const { task, state } = entry;
   const draft = draftOf(task);
+  const plan = findPlan(entry);
+  if (plan !== null && question !== null) return answerPlan(draft, command, question, plan, notesWithText(state));
   if (state.phase.name === 'failed') return applyRetry(draft, command, question, notesWithText(state));
   // Repeating finished work is new work, so it leaves the branch that it had added to.
   const isRepeat = state.phase.name === 'done' && handoverOf(draft) === null && buildsOnEarlierWork(draft);
   return applyRetry(isRepeat ? withEarlierWork(draft, {}) : draft, command);
+}
+
+/** Builds the round after a plan. Unless the user approves the plan, that round only presents a new one. */
+function answerPlan(
+  draft: Draft,
+  command: RetryCommand,
+  question: string,
+  plan: string,
+  notes: readonly Note[],
+): Draft {
+  const answer = command.answer ?? command.words ?? 'Yes.';
+  const { answers = [], source, ...next } = applyRetry(draft, { ...command, answer }, question, notes);
+  return {
+    ...next,
+    source: command.approve ? withPlan(source, 'approved') : source,
+    answers: answers.map(({ plan: _, ...entry }, index) => (index < answers.length - 1 ? entry : { ...entry, plan })),
+  };
 }
 
 /** Applies the user's overrides and text to a draft. `notes` were sent to the round that failed. */

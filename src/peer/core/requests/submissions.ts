@@ -1,11 +1,12 @@
 import { chooseElectorate, rankByHash } from '../../../election/electorate.ts';
 import { majorityOf } from '../../../election/majority.ts';
 import type { MessageOf, SubmitReply } from '../../../protocol/messages.ts';
+import { findPlan } from '../../../protocol/plan.ts';
 import {
-  buildsOnEarlierWork,
   type Draft,
   handoverOf,
   signTask,
+  sourceSuffixOf,
   type Task,
   type TaskBody,
 } from '../../../protocol/record.ts';
@@ -112,7 +113,7 @@ export class Submissions {
    * receives the notes that users have sent.
    */
   retry(command: RetryCommand, requester: Requester, step: Step): void {
-    const { task, answer, words: freeText } = command;
+    const { task, answer, words: freeText, approve } = command;
     const entry = this.#catalogue.get(task);
     if (entry === undefined) {
       return this.#reply(
@@ -121,7 +122,11 @@ export class Submissions {
         step,
       );
     }
-    const question = answer === undefined && freeText === undefined ? null : this.#findOpenQuestion(entry);
+    const question = approve || (answer ?? freeText) !== undefined ? this.#findOpenQuestion(entry) : null;
+    if (approve && (question === null || findPlan(entry) === null)) {
+      const reason = 'no plan of this task waits for approval here: `peer tasks` shows what does';
+      return this.#reply([requester], { type: 'refused', reason }, step);
+    }
     if (answer !== undefined && question === null) {
       return this.#reply(
         [requester],
@@ -304,10 +309,10 @@ export class Submissions {
   #startPreflight(plannedRound: PlannedRound, requester: Requester, step: Step): void {
     const nonce = randomHex(this.#config.random);
     const { self } = this.#config;
-    // Peers on the first release of issue-mesh discard a task that builds on earlier work, such as a handover. Those
+    // Peers on the first release of issue-mesh discard a task with a new kind of source, such as a handover. Those
     // peers also lack support for notes, so `allSupportNotes` detects them.
     const canStoreTask = (peer: PeerId): boolean =>
-      !buildsOnEarlierWork(plannedRound.draft) || this.#membership.allSupportNotes([peer]);
+      sourceSuffixOf(plannedRound.draft) === null || this.#membership.allSupportNotes([peer]);
     const candidates = rankByHash([...this.#membership.neighbours().filter(canStoreTask), self], nonce).slice(
       0,
       maxPreflightPeers,

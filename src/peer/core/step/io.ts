@@ -148,6 +148,8 @@ export type Command =
       readonly answer?: string;
       /** Free-form text from the user for the agent. */
       readonly words?: string;
+      /** Approves the task's plan. */
+      readonly approve?: boolean;
     }
   /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }

@@ -13,7 +13,7 @@ type Now = Pick<Step, 'wallMs'>;
  * work that is not published.
  */
 export function workIdOf(draft: Pick<Draft, 'source' | 'repository'>, state?: TaskState): string | null {
-  const result = state?.phase.name === 'done' ? state.phase.result : null;
+  const result = state?.phase.name === 'done' && !state.phase.result.nothingToDo ? state.phase.result : null;
   const place = existingBranchOf(draft) ?? (result && { branch: result.branch, pull: result.pullRequest });
   return place && `${formatRepository(draft.repository).toLowerCase()} ${place.pull?.number ?? `:${place.branch}`}`;
 }

@@ -1,6 +1,7 @@
 import type { PublishStep } from '../../../protocol/agent.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
+import { isPlanPart, splitPlan } from '../../../protocol/plan.ts';
 import type { Now, PeerId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
@@ -73,10 +74,22 @@ export class Reporter {
     return { operation: publishRequest.operation, validMs };
   }
 
-  sendOutcome(run: Run, { outcome, costUsd }: RunEnd, step: Step): void {
+  sendOutcome(run: Run, { outcome, costUsd, plan }: RunEnd, step: Step): void {
+    if (plan !== undefined) this.#sharePlan(run, plan, step);
     const { agent } = run;
     const commonFields = { ...this.#commonFields(run), ...(agent !== undefined && { agent }) };
     this.#sendToLeader(run, { type: 'outcome', ...commonFields, ...run.details, outcome, costUsd }, step);
+  }
+
+  /** Adds the plan to the task's history, and tells all peers. This needs no leader, so an older one may lead. */
+  #sharePlan({ task: { id }, attempt }: Run, plan: string, step: Step): void {
+    const known = this.#catalogue.summaryOf(id);
+    if (known === null) return;
+    const sharedParts = known.story.filter((event) => isPlanPart(event) && event.attempt === attempt);
+    const origin = { at: step.wallMs, by: this.#config.self, attempt };
+    const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : splitPlan(plan, origin) };
+    this.#catalogue.applySummary(summary, step);
+    step.broadcast({ type: 'summary', summary });
   }
 
   #sendPublishRequest(

@@ -28,6 +28,7 @@ export interface PublishRequest {
 export interface RunEnd {
   readonly outcome: Outcome;
   readonly costUsd: number | null;
+  readonly plan?: string;
 }
 
 /**
@@ -96,15 +97,16 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
     case 'done':
       return { outcome: { type: 'done', result: report.result }, costUsd: report.costUsd ?? fallbackCostUsd };
     case 'failed': {
-      const { type, reason, final, costUsd, keptIn, question } = report;
+      const { type, reason, final, costUsd, keptIn, question, plan } = report;
       const outcome = {
         type,
         reason: truncateReason(reason),
         final,
         ...(keptIn !== undefined && { keptIn: truncateReason(keptIn) }),
         ...(question !== undefined && { question: question.slice(0, Limits.question) }),
+        ...(plan !== undefined && { planLength: plan.length }),
       };
-      return { outcome, costUsd: costUsd ?? fallbackCostUsd };
+      return { outcome, costUsd: costUsd ?? fallbackCostUsd, ...(plan !== undefined && { plan }) };
     }
     case 'refused':
       return { outcome: { type: 'refused', why: report.why }, costUsd: fallbackCostUsd };
