@@ -14,6 +14,8 @@ const operations = new Set([
   ...[
     'repos/get',
     'repos/get-content',
+    'repos/list-commits',
+    'repos/list-pull-requests-associated-with-commit',
     'repos/get-collaborator-permission-level',
     'users/get-authenticated',
     'users/get-by-username',

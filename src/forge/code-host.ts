@@ -32,6 +32,12 @@ export interface PermissionReport {
   readonly unknown: readonly MissingPermission[];
 }
 
+export interface FolderFile {
+  readonly name: string;
+  /** `changedAt` is when its last change reached the branch. */
+  read(): Promise<{ readonly bytes: Uint8Array; readonly changedAt: WallMs }>;
+}
+
 /** A repository's settings, branches and files. See `server.ts` for the rules of all methods. */
 export interface CodeHost {
   /** With `id`, fetches that repository, whatever its name is now. */
@@ -46,6 +52,8 @@ export interface CodeHost {
   findBranch(name: string): Promise<{ readonly name: string; readonly commit: CommitId } | null>;
   /** `link` is a symlink or a submodule. A null `branch` means the default branch. */
   findEntryType(path: string, branch: string | null): Promise<'folder' | 'file' | 'link' | null>;
+  /** Lists a folder's files. A missing folder has none. */
+  listFolder(path: string, branch: string): Promise<readonly FolderFile[]>;
   findPullTemplate(): Promise<string | null>;
   /** Downloads the image that `text/images.ts` found in an issue or pull request. Returns null if that fails. */
   downloadImage(issue: number, id: string): Promise<Uint8Array | null>;

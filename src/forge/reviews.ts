@@ -118,6 +118,8 @@ export interface Reviews {
   fetchPull(number: number): Promise<Pull>;
   /** Lists the pull requests from this branch of the repository itself, in any state and to any base, newest first. */
   listPullsFrom(branch: string): Promise<readonly Pull[]>;
+  /** Lists the open pull requests from branches of the repository itself. */
+  listOpenPulls(): Promise<readonly Pull[]>;
   /** Counts the merged ones among the last few closed pull requests into this branch. */
   countMergesInto(branch: string): Promise<number>;
   listCommitMessages(pull: number): Promise<readonly string[]>;

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { clip, oneLine } from '../../base/lines.ts';
+import { type FrontMatter, readFrontMatter } from '../../base/user-input/front-matter.ts';
 import { parseList } from '../../base/user-input/list.ts';
 import type { ParseProblem } from '../../base/user-input/yaml.ts';
 import { specialtySchema } from '../../protocol/values/schemas.ts';
-import { type FrontMatter, readFrontMatter } from './front-matter.ts';
 import { normalizeModelName, normalizeToolRule, unknownModelWarning } from './known-names.ts';
 import type { Specialist } from './specialist.ts';
 

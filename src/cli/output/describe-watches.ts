@@ -30,7 +30,14 @@ export function describeWatches(
   const settingNotes = watches.flatMap((watch) => settingLines(watch).map((line) => `${watch.repository}: ${line}`));
   const rateLimitLines = rateLimit === null ? [] : [formatRateLimit(rateLimit)];
   return wrapLines(
-    joinSections([table], settingNotes, problems, refusedEventLines(watches, nowMs), rateLimitLines),
+    joinSections(
+      [table],
+      settingNotes,
+      watches.flatMap(scheduleLines),
+      problems,
+      refusedEventLines(watches, nowMs),
+      rateLimitLines,
+    ),
     columns,
   );
 }
@@ -47,6 +54,14 @@ const settingLines = ({ formerly, bots, base, autoMerge, here }: WatchJson): rea
     : []),
   ...(here?.mergeProblem === undefined ? [] : [`no auto-merge: ${sanitizeLine(here.mergeProblem)}`]),
 ];
+
+const scheduleLines = ({ repository, schedules = [] }: WatchJson): readonly string[] =>
+  schedules.map((schedule) => {
+    const subject = `${repository}: schedule ${schedule.name}`;
+    if ('mistake' in schedule) return sanitizeLine(`${subject} does not run: ${schedule.mistake}`);
+    const rest = schedule.restsFor === null ? '' : `, but rests while #${schedule.restsFor} is open`;
+    return sanitizeLine(`${subject} is next due at ${schedule.next} (${schedule.timezone})${rest}`);
+  });
 
 export const formatRateLimit = ({ remaining, limit, resetAt }: NonNullable<WatchesJson['rateLimit']>): string =>
   `GitHub quota of this PC: ${remaining} of ${limit} requests left until ${formatLocalTime(resetAt)}`;

@@ -18,6 +18,7 @@ import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
 import { type Clock, Watcher } from '../../watch/intake/watcher.ts';
 import { reportBranchStates } from './folder-branches.ts';
 import type { IdlePullCache } from './idle-pull-cache.ts';
+import { watchSchedules } from './schedules.ts';
 import { unwatchedPullsPoll } from './unwatched-pulls.ts';
 import { WatchedIssues } from './watched-issues.ts';
 
@@ -38,6 +39,7 @@ const unwatchedPollIntervalMs = 2 * 60_000;
  */
 const branchPollIntervalMs = 30_000;
 const cacheSaveIntervalMs = 10_000;
+const scheduleCheckIntervalMs = 10_000;
 /** How often to retry a token that the forge has rejected. */
 const loginRetryIntervalMs = 60_000;
 
@@ -84,7 +86,9 @@ export function startWatching(
     if (type === 'watches') watcher?.refresh();
   });
   const pollUnwatchedPulls = unwatchedPullsPoll(service, watchedIssues, server, clock.now);
+  const schedules = watchSchedules(context, service, server);
   const stopFunctions = [
+    every('starting schedules', scheduleCheckIntervalMs, schedules.poll),
     startPolling('looking at branches in folders', branchPollIntervalMs, () =>
       reportBranchStates(service, clock.now()),
     ),
@@ -109,6 +113,7 @@ export function startWatching(
     },
     nextRequestAt: () => server.quota?.nextPollAt(clock.now()) ?? clock.now(),
     localStatus: (key) => toLocalStatusJson(watcher?.status(key) ?? null),
+    listSchedules: async (watch) => (watcher === null ? null : schedules.list(watch)),
     rateLimit: () => {
       const rateLimit = watcher && (server.quota?.latestRateLimit ?? null);
       return rateLimit && { ...rateLimit, resetAt: toIsoString(rateLimit.resetAt) };

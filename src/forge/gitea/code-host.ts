@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { CodeHost, PermissionReport, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound, nullOn } from '../errors.ts';
+import { listFolder } from '../folder.ts';
 import { download } from '../http.ts';
 import { encodePath, type GiteaApi } from './api.ts';
 import { branchSchema, repositorySchema } from './schemas.ts';
@@ -88,6 +89,15 @@ export class GiteaCodeHost implements CodeHost {
     if (content === null) return null;
     if (Array.isArray(content)) return 'folder';
     return content.type === 'file' ? 'file' : 'link';
+  }
+
+  listFolder(folder: string, ref: string) {
+    const commitsQuery = { sha: ref, limit: 1, stat: 'false', files: 'false', verification: 'false' };
+    return listFolder(folder, {
+      getContent: (schema, path) => this.#api.get(schema, `${this.#path}/contents/${encodePath(path)}`, { ref }),
+      listCommits: (schema, path) => this.#api.get(schema, `${this.#path}/commits`, { ...commitsQuery, path }),
+      getPulls: (schema, commit) => this.#api.get(schema, `${this.#path}/commits/${commit}/pull`),
+    });
   }
 
   async findPullTemplate(): Promise<string | null> {

@@ -53,6 +53,10 @@ export class GiteaReviews implements Reviews {
     return [...byNumber.values()].sort((a, b) => b.number - a.number);
   }
 
+  async listOpenPulls(): Promise<readonly Pull[]> {
+    return (await this.#listPulls({ state: 'open' })).filter(hasOwnBranch).map((pull) => this.#toPull(pull));
+  }
+
   async countMergesInto(branch: string): Promise<number> {
     const pulls = await this.#listClosedPulls({ base_branch: branch }, 1);
     return pulls.filter(({ base, merged }) => merged && base.label === branch).length;

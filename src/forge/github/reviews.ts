@@ -28,6 +28,8 @@ export function createReviews(client: RepositoryClient): Reviews {
       // Filter again: if GitHub cannot parse `head`, it ignores the filter and lists every pull request.
       return pulls.filter((pull) => pull.branch === branch && pull.fork === null).sort((a, b) => b.number - a.number);
     },
+    listOpenPulls: async () =>
+      (await client.list(pullSchema, '/pulls', { state: 'open' })).filter(({ fork }) => fork === null),
     async countMergesInto(base) {
       const pulls = await client.get(z.array(pullSchema), '/pulls', { base, state: 'closed', per_page: 10 });
       return pulls.filter((pull) => pull.base === base && pull.state === 'merged').length;

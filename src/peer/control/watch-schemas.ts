@@ -23,6 +23,18 @@ export const watchJsonSchema = z.object({
   base: z.string().exactOptional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Defaults to false. */
   autoMerge: z.boolean().exactOptional(),
+  /**
+   * The files in `.peer/schedules`, in the list of watches only. Absent if this PC cannot read them. `next` is a time in
+   * `timezone`, such as `2026-12-28 09:00`. `restsFor` is the number of an open pull request, which delays that run.
+   */
+  schedules: z
+    .array(
+      z.union([
+        z.object({ name: z.string(), next: z.string(), timezone: z.string(), restsFor: z.int().nullable() }),
+        z.object({ name: z.string(), mistake: z.string() }),
+      ]),
+    )
+    .exactOptional(),
   /** The peer that polls GitHub, or null if no peer can. */
   poller: z.object({ peer: peerIdSchema, name: z.string() }).nullable(),
   /** This PC's status in polling the repository. Null if this PC has no GitHub login. */

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
@@ -42,6 +43,27 @@ function codeHostContract(start: () => Promise<ForgeWorld>): void {
     expect(types).toEqual(['folder', 'file', null]);
     expect(await host.findPullTemplate()).toBeNull();
     expect(await new PullRequestForge(world.forge).fetchTip('peer/issue-1')).toMatchObject({ commit });
+  });
+
+  test('reads a folder, and dates a change by the merge that has brought it', async () => {
+    await using world = await start();
+    const { host, reviews } = world.forge;
+    expect(await host.listFolder('nothing', 'main')).toEqual([]);
+    expect(await host.listFolder('docs/a.txt', 'main')).toEqual([]);
+    const read = async () => (await host.listFolder('docs', 'main')).find(({ name }) => name === 'a.txt')?.read();
+    const before = await read();
+    expect(before?.changedAt).toBeGreaterThan(0);
+    await world.commit('work');
+    const { number } = await reviews.createPull({ branch: 'work', base: 'main', title: 'Work', body: '', isDraft: false });
+    expect(await reviews.listOpenPulls()).toMatchObject([{ number, branch: 'work' }]);
+    // Times have whole seconds.
+    await delay(1_100);
+    const aSecondAgo = Date.now() - 1_000;
+    await world.merge(number);
+    expect(await reviews.listOpenPulls()).toEqual([]);
+    const after = await read();
+    expect(after?.bytes).not.toEqual(before?.bytes);
+    expect(after?.changedAt).toBeGreaterThan(aSecondAgo);
   });
 }
 

@@ -51,6 +51,7 @@ export interface PullState {
   /** The base's commit when the pull request was opened or merged. Its own commits come after it. */
   baseCommit: string;
   state: 'open' | 'closed' | 'merged';
+  mergedAt?: string;
 }
 
 /** The pull request's id in GraphQL. */
@@ -384,6 +385,7 @@ export class RepositoryState {
     const commit = git(this.gitDir, 'commit-tree', tree, ...parents, '-m', `Merge pull request #${number}`);
     git(this.gitDir, 'update-ref', `refs/heads/${pull.base}`, commit);
     pull.state = 'merged';
+    pull.mergedAt = this.time();
     const solved = this.issues.find(
       (issue) => issue.number === Number(/\b(?:closes|fixes) #(\d+)/i.exec(pull.body ?? '')?.[1]),
     );

@@ -62,6 +62,18 @@ export type Operation = (call: RepositoryCall) => Answer;
 /** By the operation's name in GitHub's description. */
 export const operations: Readonly<Record<string, Operation>> = {
   'repos/get-content': getContent,
+  'repos/list-commits': (call) => {
+    const { repository, query, shapes } = call;
+    const log = git(repository.gitDir, 'rev-list', query.sha ?? repository.defaultBranch, '--', query.path ?? '.');
+    return page(call, log.split('\n').filter(Boolean), (sha) => shapes.pullCommit(repository, sha));
+  },
+  'repos/list-pull-requests-associated-with-commit': (call) => {
+    const { repository, params, shapes } = call;
+    const pulls = repository.pulls.filter(({ commit, baseCommit }) =>
+      git(repository.gitDir, 'rev-list', `${baseCommit}..${commit}`).includes(params.commit_sha ?? ''),
+    );
+    return page(call, pulls, (pull) => ({ ...shapes.pull(repository, pull, 'simple'), merged_at: pull.mergedAt ?? null }));
+  },
   'repos/get': ({ repository, token, shapes }) => ok(shapes.repository(repository, token?.rights ?? null)),
   'repos/get-collaborator-permission-level': getPermission,
   'repos/get-branch-rules': getRules,

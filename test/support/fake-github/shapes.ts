@@ -227,7 +227,8 @@ export class Shapes {
   /** A commit as GitHub lists it for a pull request. */
   pullCommit(repository: RepositoryState, sha: string): Json {
     const message = git(repository.gitDir, 'show', '--no-patch', '--format=%B', sha);
-    return fill(this.description, 'commit', { sha, commit: { message } });
+    const date = git(repository.gitDir, 'show', '--no-patch', '--format=%cI', sha);
+    return fill(this.description, 'commit', { sha, commit: { message, committer: { date } } });
   }
 
   #entryFields(repository: RepositoryState, { type, path, sha }: Entry): Json {

@@ -1,4 +1,4 @@
-import { type ParsedYaml, type ParseProblem, parseYaml } from '../../base/user-input/yaml.ts';
+import { type ParsedYaml, type ParseProblem, parseYaml } from './yaml.ts';
 
 /**
  * Maximum length of the front matter, in characters. The file is untrusted, and YAML with thousands of keys is slow to
@@ -53,11 +53,11 @@ function toFields(parsed: ParsedYaml): Fields | null {
 }
 
 /**
- * Matches a line that starts a field of Claude Code's subagent format. Only known field names match, because a
- * description may contain lines such as `user: "Fix it"`.
+ * Matches a line that starts a field of Claude Code's subagent format, or of a schedule. Only known field names
+ * match, because a description may contain lines such as `user: "Fix it"`.
  */
 const fieldStartPattern =
-  /^\s?(?:name|description|tools|disallowedTools|model|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt)[:：]/;
+  /^\s?(?:name|description|tools|disallowedTools|model|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt|cron|timezone)[:：]/;
 
 interface FieldBlock {
   readonly startLine: number;

@@ -1,0 +1,49 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ProcessContext } from '../../base/process-context.ts';
+import { nullIfFailed } from '../../forge/errors.ts';
+import type { ForgeServer } from '../../forge/server.ts';
+import type { PeerService } from '../../peer/service.ts';
+import { scheduledRunOf } from '../../protocol/record.ts';
+import { isTerminal } from '../../protocol/state.ts';
+import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { type ScheduleMesh, SchedulePoller } from '../../watch/schedule/schedule-poller.ts';
+import { buildDraft, contentFromPrompt } from '../requests/draft.ts';
+
+/** `peer watch` must answer even if the forge does not. */
+const listTimeoutMs = 5_000;
+
+/** Connects the schedules of the watched repositories to the mesh. */
+export function watchSchedules({ env }: ProcessContext, service: PeerService, server: ForgeServer) {
+  const mesh: ScheduleMesh = {
+    listRuns: (prefix) =>
+      service
+        .view()
+        .tasks()
+        .flatMap(({ task: { body }, state }) => {
+          const run = body.key.startsWith(prefix) ? scheduledRunOf(body) : null;
+          return run === null ? [] : { slot: run.slot, createdAt: body.createdAt, isOpen: !isTerminal(state) };
+        }),
+    async submitRun({ owner, name, base, budgetUsd }, key, schedule, prompt) {
+      const flags = { priority: 'normal', ...(base && { base }), ...(budgetUsd !== null && { budgetUsd }) } as const;
+      const content = contentFromPrompt({ prompt, repository: { type: 'github', owner, name } });
+      const source = { type: 'prompt', schedule } as const;
+      const draft = await buildDraft({ env, cwd: '/', warn: () => {} }, flags, { ...content, key, source });
+      await service.sendCommand({ type: 'submit', draft, again: false });
+    },
+  };
+  const pollers = new Map<string, SchedulePoller>();
+  const pollerOf = (watch: Watch): SchedulePoller => {
+    const poller = pollers.get(watchKeyOf(watch)) ?? new SchedulePoller(server.repository(watch), mesh);
+    pollers.set(watchKeyOf(watch), poller);
+    return poller;
+  };
+  return {
+    /** The watcher reports what is wrong with the forge, and gives up a repository that it cannot poll. */
+    async poll(): Promise<void> {
+      for (const { watch, isOurs } of service.view().watches())
+        if (isOurs) await nullIfFailed(pollerOf(watch).poll(watch, Date.now()));
+    },
+    list: (watch: Watch) =>
+      Promise.race([nullIfFailed(pollerOf(watch).list(watch, Date.now())), delay(listTimeoutMs, null, { ref: false })]),
+  };
+}

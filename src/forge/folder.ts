@@ -1,0 +1,36 @@
+import { z } from 'zod';
+import { wallMs } from '../protocol/values/ids.ts';
+import type { FolderFile } from './code-host.ts';
+import { nullIfNotFound } from './errors.ts';
+
+/** The requests for reading a folder. Every forge answers them in the same form. */
+interface FolderRequests {
+  getContent<T>(schema: z.ZodType<T>, path: string): Promise<T>;
+  /** Lists the commits that changed the file, newest first. One is enough. */
+  listCommits<T>(schema: z.ZodType<T>, path: string): Promise<T>;
+  /** Returns the pull request that contains the commit, or a list of them. */
+  getPulls<T>(schema: z.ZodType<T>, commit: string): Promise<T>;
+}
+
+const entriesSchema = z.array(z.object({ type: z.string(), name: z.string() })).catch([]);
+/** A file that is too large has no content here. */
+const fileSchema = z.object({ content: z.string().nullish() });
+const commitsSchema = z.array(
+  z.object({ sha: z.string(), commit: z.object({ committer: z.object({ date: z.string() }) }) }),
+);
+const pullSchema = z.object({ merged_at: z.string().nullish() });
+const pullsSchema = z.union([z.array(pullSchema), pullSchema.transform((pull) => [pull])]);
+
+export async function listFolder(folder: string, requests: FolderRequests): Promise<readonly FolderFile[]> {
+  const read = async (path: string) => {
+    const { content } = await requests.getContent(fileSchema, path);
+    const [last] = await requests.listCommits(commitsSchema, path);
+    const pulls = last && (await nullIfNotFound(requests.getPulls(pullsSchema, last.sha)));
+    // A commit can be days older than the merge that brings it to the branch.
+    const times = [last?.commit.committer.date, ...(pulls ?? []).map((pull) => pull.merged_at)];
+    const changedAt = wallMs(Math.max(...times.map((time) => Date.parse(time ?? '') || 0)));
+    return { bytes: Buffer.from(content ?? '', 'base64'), changedAt };
+  };
+  const entries = (await nullIfNotFound(requests.getContent(entriesSchema, folder))) ?? [];
+  return entries.flatMap(({ type, name }) => (type === 'file' ? { name, read: () => read(`${folder}/${name}`) } : []));
+}

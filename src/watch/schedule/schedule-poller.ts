@@ -1,0 +1,100 @@
+import type { ForgeRepository } from '../../forge/server.ts';
+import { type ScheduledRun, scheduleBranchOf } from '../../protocol/record.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
+import { promptKey } from '../../protocol/values/task-key.ts';
+import type { Watch } from '../../protocol/watch.ts';
+import {
+  type BrokenSchedule,
+  findDueSlot,
+  formatNextSlot,
+  type KnownRun,
+  parseSchedule,
+  type Schedule,
+} from './schedule.ts';
+
+const folder = '.peer/schedules';
+/** Reading one costs three requests, after each push to the base. */
+const maxSchedules = 20;
+/** Polls happen at the start of each interval, so that a slot at 9:00 starts at once. */
+const pollIntervalMs = 5 * 60_000;
+
+export interface ScheduleMesh {
+  listRuns(keyPrefix: string): readonly KnownRun[];
+  /** Does nothing if the key is known. */
+  submitRun(watch: Watch, key: TaskKey, run: ScheduledRun, prompt: string): Promise<void>;
+}
+
+/** `restsFor` is the number of its open pull request. */
+export type ScheduleStatus =
+  | BrokenSchedule
+  | { readonly name: string; readonly next: string; readonly timezone: string; readonly restsFor: number | null };
+
+/**
+ * Starts the schedules of one repository. It remembers nothing that another PC would need, so any PC can take over.
+ * All methods throw ForgeError.
+ */
+export class SchedulePoller {
+  readonly #forge: Pick<ForgeRepository, 'host' | 'reviews'>;
+  readonly #mesh: ScheduleMesh;
+  #cache: { readonly version: string; readonly schedules: readonly (Schedule | BrokenSchedule)[] } | null = null;
+  #lastInterval: number | null = null;
+
+  constructor(forge: Pick<ForgeRepository, 'host' | 'reviews'>, mesh: ScheduleMesh) {
+    this.#forge = forge;
+    this.#mesh = mesh;
+  }
+
+  /** Submits the slots that are due. Call it often: it sends requests only once in each interval. */
+  async poll(watch: Watch, now: number): Promise<void> {
+    const interval = Math.floor(now / pollIntervalMs);
+    if (interval === this.#lastInterval || watch.id === undefined) return;
+    this.#lastInterval = interval;
+    for (const schedule of await this.#read(watch)) {
+      if ('mistake' in schedule) continue;
+      const { name, prompt } = schedule;
+      const slot = findDueSlot(schedule, this.#mesh.listRuns(keyOf(watch, name)), now);
+      // The forge also knows the pull requests of PCs that this one cannot reach, and of tasks that are long pruned.
+      if (slot === null || (await this.#findOpenPull(name)) !== null) continue;
+      if ((await this.#forge.reviews.listPullsFrom(scheduleBranchOf({ name, slot }))).length > 0) continue;
+      await this.#mesh.submitRun(watch, keyOf(watch, name, slot), { name, slot }, prompt);
+    }
+  }
+
+  async list(watch: Watch, now: number): Promise<ScheduleStatus[]> {
+    const describe = async (schedule: Schedule): Promise<ScheduleStatus> => {
+      const { name, timezone } = schedule;
+      const next = formatNextSlot(schedule, this.#mesh.listRuns(keyOf(watch, name)), now);
+      return { name, next, timezone, restsFor: await this.#findOpenPull(name) };
+    };
+    return Promise.all((await this.#read(watch)).map((one) => ('mistake' in one ? one : describe(one))));
+  }
+
+  async #findOpenPull(name: string): Promise<number | null> {
+    const prefix = scheduleBranchOf({ name, slot: '' });
+    return (await this.#forge.reviews.listOpenPulls()).find(({ branch }) => branch.startsWith(prefix))?.number ?? null;
+  }
+
+  /** Reads the folder again only if the base has moved. */
+  async #read(watch: Watch): Promise<readonly (Schedule | BrokenSchedule)[]> {
+    const { host } = this.#forge;
+    const { id, defaultBranch } = await host.fetchInfo();
+    // Another repository may have taken over the name.
+    const base = id === (watch.id ?? id) ? await host.findBranch(watch.base ?? defaultBranch) : null;
+    if (base === null) return [];
+    const version = `${base.commit} ${watch.since}`;
+    if (this.#cache?.version === version) return this.#cache.schedules;
+    const files = (await host.listFolder(folder, base.name)).filter(({ name }) => /\.md$/i.test(name));
+    const schedules: (Schedule | BrokenSchedule)[] = [];
+    for (const [index, file] of files.entries()) {
+      const name = file.name.slice(0, -'.md'.length);
+      const content = index < maxSchedules ? await file.read() : null;
+      const schedule = content && parseSchedule(name, content.bytes, Math.max(content.changedAt, watch.since));
+      schedules.push(schedule ?? { name, mistake: `a repository may have at most ${maxSchedules} schedules` });
+    }
+    this.#cache = { version, schedules };
+    return schedules;
+  }
+}
+
+/** The repository's id stays the same after a rename. Without a slot, returns the prefix of the schedule's keys. */
+const keyOf = ({ id }: Watch, name: string, slot = ''): TaskKey => promptKey(`schedule:${id}:${name}:${slot}`);

@@ -1,0 +1,107 @@
+/**
+ * Parses schedules, and decides which slot is due. Pure.
+ *
+ * A slot is a time on the clock of the schedule's time zone, such as `202612280900`. The cron library sees only such
+ * clock times, as if they were UTC. So a time that daylight saving repeats is one slot, and a time that it skips is due
+ * as soon as the clock has passed it.
+ */
+import { Cron } from 'croner';
+import { z } from 'zod';
+import { messageOf } from '../../base/exit.ts';
+import { readFrontMatter } from '../../base/user-input/front-matter.ts';
+import { decodeText } from '../../base/user-input/text-file.ts';
+import { scheduleNameSchema } from '../../protocol/record.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+
+export interface Schedule {
+  readonly name: string;
+  readonly cron: Cron;
+  readonly timezone: string;
+  readonly prompt: string;
+  /** No slot before this time runs. */
+  readonly since: number;
+}
+
+export interface BrokenSchedule {
+  readonly name: string;
+  readonly mistake: string;
+}
+
+/** A task of the schedule that this PC knows. */
+export interface KnownRun {
+  readonly slot: string;
+  readonly createdAt: number;
+  readonly isOpen: boolean;
+}
+
+const hourMs = 3_600_000;
+/** A little under an hour. Otherwise each run of an hourly schedule would start later than the one before. */
+const minPauseMs = 55 * 60_000;
+
+const example = 'such as `cron: 0 9 * * 1`';
+const fieldsSchema = z.strictObject(
+  {
+    cron: z.string(`cron: give five fields, ${example}`),
+    timezone: z.string('timezone: give a name, such as Europe/Berlin').default('UTC'),
+  },
+  'only cron and timezone may stand in the front matter',
+);
+
+export function parseSchedule(name: string, bytes: Uint8Array, since: number): Schedule | BrokenSchedule {
+  try {
+    if (!scheduleNameSchema.safeParse(name).success)
+      throw new Error('use up to 60 letters, digits, - and _ in its name');
+    const frontMatter = readFrontMatter(decodeText(bytes, Limits.prompt).text);
+    if (frontMatter === null) throw new Error(`begin it with a line between two lines ---, ${example}`);
+    if ('message' in frontMatter) throw new Error(frontMatter.message);
+    const { data, error } = fieldsSchema.safeParse(frontMatter.values);
+    if (data === undefined) throw new Error(error.issues[0]?.message);
+    const prompt = frontMatter.body.trim();
+    if (prompt === '') throw new Error('say what to do below the front matter');
+    toClockTime(since, data.timezone);
+    return { name, cron: parseCron(data.cron), timezone: data.timezone, prompt, since };
+  } catch (error) {
+    return { name, mistake: messageOf(error).replace(/^CronPattern/, 'cron') };
+  }
+}
+
+function parseCron(text: string): Cron {
+  // The library also takes seconds, years and single dates.
+  if (!/^(?:@\w+|[^\s:]+(?:\s+[^\s:]+){4})$/.test(text)) throw new Error(`cron: give five fields, ${example}`);
+  const cron = new Cron(text, { timezone: 'UTC' });
+  const [first = 0, second = 0] = cron.nextRuns(2, new Date(0)).map(Number);
+  if (second === 0) throw new Error('cron: this day never comes');
+  // All hours have the same minutes, so the first two runs show whether there are several.
+  if (second - first < hourMs) throw new Error(`cron: it may run at most once an hour, so name one minute, ${example}`);
+  return cron;
+}
+
+/** Swedish dates have the form `2026-12-28 09:00:00`. @throws RangeError for an unknown time zone. */
+const toClockTime = (at: number, timeZone: string): Date =>
+  new Date(`${new Date(at).toLocaleString('sv-SE', { timeZone }).replace(' ', 'T')}Z`);
+
+const toSlot = (clockTime: Date): string => clockTime.toISOString().slice(0, 16).replaceAll(/\D/g, '');
+
+/** Returns the newest slot that has come, unless it has run, or is older than the schedule. */
+function findMissedSlot({ cron, timezone, since }: Schedule, runs: readonly KnownRun[], now: number): Date | null {
+  const [newest] = cron.previousRuns(1, new Date(toClockTime(now, timezone).getTime() + 1_000));
+  if (newest === undefined || newest < toClockTime(since, timezone)) return null;
+  // A run from a PC whose clock was far ahead must not stop the schedule.
+  const hasRun = runs.some(
+    ({ slot, createdAt }) => slot === toSlot(newest) || (slot > toSlot(newest) && createdAt <= now),
+  );
+  return hasRun ? null : newest;
+}
+
+/** Returns the slot to start now, or null. */
+export function findDueSlot(schedule: Schedule, runs: readonly KnownRun[], now: number): string | null {
+  if (runs.some(({ isOpen, createdAt }) => isOpen || Math.abs(now - createdAt) < minPauseMs)) return null;
+  const missed = findMissedSlot(schedule, runs, now);
+  return missed && toSlot(missed);
+}
+
+/** Returns the next slot to run, such as `2026-12-28 09:00`. It is in the past if it still has to be made up. */
+export function formatNextSlot(schedule: Schedule, runs: readonly KnownRun[], now: number): string {
+  const next = findMissedSlot(schedule, runs, now) ?? schedule.cron.nextRun(toClockTime(now, schedule.timezone));
+  return next?.toISOString().slice(0, 16).replace('T', ' ') ?? 'never';
+}

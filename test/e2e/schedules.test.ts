@@ -1,0 +1,59 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import type { TaskJson } from '../../src/view/task-json.ts';
+import { git } from '../support/repository.ts';
+import { waitFor } from '../support/wait.ts';
+import { cloneIn } from './person.ts';
+import { Scene, slug } from './support.ts';
+
+const dayMs = 24 * 3_600_000;
+const agent = 'if grep -q "Update the"; then echo new > deps.txt; echo updated; else echo "All is well."; fi';
+
+/** Commits schedules, as if that had happened at the time `at`. */
+function commitSchedules(clone: string, at: number, files: Readonly<Record<string, string>>): void {
+  mkdirSync(join(clone, '.peer/schedules'), { recursive: true });
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(clone, '.peer/schedules', name), text);
+  git(clone, 'add', '--all');
+  const identity = ['-c', 'user.name=Anna', '-c', 'user.email=anna@example.com'];
+  const env = { PATH: process.env.PATH, GIT_COMMITTER_DATE: new Date(at).toISOString() };
+  execFileSync('git', [...identity, 'commit', '--quiet', '--message', 'Add schedules'], { cwd: clone, env });
+  git(clone, 'push', '--quiet', 'origin', 'HEAD:main');
+}
+
+it('makes up the last slot of each schedule once, and lists the schedules on every PC', async () => {
+  // The watch begins ten days ago, by GitHub's clock. No slot falls into the time of the test.
+  let lagMs = 10 * dayMs;
+  await using scene = await Scene.start([{ name: 'alpha' }, { name: 'beta' }], agent, { now: () => Date.now() - lagMs });
+  const last = new Date(Date.now() - dayMs / 2);
+  last.setUTCMinutes(0);
+  const daily = (prompt: string): string => `\uFEFF---\r\ncron: 0 ${last.getUTCHours()} * * *\r\n---\r\n${prompt}\r\n`;
+  const clone = cloneIn(scene.mesh.folder, scene);
+  const broken = '---\ncron: */5 * * * *\n---\nToo often.';
+  const files = { 'deps.md': daily('Update the dependencies'), 'audit.md': daily('Audit'), 'often.md': broken };
+  commitSchedules(clone, Date.now() - 5 * dayMs, files);
+  commitSchedules(clone, Date.now(), { 'young.md': daily('Update the docs') });
+  const alpha = scene.peer('alpha');
+  await alpha.json(['watch', '--repo', slug, '--budget-usd', '3']);
+  lagMs = 0;
+
+  const listTasks = () => alpha.json<TaskJson[]>(['tasks']);
+  await waitFor('both are done', async () => (await listTasks()).filter(({ result }) => result).length === 2, listTasks);
+  const slot = last.toISOString().slice(0, 16).replaceAll(/\D/g, '');
+  expect((await listTasks()).toSorted((a, b) => a.title.localeCompare(b.title))).toMatchObject([
+    { title: 'Audit', status: 'dismissed', attempt: 1, result: { nothingToDo: true } },
+    { title: 'Update the dependencies', status: 'in-review', budgetUsd: 3 },
+  ]);
+  expect(Object.keys(scene.branches()).toSorted()).toEqual(['main', `peer/schedule/deps/${slot}`]);
+  const [pull] = scene.github.pulls();
+  const next = new Date(last.getTime() + dayMs).toISOString().slice(0, 16).replace('T', ' ');
+  for (const peer of scene.mesh.peers) {
+    const { stdout } = await peer.cli(['watch']);
+    expect(stdout).toContain(`schedule deps is next due at ${next} (UTC), but rests while #${pull?.number} is open\n`);
+    expect(stdout).toContain(`schedule audit is next due at ${next} (UTC)\n`);
+    expect(stdout).toContain(`schedule young is next due at ${next} (UTC)\n`);
+    expect(stdout).toContain('schedule often does not run: cron: it may run at most once an hour');
+  }
+  expect(scene.github.violations()).toEqual([]);
+});
