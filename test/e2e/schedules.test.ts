@@ -25,7 +25,9 @@ function commitSchedules(clone: string, at: number, files: Readonly<Record<strin
 it('makes up the last slot of each schedule once, and lists the schedules on every PC', async () => {
   // The watch begins ten days ago, by GitHub's clock. No slot falls into the time of the test.
   let lagMs = 10 * dayMs;
-  await using scene = await Scene.start([{ name: 'alpha' }, { name: 'beta' }], agent, { now: () => Date.now() - lagMs });
+  await using scene = await Scene.start([{ name: 'alpha' }, { name: 'beta' }], agent, {
+    now: () => Date.now() - lagMs,
+  });
   const last = new Date(Date.now() - dayMs / 2);
   last.setUTCMinutes(0);
   const daily = (prompt: string): string => `\uFEFF---\r\ncron: 0 ${last.getUTCHours()} * * *\r\n---\r\n${prompt}\r\n`;
@@ -39,7 +41,11 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
   lagMs = 0;
 
   const listTasks = () => alpha.json<TaskJson[]>(['tasks']);
-  await waitFor('both are done', async () => (await listTasks()).filter(({ result }) => result).length === 2, listTasks);
+  await waitFor(
+    'both are done',
+    async () => (await listTasks()).filter(({ result }) => result).length === 2,
+    listTasks,
+  );
   const slot = last.toISOString().slice(0, 16).replaceAll(/\D/g, '');
   expect((await listTasks()).toSorted((a, b) => a.title.localeCompare(b.title))).toMatchObject([
     { title: 'Audit', status: 'dismissed', attempt: 1, result: { nothingToDo: true } },

@@ -54,7 +54,13 @@ function codeHostContract(start: () => Promise<ForgeWorld>): void {
     const before = await read();
     expect(before?.changedAt).toBeGreaterThan(0);
     await world.commit('work');
-    const { number } = await reviews.createPull({ branch: 'work', base: 'main', title: 'Work', body: '', isDraft: false });
+    const { number } = await reviews.createPull({
+      branch: 'work',
+      base: 'main',
+      title: 'Work',
+      body: '',
+      isDraft: false,
+    });
     expect(await reviews.listOpenPulls()).toMatchObject([{ number, branch: 'work' }]);
     // Times have whole seconds.
     await delay(1_100);

@@ -72,7 +72,10 @@ export const operations: Readonly<Record<string, Operation>> = {
     const pulls = repository.pulls.filter(({ commit, baseCommit }) =>
       git(repository.gitDir, 'rev-list', `${baseCommit}..${commit}`).includes(params.commit_sha ?? ''),
     );
-    return page(call, pulls, (pull) => ({ ...shapes.pull(repository, pull, 'simple'), merged_at: pull.mergedAt ?? null }));
+    return page(call, pulls, (pull) => ({
+      ...shapes.pull(repository, pull, 'simple'),
+      merged_at: pull.mergedAt ?? null,
+    }));
   },
   'repos/get': ({ repository, token, shapes }) => ok(shapes.repository(repository, token?.rights ?? null)),
   'repos/get-collaborator-permission-level': getPermission,

@@ -51,7 +51,13 @@ class World {
     this.#random = random;
     this.now = start;
     this.#watch = { id: 1, owner: 'acme', name: 'widgets', label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
-    const createPc = (): Pc => ({ known: new Set(), skewMs: random.whole(0, 90_000), isAwake: true, half: 0, poller: null });
+    const createPc = (): Pc => ({
+      known: new Set(),
+      skewMs: random.whole(0, 90_000),
+      isAwake: true,
+      half: 0,
+      poller: null,
+    });
     this.pcs = [createPc(), createPc(), createPc()];
     const file = { name: 'deps.md', read: async () => ({ bytes: Buffer.from(text), changedAt: start }) };
     const host = {
@@ -87,7 +93,8 @@ class World {
       const group = this.pcs.filter((pc) => pc.isAwake && pc.half === half);
       if (group.length === 0) continue;
       // A PC that has just woken up may poll before it has heard the news.
-      if (random.chance(0.9)) for (const pc of group) for (const other of group) for (const run of other.known) pc.known.add(run);
+      if (random.chance(0.9))
+        for (const pc of group) for (const other of group) for (const run of other.known) pc.known.add(run);
       await this.#poll(random.pick(group));
     }
     for (const run of this.runs) if (run.isOpen && run.worker.isAwake && random.chance(0.4)) this.#finish(run);
@@ -99,8 +106,14 @@ class World {
       listRuns: (prefix) =>
         [...pc.known].filter(({ key }) => key.startsWith(prefix)).map((run) => ({ ...run, ...run.schedule })),
       submitRun: async (_, key, schedule) => {
-        expect([...pc.known].map((run) => run.key), 'a PC repeats a slot').not.toContain(key);
-        expect(this.pulls.filter(({ isOpen }) => isOpen), 'it does not rest').toEqual([]);
+        expect(
+          [...pc.known].map((run) => run.key),
+          'a PC repeats a slot',
+        ).not.toContain(key);
+        expect(
+          this.pulls.filter(({ isOpen }) => isOpen),
+          'it does not rest',
+        ).toEqual([]);
         const id = `${this.runs.length}`.padEnd(64, 'f');
         const run = { id, key, schedule, createdAt: this.now + pc.skewMs, worker: pc, isOpen: true };
         this.runs.push(run);
@@ -152,7 +165,10 @@ it('no slot gets two pull requests, and the newest one is never lost', async () 
     }
     const slots = world.pulls.map(({ slot }) => slot);
     expect(slots, `seed ${seed}`).toEqual([...new Set(slots)]);
-    expect(world.runs.filter(({ schedule }) => schedule.slot <= existsSince), `seed ${seed}`).toEqual([]);
+    expect(
+      world.runs.filter(({ schedule }) => schedule.slot <= existsSince),
+      `seed ${seed}`,
+    ).toEqual([]);
     twinCount += world.runs.length - new Set(world.runs.map(({ key }) => key)).size;
   }
   expect(twinCount, 'both halves of a cut network start the same slot').toBeGreaterThan(20);
