@@ -8,8 +8,8 @@ interface FolderRequests {
   getContent<T>(schema: z.ZodType<T>, path: string): Promise<T>;
   /** Lists the commits that changed the file, newest first. One is enough. */
   listCommits<T>(schema: z.ZodType<T>, path: string): Promise<T>;
-  /** Returns the pull request that contains the commit, or a list of them. */
-  getPulls<T>(schema: z.ZodType<T>, commit: string): Promise<T>;
+  /** Lists the pull requests that contain the commit. */
+  listPulls(commit: string): Promise<z.infer<typeof mergesSchema>>;
 }
 
 const entriesSchema = z.array(z.object({ type: z.string(), name: z.string() })).catch([]);
@@ -18,16 +18,15 @@ const fileSchema = z.object({ content: z.string().nullish() });
 const commitsSchema = z.array(
   z.object({ sha: z.string(), commit: z.object({ committer: z.object({ date: z.string() }) }) }),
 );
-const pullSchema = z.object({ merged_at: z.string().nullish() });
-const pullsSchema = z.union([z.array(pullSchema), pullSchema.transform((pull) => [pull])]);
+export const mergesSchema = z.array(z.object({ merged_at: z.string().nullish(), head: z.object({ sha: z.string() }) }));
 
 export async function listFolder(folder: string, requests: FolderRequests): Promise<readonly FolderFile[]> {
   const read = async (path: string) => {
     const { content } = await requests.getContent(fileSchema, path);
     const [last] = await requests.listCommits(commitsSchema, path);
-    const pulls = last && (await nullIfNotFound(requests.getPulls(pullsSchema, last.sha)));
+    const pulls = last === undefined ? [] : await requests.listPulls(last.sha);
     // A commit can be days older than the merge that brings it to the branch.
-    const times = [last?.commit.committer.date, ...(pulls ?? []).map((pull) => pull.merged_at)];
+    const times = [last?.commit.committer.date, ...pulls.map((pull) => pull.merged_at)];
     const changedAt = wallMs(Math.max(...times.map((time) => Date.parse(time ?? '') || 0)));
     return { bytes: Buffer.from(content ?? '', 'base64'), changedAt };
   };

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { CodeHost, PermissionReport, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound, nullOn } from '../errors.ts';
-import { listFolder } from '../folder.ts';
+import { listFolder, mergesSchema } from '../folder.ts';
 import { download } from '../http.ts';
 import { encodePath, type GiteaApi } from './api.ts';
 import { branchSchema, repositorySchema } from './schemas.ts';
@@ -96,7 +96,16 @@ export class GiteaCodeHost implements CodeHost {
     return listFolder(folder, {
       getContent: (schema, path) => this.#api.get(schema, `${this.#path}/contents/${encodePath(path)}`, { ref }),
       listCommits: (schema, path) => this.#api.get(schema, `${this.#path}/commits`, { ...commitsQuery, path }),
-      getPulls: (schema, commit) => this.#api.get(schema, `${this.#path}/commits/${commit}/pull`),
+      // Gitea cannot look up a commit's pull request. This finds a recent one that ends with the commit.
+      listPulls: async (commit) => {
+        const pulls = await this.#api.list(
+          mergesSchema,
+          `${this.#path}/pulls`,
+          { state: 'closed', sort: 'recentupdate' },
+          1,
+        );
+        return pulls.filter(({ head }) => head.sha === commit);
+      },
     });
   }
 

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { wallMs } from '../../protocol/values/ids.ts';
 import type { CodeHost, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound } from '../errors.ts';
-import { listFolder } from '../folder.ts';
+import { listFolder, mergesSchema } from '../folder.ts';
 import { download } from '../http.ts';
 import { parseResponse } from './api/http.ts';
 import type { RepositoryClient } from './client.ts';
@@ -39,7 +39,7 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
       listFolder(folder, {
         getContent: (schema, path) => client.get(schema, '/contents/{path}', { path, ref }),
         listCommits: (schema, path) => client.get(schema, '/commits', { path, sha: ref, per_page: 1 }),
-        getPulls: (schema, commit) => client.get(schema, '/commits/{commit}/pulls', { commit }),
+        listPulls: (commit) => client.get(mergesSchema, '/commits/{commit}/pulls', { commit }),
       }),
     async findPullTemplate() {
       const { pullRequestTemplates: templates } = (await client.query(templatesQuery)).repository;

@@ -69,7 +69,7 @@ function parseCron(text: string): Cron {
   // The library also takes seconds, years and single dates.
   if (!/^(?:@\w+|[^\s:]+(?:\s+[^\s:]+){4})$/.test(text)) throw new Error(`cron: give five fields, ${example}`);
   const cron = new Cron(text, { timezone: 'UTC' });
-  const [first = 0, second = 0] = cron.nextRuns(2, new Date(0)).map(Number);
+  const [first = 0, second = 0] = cron.nextRuns(2, new Date('1999-12-31T23:59:30Z')).map(Number);
   if (second === 0) throw new Error('cron: this day never comes');
   // All hours have the same minutes, so the first two runs show whether there are several.
   if (second - first < hourMs) throw new Error(`cron: it may run at most once an hour, so name one minute, ${example}`);
