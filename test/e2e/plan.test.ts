@@ -90,14 +90,19 @@ it('starts with the label peer:plan, shows the plan on the issue, and takes only
   await run('alpha', 'watch', '--repo', slug);
   github.label(8, 'peer:plan', 'acme');
   const label = { ...examples['issues labeled'].label, name: 'peer:plan' };
-  await webhooks.send('alpha', { ...labeled(8, 'acme'), label });
+  // If both PCs submit the issue, one task ends as a duplicate. The comments are for the other one.
+  await Promise.all(['alpha', 'beta'].map((name) => webhooks.send(name, { ...labeled(8, 'acme'), label })));
   const comment = async (body: string): Promise<void> => {
     // GitHub's times have whole seconds, and nobody answers within the second of the plan.
     await delay(1_000);
     await webhooks.send('beta', commented(8, github.comment(8, 'acme', body), 'acme', body));
   };
   const whenPosted = (title: string) =>
-    waitFor(`the issue shows ${title}`, async () => github.comments(8).find(({ body }) => body.includes(title)));
+    waitFor(
+      `the issue shows ${title}`,
+      async () => github.comments(8).find(({ body }) => body.includes(title)),
+      () => github.comments(8).map(({ body }) => body.slice(0, 300)),
+    );
   const notice = await whenPosted('Plan 1');
   expect(notice.body).toContain('`/peer approve`');
   expect(notice.body).toContain(steps.join('\n'));

@@ -19,7 +19,6 @@ function commitSchedules(clone: string, at: number, files: Readonly<Record<strin
   const identity = ['-c', 'user.name=Anna', '-c', 'user.email=anna@example.com'];
   const env = { PATH: process.env.PATH, GIT_COMMITTER_DATE: new Date(at).toISOString() };
   execFileSync('git', [...identity, 'commit', '--quiet', '--message', 'Add schedules'], { cwd: clone, env });
-  git(clone, 'push', '--quiet', 'origin', 'HEAD:main');
 }
 
 it('makes up the last slot of each schedule once, and lists the schedules on every PC', async () => {
@@ -36,6 +35,7 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
   const files = { 'deps.md': daily('Update the dependencies'), 'audit.md': daily('Audit'), 'often.md': broken };
   commitSchedules(clone, Date.now() - 5 * dayMs, files);
   commitSchedules(clone, Date.now(), { 'young.md': daily('Update the docs') });
+  git(clone, 'push', '--quiet', scene.bare, 'HEAD:main');
   const alpha = scene.peer('alpha');
   await alpha.json(['watch', '--repo', slug, '--budget-usd', '3']);
   lagMs = 0;
@@ -55,7 +55,10 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
   const [pull] = scene.github.pulls();
   const next = new Date(last.getTime() + dayMs).toISOString().slice(0, 16).replace('T', ' ');
   for (const peer of scene.mesh.peers) {
-    const { stdout } = await peer.cli(['watch']);
+    const stdout = await waitFor('it has read the schedules', async () => {
+      const output = (await peer.cli(['watch'])).stdout;
+      return output.includes(': schedule ') && output;
+    });
     expect(stdout).toContain(`schedule deps is next due at ${next} (UTC), but rests while #${pull?.number} is open\n`);
     expect(stdout).toContain(`schedule audit is next due at ${next} (UTC)\n`);
     expect(stdout).toContain(`schedule young is next due at ${next} (UTC)\n`);

@@ -8,6 +8,7 @@ import type { RepositoryName } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
+import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import {
@@ -186,6 +187,7 @@ export class WatchedIssues implements WatcherMesh {
     const view = this.#lookup();
     const latestRound = view
       .rounds(issueKey(repository, issue))
+      .filter(({ end }) => !isDuplicate(end))
       .toSorted((a, b) => a.round - b.round)
       .at(-1);
     return latestRound === undefined ? null : view.task(latestRound.task);

@@ -60,4 +60,5 @@ export function retentionStatusOf(taskRound: Round | null, allRounds: readonly R
 const isDoneOrUserCancelled = (end: TerminalPhase | null): boolean =>
   end !== null && end.name !== 'failed' && !isDuplicate(end);
 
-const isDuplicate = (end: TerminalPhase | null): boolean => end?.name === 'cancelled' && end.duplicateOf !== null;
+export const isDuplicate = (end: TerminalPhase | null): boolean =>
+  end?.name === 'cancelled' && end.duplicateOf !== null;
