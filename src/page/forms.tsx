@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
-import type { StatusJson, SubmitReplyJson } from '../peer/control/schemas.ts';
+import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/schemas.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { isEnded } from '../view/task-text.ts';
 import { call } from './api.ts';
+import { awaitsApproval } from './overview.tsx';
 import { Line } from './text.tsx';
 
 /** Runs one action at a time, and shows the sentence that it returns or throws. */
@@ -45,9 +46,10 @@ function follow(reply: SubmitReplyJson): string {
 }
 
 function replyWords(task: TaskJson): readonly [label: string, button: string] | null {
+  if (awaitsApproval(task)) return ['Or correct the plan', 'Send correction'];
   if (task.status === 'needs-answer') return ['Your answer', 'Send answer'];
   if (task.status === 'in-review') return ['Ask for more on this branch', 'Send request'];
-  if (task.status === 'failed' && !task.pruned) return ['Or tell the agent what to do differently', 'Retry with this'];
+  if (task.status === 'failed' && !task.pruned) return ['Advice for the agent, if you have any', 'Retry'];
   return isEnded(task) ? null : ['A note for the agent', 'Send note'];
 }
 
@@ -57,13 +59,12 @@ export function TaskActions({ task }: { task: TaskJson }) {
   const draft = useDraft(id);
   // The task may end while a person types.
   const [label, button] = replyWords(task) ?? (draft.text === '' ? [] : ['Your message', 'Send']);
-  const answer = async (text: string) => follow(await call('retry', { id, body: { answer: text } }));
-  const send = run(async () => {
-    const text = await answer(draft.text);
-    draft.clear();
-    return text;
-  });
-  const retry = run(async () => follow(await call('retry', { id })));
+  const goOn = (body: RetryRequest) =>
+    run(async () => {
+      const text = follow(await call('retry', { id, body }));
+      if (body.answer !== undefined) draft.clear();
+      return text;
+    });
   const dismiss = run(() => call('dismiss', { id }).then(() => 'Dismissed.'));
   const cancel = run(async () => {
     if (!confirm('Cancel this task? Its saved work is deleted.')) return '';
@@ -71,23 +72,24 @@ export function TaskActions({ task }: { task: TaskJson }) {
     if (type === 'cancel-pending') return 'It will be cancelled when most of the PCs that store it are back.';
     return type === 'cancelled' ? 'Cancelled.' : 'It is too late to cancel.';
   });
-  const hasShortcut = status === 'failed';
+  const remark = draft.text === '' ? null : { answer: draft.text };
+  const isMainAction = status === 'failed' || (status === 'needs-answer' && !awaitsApproval(task));
   return (
-    <form onSubmit={send}>
-      {hasShortcut && (
-        <button type="button" class="primary" onClick={retry}>
-          Retry
+    <form onSubmit={goOn(status === 'failed' ? { ...remark } : { answer: draft.text })}>
+      {awaitsApproval(task) && (
+        <button type="button" class="primary" onClick={goOn({ ...remark, approve: true })}>
+          Approve plan{remark && ' with my text'}
         </button>
       )}
       {label && (
         <label>
           {label}
-          <textarea required rows={2} {...draft.field} />
+          <textarea required={status !== 'failed'} rows={2} {...draft.field} />
         </label>
       )}
       <div class="row">
         {label && (
-          <button type="submit" class={status === 'needs-answer' && !hasShortcut ? 'primary' : ''}>
+          <button type="submit" class={isMainAction ? 'primary' : ''}>
             {button}
           </button>
         )}
@@ -105,12 +107,13 @@ export function TaskActions({ task }: { task: TaskJson }) {
 export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) {
   const { run, outcome } = useAction();
   const [repo, prompt, issue] = [useDraft('repo'), useDraft('prompt'), useDraft('issue')];
+  const [plan, setPlan] = useState(false);
   const repositories = new Set([...watches, ...tasks].map(({ repository }) => repository));
   const submit = run(async () => {
     if ((prompt.text === '') === (issue.text === ''))
       throw new Error('Describe the task, or name an issue, but not both.');
     const subject = issue.text === '' ? { prompt: prompt.text } : { issue: issue.text };
-    follow(await call('submit', { body: { repo: repo.text, ...subject } }));
+    follow(await call('submit', { body: { repo: repo.text, ...subject, ...(plan && { plan }) } }));
     for (const draft of [prompt, issue]) draft.clear();
     return '';
   });
@@ -133,6 +136,10 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
       <label>
         Or the number of an issue
         <input inputMode="numeric" {...issue.field} />
+      </label>
+      <label class="row">
+        <input type="checkbox" checked={plan} onChange={() => setPlan(!plan)} />
+        Plan first: change nothing until I approve
       </label>
       <button type="submit" class="primary">
         Start task

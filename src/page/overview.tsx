@@ -13,6 +13,8 @@ import { Line } from './text.tsx';
 /** Enough for the tasks of one night. */
 const maxEndedTasks = 50;
 
+export const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;
+
 const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
   waiting: ['Waiting', 'quiet'],
   working: ['Working', 'plain'],
@@ -28,6 +30,7 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
 };
 
 function badgeOf(task: TaskJson): readonly [string, Tone] {
+  if (awaitsApproval(task)) return ['Plan', 'warn'];
   if (task.status === 'in-review' && task.result?.verified === false) return ['Checks fail', 'act'];
   return isWaitingForUser(task) ? ['Blocked', 'act'] : badges[task.status];
 }
@@ -46,6 +49,7 @@ export function Facts({ task }: { task: TaskJson }) {
 
 export function summaryOf(task: TaskJson): string {
   const { status, waiting, progress, result } = task;
+  if (awaitsApproval(task)) return 'The plan waits for your approval.';
   if (!isEnded(task)) return (waiting ? formatWaitReason(waiting) : progress?.text) ?? '';
   if (result?.pullRequest) return pullStateOrUnknownText(result.pullRequest);
   return status === 'dismissed' ? '' : (failureText(task) ?? '');

@@ -15,7 +15,7 @@ import { Line, Prose, visible } from './text.tsx';
 
 export function TaskPage({ task, nameOf }: { task: TaskJson; nameOf: PeerNameLookup }) {
   const { id, result, attempt, costUsd, worker } = task;
-  const question = task.question ?? task.answered;
+  const question = task.plan ?? task.question ?? task.answered;
   const summary = question ? '' : summaryOf(task);
   const commit = result?.commit ?? task.attempts.flatMap(({ checkpoints }) => checkpoints).at(-1)?.commit;
   const successor = task.retriedAs ?? task.duplicateOf;
@@ -41,7 +41,7 @@ export function TaskPage({ task, nameOf }: { task: TaskJson; nameOf: PeerNameLoo
       )}
       {question && (
         <section class="card">
-          <h3 class="quiet">The agent asks</h3>
+          <h3 class="quiet">{task.plan ? 'The plan' : 'The agent asks'}</h3>
           <Prose text={question} />
         </section>
       )}

@@ -23,8 +23,9 @@ const plan = `## What I will change
 
 const agent = `prompt=$(cat)
 case "$prompt" in
-  *'Use Hello'*|*'pprove'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js ;;
-  *'by name'*) echo '${plan}'; exit 10 ;;
+  *'Use Hello'*|*'plan is approved'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js ;;
+  *'by name'*) echo '${plan}' ;;
+  *'Fix the build'*) echo 'Which compiler?'; test -e "$0.retried" && exit 10; exit 1 ;;
   *'Fix the greeting'*) echo 'Should it say Hello or Hi? ${hostile}'; exit 10 ;;
   *) for step in $(seq 600); do echo "reading file $step"; sleep 0.5; done ;;
 esac`;
@@ -149,7 +150,11 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
       await press(page, 'link', 'New task');
       await type(page, 'Repository', repo);
       await type(page, 'What should the agent do?', prompt);
-      if (isPlanFirst) await inspect(page, 'new');
+      if (isPlanFirst) {
+        await tabTo(page.getByLabel('Plan first'));
+        await page.keyboard.press('Space');
+        await inspect(page, 'new');
+      }
       await press(page, 'button', 'Start task');
       await main.getByRole('heading', { name: prompt }).waitFor();
     };
@@ -194,9 +199,23 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await inspect(page, 'diff');
 
     await page.goto(planUrl);
-    await press(page, 'button', 'Dismiss');
-    await main.getByText('Dismissed', { exact: true }).waitFor();
+    await press(page, 'button', 'Approve plan');
+    await main.locator('.add').waitFor();
     expect(errors).toEqual([]);
+  });
+
+  it('retries and dismisses a task that has failed', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const [link, id] = await Promise.all([linkOf('--write'), submit('Fix the build')]);
+    const page = await signIn(context, link);
+    await page.goto(new URL(`/#/tasks/${id}`, link).href);
+    await page.getByRole('button', { name: 'Dismiss' }).waitFor();
+    await inspect(page, 'failed');
+    writeFileSync(`${mesh.folder}/agent.sh.retried`, '');
+    await page.getByRole('button', { name: 'Retry', exact: true }).click();
+    await page.getByRole('heading', { name: 'The agent asks' }).waitFor();
+    await page.getByRole('button', { name: 'Dismiss' }).click();
+    await page.getByRole('main').getByText('Dismissed', { exact: true }).waitFor();
   });
 
   it('only reads with a plain link, which works once, and not after `peer status --sign-out`', async () => {

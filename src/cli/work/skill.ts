@@ -71,7 +71,7 @@ peer checkout TASK
 | ~status~ | what to do |
 | --- | --- |
 | ~waiting~, ~working~ | Ask again in some minutes. ~stalled~ says why it waits. |
-| ~needs-answer~ | Show ~question~ to the user, and pass their answer on with ~peer answer~. |
+| ~needs-answer~ | Show ~question~ to the user, and pass their answer on with ~peer answer~. If there is a ~plan~, show that: add ~--approve~ only if the user approves it. |
 | ~in-review~ | ~result~ has the pull request. Read it with ~peer diff~. ~peer answer~ asks for more on it. |
 | ~failed~ | Read ~reason~ and ~peer logs TASK~. ~peer answer~ continues from the saved work. |
 | ~continued~ | Follow the task in ~retriedAs~, if there is one. |
