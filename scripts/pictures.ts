@@ -1,14 +1,12 @@
 /**
  * Draws the pictures of README.md from the demo's mesh: another PC continues the work of a killed one
- * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`) and as a page on a phone (`docs/page.png`).
- * `npm run pictures` takes about three minutes, and needs Chromium.
+ * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`).
+ * `npm run pictures` takes about three minutes. `docs/page.png` is one of the screenshots of `test/e2e/page.test.ts`.
  */
 import { writeFileSync } from 'node:fs';
 import headless from '@xterm/headless';
-import { chromium } from 'playwright-core';
 import { DisposeStack } from '../src/base/files/dispose-stack.ts';
-import { browserIn } from '../test/support/browser.ts';
-import type { PeerProcess, TaskJson } from '../test/support/mesh.ts';
+import type { TaskJson } from '../test/support/mesh.ts';
 import { TerminalRun } from '../test/support/terminal.ts';
 import { waitFor } from '../test/support/wait.ts';
 import { type DemoMesh, openDemoMesh } from './demo/mesh.ts';
@@ -79,29 +77,14 @@ async function drawScreen({ mesh, slug }: DemoMesh, opened: DisposeStack): Promi
     () => run.lines,
   );
   save('screen.svg', terminalSvg(run.screen, 'peer status'));
-  await drawPage(here);
   run.press('q');
   await run.ended();
-}
-
-async function drawPage(peer: PeerProcess): Promise<void> {
-  const { url } = await peer.json<{ url: string }>(['status', '--link', '--write']);
-  const browser = await chromium.launch({ executablePath: browserIn(process.env.PATH) ?? '' });
-  try {
-    const page = await browser.newPage({ viewport: { width: 390, height: 760 } });
-    await page.goto(url);
-    await page.getByRole('button').click();
-    await page.getByRole('heading', { name: 'Needs you' }).waitFor();
-    writeFileSync(new URL('../docs/page.png', import.meta.url), await page.screenshot());
-  } finally {
-    await browser.close();
-  }
 }
 
 async function main(): Promise<void> {
   const interrupted = signalled();
   await using opened = new DisposeStack();
-  const demo = opened.use(await openDemoMesh(stepMs, ['--http', '127.0.0.1:0']));
+  const demo = opened.use(await openDemoMesh(stepMs));
   const draw = async (): Promise<void> => {
     await demo.mesh.makeWhole();
     await drawDemo(demo);

@@ -23,18 +23,18 @@ export interface DemoMesh extends AsyncDisposable {
   readonly bare: string;
 }
 
-/** `stepMs`: how long the agent takes for each of its two steps. `args`: more options for each peer. */
-export async function openDemoMesh(stepMs: number, args: readonly string[] = []): Promise<DemoMesh> {
+/** `stepMs`: how long the agent takes for each of its two steps. */
+export async function openDemoMesh(stepMs: number): Promise<DemoMesh> {
   const opened = new DisposeStack();
   try {
-    return await openInto(opened, stepMs, args);
+    return await openInto(opened, stepMs);
   } catch (error) {
     await opened[Symbol.asyncDispose]();
     throw error;
   }
 }
 
-async function openInto(opened: DisposeStack, stepMs: number, args: readonly string[]): Promise<DemoMesh> {
+async function openInto(opened: DisposeStack, stepMs: number): Promise<DemoMesh> {
   const mesh = opened.use(Mesh.empty());
   mkdirSync(join(mesh.folder, 'server', owner), { recursive: true });
   const bare = makeBareRepository(join(mesh.folder, 'server', owner, `${repository}.git`), sampleFiles);
@@ -49,7 +49,7 @@ async function openInto(opened: DisposeStack, stepMs: number, args: readonly str
   const gitHubEnv = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: token };
   const command = ['--executor', 'command', '--command', `"${process.execPath}" "${agentPath}" ${stepMs}`];
   for (const specialty of specialties) {
-    mesh.add({ name: `${specialty}-pc`, args: ['--specialties', specialty, ...command, ...args] }, gitHubEnv);
+    mesh.add({ name: `${specialty}-pc`, args: ['--specialties', specialty, ...command] }, gitHubEnv);
   }
   return {
     mesh,

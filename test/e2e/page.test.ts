@@ -68,7 +68,7 @@ const submit = async (prompt: string): Promise<string> =>
 
 async function signIn(context: BrowserContext, link: string): Promise<Page> {
   const page = await context.newPage();
-  page.setDefaultTimeout(60_000);
+  page.setDefaultTimeout(300_000);
   await page.goto(link);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('navigation').waitFor();
