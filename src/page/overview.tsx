@@ -31,6 +31,7 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
 
 function badgeOf(task: TaskJson): readonly [string, Tone] {
   if (awaitsApproval(task)) return ['Plan', 'warn'];
+  if (task.result?.nothingToDo) return ['Nothing to do', 'good'];
   if (task.status === 'in-review' && task.result?.verified === false) return ['Checks fail', 'act'];
   return isWaitingForUser(task) ? ['Blocked', 'act'] : badges[task.status];
 }

@@ -14,7 +14,8 @@ import { Facts, summaryOf } from './overview.tsx';
 import { Line, Prose, visible } from './text.tsx';
 
 export function TaskPage({ task, nameOf }: { task: TaskJson; nameOf: PeerNameLookup }) {
-  const { id, result, attempt, costUsd, worker } = task;
+  const { id, attempt, costUsd, worker } = task;
+  const result = task.result?.nothingToDo ? null : task.result;
   const question = task.plan ?? task.question ?? task.answered;
   const summary = question ? '' : summaryOf(task);
   const commit = result?.commit ?? task.attempts.flatMap(({ checkpoints }) => checkpoints).at(-1)?.commit;
