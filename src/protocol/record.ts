@@ -123,8 +123,11 @@ const planSchema = z.enum(['wanted', 'approved']).optional();
 
 /** One run of a schedule. `slot` is its local time as digits, such as `202612280900`. */
 const scheduledRunSchema = z.object({
-  name: z.string().regex(/^[a-z\d][\w-]{0,59}$/i),
-  slot: z.string().regex(/^\d{12}$/),
+  name: z
+    .string()
+    .max(60)
+    .regex(/^[a-z\d][\w-]*$/i),
+  slot: z.string().max(12).regex(/^\w+$/),
 });
 export type ScheduledRun = z.infer<typeof scheduledRunSchema>;
 export const scheduleNameSchema = scheduledRunSchema.shape.name;
@@ -420,9 +423,12 @@ export function signTask(body: TaskBody, sign: Sign): Task {
   taskBodySchema.parse(body);
   // Copy the bytes: the encoder returns a view of a larger buffer, which the task would otherwise keep in memory.
   const bytes = new Uint8Array(encodeCbor(encodeDraft(body)));
-  // Only the specialist file can make a record too large. Drop it in that case, since the task works without it.
+  // Only the specialist file and a plan can make a record too large. The task works without the file, and the agent's
+  // conversation has the plan.
   const { specialist, ...requires } = body.requires;
   if (bytes.length > Limits.record && specialist !== undefined) return signTask({ ...body, requires }, sign);
+  if (bytes.length > Limits.record && body.answers?.some(({ plan }) => plan !== undefined))
+    return signTask({ ...body, answers: body.answers.map(({ plan, ...entry }) => entry) }, sign);
   return { id: taskIdOf(bytes), body, signed: { bytes, signature: sign(bytes) } };
 }
 
