@@ -82,8 +82,14 @@ async function planStep(step: Step, outer: Scope): Promise<readonly WorkflowStep
     return preparingActionPattern.test(action) ? [] : [ciOnly(name, 'action', action)];
   if (condition instanceof Unknown && condition.reason === 'secret') return [ciOnly(name, 'secret', condition.subject)];
   if (action !== undefined) return (await planLocalAction(action, step, scope)) ?? [ciOnly(name, 'action', action)];
-  return script === '' ? [] : [planScript(name, script, step, scope)];
+  return typeof script === 'string' && onlyPrepares(script) ? [] : [planScript(name, script, step, scope)];
 }
+
+/** Many Rust projects call `rustup` where others use a setup action. The PC's own toolchain takes its place. */
+const onlyPrepares = (script: string): boolean =>
+  script
+    .split(/\n|&&|;/)
+    .every((command) => /^(?:$|#|rustup (?:default|update|component|self)\b)/.test(command.trim()));
 
 /** Returns null unless the action consists of steps. */
 async function planLocalAction(folder: string, step: Step, outer: Scope): Promise<readonly WorkflowStep[] | null> {

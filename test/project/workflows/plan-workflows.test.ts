@@ -157,6 +157,11 @@ describe('a step', () => {
     expect(await planJob(actions.map((name) => ({ uses: `${name}@v1` })))).toEqual([]);
   });
 
+  it('is not named if it only selects a Rust toolchain, which would look like the cause of a later failure', async () => {
+    const steps = [{ run: '# Latest\nrustup default beta && rustup update\n' }, { run: 'rustup update && cargo test' }];
+    expect(await brief(planJob(steps))).toEqual(['rustup update && cargo test']);
+  });
+
   it('may have braces in the text of an expression', async () => {
     expect(await brief(planJob([{ run: `echo ${$("format('{{{0}}}', 'a')")}` }]))).toEqual(['echo {a}']);
   });
