@@ -157,5 +157,3 @@ function toForgeError(status: number, text: string, target: string): ForgeError 
 
 /** Encodes each part of a file's path or a branch's name. */
 export const encodePath = (path: string): string => path.split('/').map(encodeURIComponent).join('/');
-
-export const toIsoSeconds = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '');

@@ -3,7 +3,7 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { ForgeError, nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
 import { slugOf } from '../names.ts';
 import type { Account, ClosingPull, Comment, Issue, IssueEvent, Tracker } from '../tracker.ts';
-import { encodePath, type GiteaApi, toIsoSeconds } from './api.ts';
+import { encodePath, type GiteaApi } from './api.ts';
 import {
   accountSchema,
   commentSchema,
@@ -210,6 +210,8 @@ export class GiteaTracker implements Tracker {
     return [body, ...links].join('\n\n');
   }
 }
+
+const toIsoSeconds = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '');
 
 const authorOf = ({ user, original_author }: GiteaIssue | GiteaComment): Account | null =>
   original_author ? null : user;
