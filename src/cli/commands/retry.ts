@@ -93,7 +93,8 @@ Example:
         args: readonly string[],
         { approve, ...flags }: Pick<Flags, 'approve' | 'follow' | 'json'>,
       ) => {
-        const text = approve && args.length === 0 ? {} : { answer: await readTextArgument(context, args, 'answer is') };
+        if (args.length === 0 && !approve) throw usageError('the answer is missing: see `peer answer --help`');
+        const text = args.length === 0 ? {} : { answer: await readTextArgument(context, args, 'answer is') };
         await startNextRound(context, id, { ...text, ...(approve && { approve }) }, flags);
       },
     );
