@@ -36,8 +36,9 @@ export function startProgressReporter(
   service: PeerService,
   requestsAllowedAt: () => WallMs,
 ): () => void {
+  const server = openForge(env);
   const comments = new ProgressComments(
-    openForge(env),
+    server,
     supervisedClock(jobName),
     wallMs(service.startedAt.getTime()),
     requestsAllowedAt,
@@ -46,7 +47,7 @@ export function startProgressReporter(
     const view = service.view();
     const polledWatches = view.watches().filter(({ isOurs }) => isOurs);
     if (polledWatches.length === 0) return;
-    const lookup = underCurrentNames(view);
+    const lookup = underCurrentNames(view, server.id);
     const taskViews = key === null ? lookup.tasks() : lookup.rounds(key).flatMap(({ task }) => lookup.task(task) ?? []);
     const hasOpenPull = taskViews.some(({ pull }) => pull?.state === 'open');
     const allTasks = key !== null && hasOpenPull ? lookup.tasks() : taskViews;
@@ -66,7 +67,7 @@ export function startProgressReporter(
     if (event.type === 'watches' || event.type === 'peer-up') invalidateCacheAt = Date.now() + cacheInvalidationDelayMs;
     if (event.type === 'watches') updateComments(null);
     if (event.type !== 'task') return;
-    const { source, key, repository } = underCurrentNames(service.view()).task(event.task)?.task.body ?? {};
+    const { source, key, repository } = underCurrentNames(service.view(), server.id).task(event.task)?.task.body ?? {};
     if (source?.type === 'issue' && repository?.type === 'github' && key !== undefined) updateComments(key);
   });
   const stopTimer = every(jobName, checkIntervalMs, () => {

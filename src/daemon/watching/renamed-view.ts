@@ -9,8 +9,10 @@ export type TaskLookup = Pick<View, 'tasks' | 'task' | 'rounds'>;
 /**
  * Looks up tasks as if each watched repository had always had its current name. A stored task keeps the name that it
  * was signed with, so after a rename its work would start again, with a new budget.
+ *
+ * Leaves out the tasks of other forges than `server`, whose repositories may have the same names.
  */
-export function underCurrentNames(view: View): TaskLookup {
+export function underCurrentNames(view: View, server: string | undefined): TaskLookup {
   const watches = view.watches();
   const renames = watches.flatMap(({ key, watch }) => {
     if (watch.formerly === undefined) return [];
@@ -18,7 +20,8 @@ export function underCurrentNames(view: View): TaskLookup {
     const until = watches.find((other) => other.key === watch.formerly)?.watch.since ?? Infinity;
     return { from: watch.formerly, to: key, until, owner: watch.owner, name: watch.name };
   });
-  if (renames.length === 0) return view;
+  const isOnServer = ({ task: { body } }: TaskView) =>
+    body.repository.type !== 'github' || body.repository.server === server;
   const formerRoundsOf = (key: TaskKey) =>
     renames
       .flatMap(({ from, to }) => replaceKeyRepository(key, to, from) ?? [])
@@ -26,6 +29,7 @@ export function underCurrentNames(view: View): TaskLookup {
   // Round numbers start again under the new name.
   const roundOffsetOf = (key: TaskKey): number => Math.max(0, ...formerRoundsOf(key).map(({ round }) => round));
   const translate = (taskView: TaskView): TaskView => {
+    if (renames.length === 0) return taskView;
     const { task, pull } = taskView;
     const { body } = task;
     const repositoryKey = body.repository.type === 'github' ? watchKeyOf(body.repository) : null;
@@ -41,10 +45,10 @@ export function underCurrentNames(view: View): TaskLookup {
     };
   };
   return {
-    tasks: () => view.tasks().map(translate),
+    tasks: () => view.tasks().filter(isOnServer).map(translate),
     task: (id) => {
       const taskView = view.task(id);
-      return taskView && translate(taskView);
+      return taskView && isOnServer(taskView) ? translate(taskView) : null;
     },
     rounds: (key) => [
       ...formerRoundsOf(key),

@@ -21,7 +21,7 @@ export function unwatchedPullsPoll(
 ): () => Promise<void> {
   const known = new Map<string, { readonly forge: ForgeRepository; readonly poller: PullPoller }>();
   return async () => {
-    for (const [key, repository] of findUnwatchedRepositories(service)) {
+    for (const [key, repository] of findUnwatchedRepositories(service, server)) {
       const pulls = issues.listMeshPulls(repository).filter(({ task, lastStatus }) => {
         const worker = task && service.view().task(task)?.state.attempts.at(-1)?.worker;
         return worker === service.self && lastStatus?.state !== 'merged';
@@ -46,10 +46,10 @@ export function unwatchedPullsPoll(
   };
 }
 
-function findUnwatchedRepositories(service: PeerService): ReadonlyMap<string, RepositoryName> {
+function findUnwatchedRepositories(service: PeerService, server: ForgeServer): ReadonlyMap<string, RepositoryName> {
   const view = service.view();
   const repositories = new Map<string, RepositoryName>();
-  for (const { task } of underCurrentNames(view).tasks()) {
+  for (const { task } of underCurrentNames(view, server.id).tasks()) {
     const { repository } = task.body;
     if (repository.type === 'github') repositories.set(watchKeyOf(repository), repository);
   }

@@ -335,7 +335,7 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   #lookup(): TaskLookup {
-    return underCurrentNames(this.#service.view());
+    return underCurrentNames(this.#service.view(), forgeAddress(this.#requestOrigin.env).id);
   }
 
   #tasksWithPrefix(prefix: string): readonly TaskView[] {
