@@ -25,6 +25,7 @@ describe('changes to workflows', () => {
     ['a link in their place', 'rm -r .github/workflows; ln -s ../packages .github/workflows'],
     ['a file in their place', 'rm -r .github; echo x > .github'],
     ['a name that is not UTF-8', `printf x > "$(printf '.github/workflows/\\377.yml')"`],
+    ['a schedule', 'mkdir -p .peer/schedules; echo x > .peer/schedules/hourly.md'],
     ['those of other forges', 'echo x > .gitlab-ci.yml; mkdir .circleci; echo x > .circleci/config.yml'],
   ])('are left out: %s', async (_, script) => {
     personPushes(at.folder, { [ci]: 'on: pull_request\n' });

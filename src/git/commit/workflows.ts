@@ -42,6 +42,8 @@ const workflowPaths: readonly string[] = [
   '.woodpecker.yaml',
   '.semaphore',
   'appveyor.yml',
+  // The mesh's own schedules start paid agents.
+  '.peer/schedules',
 ];
 
 export const isWorkflow = (path: string): boolean =>
