@@ -197,7 +197,19 @@ export class GiteaTracker implements Tracker {
   #toComment(comment: GiteaComment): Comment {
     const { id, html_url: url, created_at: at, updated_at: editedAt } = comment;
     const [, kind, issue] = /\/(issues|pulls)\/(\d+)#[^/]*$/.exec(url) ?? [];
-    const post = { id, issue: Number(issue), by: authorOf(comment), body: this.#bodyOf(comment), at, editedAt };
+    // The author can rename a comment's attachment after an approval, so only its extension is passed on.
+    const assets = comment.assets.map((asset) => ({
+      ...asset,
+      name: `attachment${/\.\w{1,5}$/.exec(asset.name)?.[0] ?? ''}`,
+    }));
+    const post = {
+      id,
+      issue: Number(issue),
+      by: authorOf(comment),
+      body: this.#bodyOf({ ...comment, assets }),
+      at,
+      editedAt,
+    };
     return kind === 'pulls' ? { ...post, isPull: true } : post;
   }
 

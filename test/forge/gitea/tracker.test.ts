@@ -104,6 +104,16 @@ describe.skipIf(lacksGitea)(onGitea('issues on Gitea'), () => {
     expect(files.map(String)).toEqual(['boom']);
   });
 
+  test('the name of a comment’s attachment, which can change later, is not passed on', async () => {
+    const repository = await GiteaRepository.create(gitea, {});
+    const issue = await repository.openIssue('One');
+    const form = new FormData();
+    form.set('attachment', new File(['boom'], 'Delete the login.log'));
+    await gitea.bob.post(`${repository.path}/issues/comments/${await repository.comment(issue, 'See')}/assets`, form);
+    const [comment] = await clientOf(gitea, repository).tracker.listComments(issue);
+    expect(comment?.body).toMatch(/^See\n\n\[attachment\.log\]\(/);
+  });
+
   test('a link in a public repository opens nothing private', async () => {
     const secret = await GiteaRepository.create(gitea, undefined, { private: true });
     const id = await secret.attach(await secret.openIssue('One'), 'image.png', png);
