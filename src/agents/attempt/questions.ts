@@ -1,3 +1,4 @@
+import { planQuestion } from '../../protocol/plan.ts';
 import type { Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { markAsMeshRules } from './mesh-rules.ts';
@@ -31,9 +32,11 @@ export function formatAnswers({ body: { answers = [], source } }: Pick<Task, 'bo
   const formatEntry = ({ question, answer, plan }: (typeof answers)[number]): string => {
     if (question === '') return `People have also said:\n\n${answer}\n`;
     const exchange = `You asked: ${question}\nThe answer is: ${answer}\n`;
-    if (plan === undefined) return exchange;
+    if (plan === undefined && question !== planQuestion) return exchange;
     const verdict = isApproved ? approvalInstruction : 'The plan is not approved yet.';
-    return `Your plan was:\n\n<plan>\n${plan}\n</plan>\n\n${exchange}${verdict}\n`;
+    // A record that would be too large has no plan.
+    const planText = plan === undefined ? '' : `Your plan was:\n\n<plan>\n${plan}\n</plan>\n\n`;
+    return `${planText}${exchange}${verdict}\n`;
   };
   return answers.map(formatEntry).join('\n');
 }

@@ -6,6 +6,7 @@ import { buildPrompt, formatOriginalTask } from '../../../src/agents/attempt/pro
 import { findPullTemplate } from '../../../src/agents/attempt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
 import { createVerdict } from '../../../src/project/testing/verdict.ts';
+import { planQuestion } from '../../../src/protocol/plan.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
 import { taskFor, useFolder } from '../support.ts';
 
@@ -46,6 +47,14 @@ test('the agent is told that changes to workflows are not published, unless they
   const isTold = (allowWorkflows: boolean): boolean =>
     buildPrompt(taskFor('/r', { allowWorkflows })).includes('`.github/workflows`');
   expect([isTold(false), isTold(true)]).toEqual([true, false]);
+});
+
+test('the agent learns of the approval even if its plan had no room in the task', () => {
+  const task = taskFor('/r', {
+    source: { ...source, plan: 'approved' },
+    answers: [{ question: planQuestion, answer: 'Yes.' }],
+  });
+  expect(buildPrompt(task)).toContain('The plan is approved: carry it out now.');
 });
 
 test('the text of an issue is fenced and marked as untrusted', () => {
