@@ -96,7 +96,9 @@ function toShellLine({ script, shell, folder, env }: RunStep, jobNumber: number)
   const depth = folder === '' ? 0 : folder.split('/').length;
   const files = ['ENV', 'PATH', 'OUTPUT', 'STEP_SUMMARY'].map((name) => `GITHUB_${name}="$RUNNER_TEMP/${name}"`);
   return [
-    `export GITHUB_WORKSPACE="$(cd ./${'../'.repeat(depth)} && pwd)" RUNNER_OS=Linux RUNNER_TEMP="$TMPDIR/job-${jobNumber}"`,
+    `export GITHUB_WORKSPACE="$(cd ./${'../'.repeat(depth)} && pwd)" RUNNER_TEMP="$TMPDIR/job-${jobNumber}"`,
+    // With these, tox picks the one environment that CI runs.
+    'export GITHUB_ACTIONS=true RUNNER_OS=Linux',
     `export ${files.join(' ')}`,
     'mkdir -p "$RUNNER_TEMP" && touch "$GITHUB_ENV" "$GITHUB_PATH"',
     'PATH="$GITHUB_WORKSPACE/.venv/bin:$HOME/.local/bin:$HOME/go/bin:$PATH:$HOME/.cargo/bin"',

@@ -99,7 +99,7 @@ describe.skipIf(reason !== null)('the steps of the repository’s CI', () => {
   });
 
   test('get their variables, folder and shell, and what earlier steps have set', async () => {
-    const script = `[[ $A$B$(tool) = "it's \\$(x)btool" && $PWD = $GITHUB_WORKSPACE/cases ]]`;
+    const script = `[[ $A$B$(tool)$GITHUB_ACTIONS = "it's \\$(x)btooltrue" && $PWD = $GITHUB_WORKSPACE/cases ]]`;
     pc.personPushes({
       ...workflow([
         'echo B=b >> "$GITHUB_ENV"; echo "$PWD/bin" >> "$GITHUB_PATH"',
