@@ -83,8 +83,9 @@ test.for(Object.entries(samples))(
     const correct = await run();
     expect(correct.types, correct.printed).toEqual(['passed']);
     const { ecosystems = [], passed } = correct.results.at(-1)?.tests ?? {};
-    // Without a count, a run that skips every test would pass.
-    if (!['Composer', 'Mix', 'Make'].includes(name))
+    // Without a count, a run that skips every test would pass. Mix has no pattern, and the other three samples
+    // use no test framework.
+    if (!['Bundler', '.NET', 'Mix', 'Make'].includes(name))
       expect([ecosystems.length, passed === 0], correct.printed).toEqual([1, false]);
     const broken = await run({ [sample.source]: String(sample.files[sample.source]).replace('* 2', '+ 2') });
     const failure = broken.results.find((result) => result.type === 'failed')?.failure;

@@ -21,7 +21,7 @@ const summaryPatterns: Readonly<Record<string, readonly RegExp[]>> = {
     // pytest; unittest, which reports the tests that did not pass on a second line
     /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,
     /^Ran (?<tests>\d+) tests? in /,
-    /^(?:OK|FAILED) \((?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?/,
+    /^(?:OK|FAILED) \((?=\w+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?/,
   ],
   Rust: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
   Go: [/^\s*--- (?:PASS: (?<one>)|SKIP: )/],
@@ -31,13 +31,14 @@ const summaryPatterns: Readonly<Record<string, readonly RegExp[]>> = {
     /^(?<tests>\d+) examples?, (?<failed>\d+) failures?(?:, (?<skipped>\d+) pending)?/,
     /^(?<tests>\d+) runs, \d+ assertions, (?<failed>\d+) failures, (?<errors>\d+) errors, (?<skipped>\d+) skips/,
   ],
+  PHP: [/^OK \((?<tests>\d+) tests?,/, /^Tests: (?<tests>\d+), Assertions: \d+(?:.*Skipped: (?<skipped>\d+))?/],
   '.NET': [/! +- Failed: +\d+, Passed: +(?<tests>\d+)/],
 };
 
 /** Lines that show that tests have run, but not how many. */
 const uncountedPatterns: Readonly<Record<string, RegExp>> = {
   Go: /^(?:ok|FAIL) +\S+ (?:\(cached\)|[\d.]+s)(?!.*\[no tests to run\])/,
-  Gradle: /^> Task \S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
+  Gradle: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
 };
 
 /** A passed test in the Test Anything Protocol. It counts only if no runner has printed a summary. */

@@ -30,6 +30,9 @@ test.each<[string, string, number | null]>([
     6,
   ],
   ['CMake', '50% tests passed, 1 tests failed out of 2', 1],
+  ['PHP', 'OK (1 test, 1 assertion)', 1],
+  ['PHP', 'Tests: 2, Assertions: 0, Skipped: 2.', 0],
+  ['Gradle', ':testClasses\n:test\nBUILD SUCCESSFUL', null],
   ['Ruby', '3 examples, 0 failures, 3 pending', 0],
 ])('%s: %j means that %s passed', (ecosystem, output, passed) => {
   expect(count(output)).toEqual({ ecosystems: [ecosystem], passed });
