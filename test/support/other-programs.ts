@@ -19,7 +19,7 @@ export const releases: readonly Release[] = ['oldest', 'previous', 'latest'];
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Below the project, so that the program finds the packages that are installed there. */
 const cache = join(root, '.cache');
-const sources = ['src', 'scripts', 'package.json'];
+const sources = ['src', 'scripts', 'package.json', 'tsconfig.json'];
 const peerIn = (folder: string): string => join(folder, 'dist', 'cli.js');
 
 const missing = Object.values(commits).find((commit) => !hasCommit(commit));
