@@ -79,7 +79,11 @@ const removedMember: Make = async ({ mesh }) => {
   await cellar.ended();
   // Its environment still has the key, and its store the addresses of the others.
   rmSync(join(cellar.home, 'mesh.json'));
-  const starting = cellar.start().catch(() => {});
+  // It ends when it learns of its removal again, which can be before or after it is ready.
+  const starting = cellar.start().then(
+    () => cellar.allowEnd(),
+    () => {},
+  );
   return {
     seen: async () => `${(await mesh.peer('alpha').status()).peers.length - names.length} more PCs in the mesh`,
     [Symbol.asyncDispose]: async () => {

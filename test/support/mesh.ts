@@ -105,9 +105,14 @@ export class PeerProcess {
     return this.#run?.end(signal) ?? null;
   }
 
+  /** From now on, its end is not reported as a death. */
+  allowEnd(): void {
+    void this.#run?.ended();
+  }
+
   /** Waits until it ends by itself. Call it before the next wait, which would report the end as a death. */
   async ended(): Promise<void> {
-    void this.#run?.ended();
+    this.allowEnd();
     await waitFor(
       `${this.name} to end`,
       () => !this.isAlive,
