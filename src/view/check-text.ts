@@ -29,7 +29,7 @@ const reasonTexts: Readonly<Record<string, string>> = {
   expression: 'it needs a value that only CI knows',
   action: 'it is an action',
   publishes: 'it publishes',
-  'other-system': 'it needs another system',
+  'other-system': 'it needs another system or version',
   unreadable: 'the workflow cannot be read',
 } satisfies Record<CheckReason, string>;
 

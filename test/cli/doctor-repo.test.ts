@@ -63,6 +63,12 @@ it.skipIf((await whyNoSandbox()) !== null)(
   },
 );
 
+it.skipIf((await whyNoSandbox()) !== null)('says how to tell whether the sandbox causes a failure', async () => {
+  const repo = repositoryWith({ Makefile: 'test:\n\t@false\n' });
+  expect((await rehearse(repo, '--sandbox', 'off')).stdout).not.toContain('compare with');
+  expect((await rehearse(repo)).stdout).toContain('compare with `--sandbox off`');
+});
+
 it('names sources that no test covers', async () => {
   const { stdout } = await rehearse(
     repositoryWith({ 'package.json': '{"scripts": {"test": "true"}}', 'api/a.rb': '' }),

@@ -12,6 +12,7 @@ import { suggestedSettingFor } from '../../view/test-problem-text.ts';
 export function summarizeDryRun(
   { setup, verdict, gap }: DryRunResult,
   repository: string,
+  isSandboxed: boolean,
 ): { readonly checks: readonly Check[]; readonly settings: readonly string[] } {
   const warn = (name: string, text: string): Check => ({ name, ...warningFinding(sanitizeLine(text)) });
   const hasSetupFailed = setup.steps.some(({ type }) => type === 'failed');
@@ -39,6 +40,11 @@ export function summarizeDryRun(
       settings,
     };
   if (settings.length === 0) settings.push(commandSetting('verify'));
+  // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
+  if (isSandboxed && ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? ''))
+    checks.push(
+      warn('sandbox', 'it may be the cause, if the checks pass in your checkout: compare with `--sandbox off`'),
+    );
   const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}`;
   const summary =
     verdict.problem === null

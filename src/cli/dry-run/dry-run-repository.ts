@@ -80,7 +80,7 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
       onEvent: createCommandListener(context, checks),
       onNotice: (text) => err(`  ${sanitizeLine(text)}`),
     });
-    const summary = summarizeDryRun(dryRunResult, formatRepository(repository));
+    const summary = summarizeDryRun(dryRunResult, formatRepository(repository), isSandboxed);
     return { checks: [...checks, ...summary.checks], settings: summary.settings, config: home.config };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
+import { skipMarkerPattern } from '../../git/commit/checks/weakened-tests.ts';
 import type { Check, CheckRun } from './check.ts';
 
 /** Reads a file of one commit. Returns null if it has no such file. */
@@ -16,8 +17,6 @@ export interface ChangeText {
 
 const testPattern =
   /^\s*(?:(?:it|test)(?:\.each|\.concurrent)? ?[(`'"]|(?:async )?def test|func Test|#\[(?:\w+::)?test\b|@(?:Parameterized)?Test\b|TEST(?:_F|_CASE)?\()/;
-const skipPattern =
-  /\bskip: true|@(?:pytest\.mark|unittest)\.skip\b|\b(?:pytest\.skip|t\.Skip\w*|describe\.(?:skip|only)|xdescribe)\(|#\[ignore|@(?:Disabled|Ignore)\b/;
 const testFilePattern = /(?:^|[/._-])(?:tests?|specs?)[/._-]|Tests?\.\w+$/;
 
 /**
@@ -53,7 +52,7 @@ function countAddedTests(patch: string): number {
     const text = line.slice(1, 500);
     if (line.startsWith('diff --git ')) path = line;
     else if (/^(?:new|deleted) file mode/.test(line) && testFilePattern.test(path)) files += line[0] === 'n' ? 1 : -1;
-    tests += sign * (Number(testPattern.test(text)) - Number(skipPattern.test(text)));
+    tests += sign * (Number(testPattern.test(text)) - Number(skipMarkerPattern.test(text)));
   }
   return tests === 0 ? files : tests;
 }

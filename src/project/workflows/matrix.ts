@@ -38,12 +38,13 @@ const contains = (value: unknown, part: unknown): boolean =>
     ? Object.entries(part).every(([key, item]) => contains(value[key], item))
     : isDeepStrictEqual(value, part);
 
-/** The known values of an entry, such as `ubuntu-latest, 22`. */
-export const describeEntry = (entry: Values): string =>
+export const listValues = (entry: Values): readonly string[] =>
   Object.values(entry)
-    .map((value) => (isMapping(value) ? describeEntry(value) : value instanceof Unknown ? '' : String(value ?? '')))
-    .filter((text) => text !== '')
-    .join(', ');
+    .flatMap((value) => (isMapping(value) ? listValues(value) : value instanceof Unknown ? '' : String(value ?? '')))
+    .filter((text) => text !== '');
+
+/** The known values of an entry, such as `ubuntu-latest, 22`. */
+export const describeEntry = (entry: Values): string => listValues(entry).join(', ');
 
 /** Matches `3.12`, `pypy311`, `stable` and `i686-unknown-linux-gnu`, but not the shard `1/4`. */
 const versionPattern =

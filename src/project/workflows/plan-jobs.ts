@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { findRuns } from './events.ts';
 import { isMapping, resolve, resolveCondition, resolveText, Unknown, type Values } from './expression.ts';
-import { describeEntry, expandMatrix, listChecks } from './matrix.ts';
+import { describeEntry, expandMatrix, listChecks, listValues } from './matrix.ts';
 import { ciOnly, enter, isTrue, planSteps, resolveInputs, type Scope, spend, withEnv } from './plan-steps.ts';
 import { type Job, readYaml, type Step, triggersSchema, type Workflow, workflowSchema } from './syntax.ts';
 import type { CiOnlyStep, WorkflowJob, WorkflowSource } from './workflow.ts';
@@ -71,26 +71,29 @@ function findPublishingRight({ environment, steps, uses }: Job, permissions: unk
   return rights.find((right) => permissions[right] === 'write')?.concat(': write');
 }
 
-/** Keeps one entry of a matrix, and those that check something else. A matrix often lists checks or packages. */
+/**
+ * Keeps one entry of a matrix, and those that check something else. A matrix often lists checks or packages. The other
+ * entries are named: a tool such as tox may run more checks under one of their versions.
+ */
 async function planMatrix(job: Job, label: Label, outer: Scope): Promise<readonly WorkflowJob[]> {
   const kept: { readonly entry: Values; readonly job: WorkflowJob }[] = [];
   const checks = new Set<string>();
-  const leftOut = new Set<string>();
+  const leftOut: Values[] = [];
   spend(outer, JSON.stringify(job.strategy).length / 2);
   for (const entry of expandMatrix(resolve(job.strategy.matrix, outer.contexts))) {
     const scope = { ...outer, contexts: { ...outer.contexts, matrix: entry } };
     const runner = describeEntry({ labels: resolve(job['runs-on'], scope.contexts) });
     if (/windows|macos/i.test(runner)) {
-      leftOut.add(runner);
+      leftOut.push({ runner });
       continue;
     }
     for (const planned of await planEntry(job, label, scope)) {
       const newChecks = listChecks(planned).filter((check) => !checks.has(`${planned.id} ${check}`));
       const count = kept.filter(({ job }) => job.id === planned.id).length;
-      if (planned.steps.length === 0 || (count > 0 && newChecks.length === 0)) continue;
+      if (planned.steps.length === 0) continue;
       for (const check of newChecks) checks.add(`${planned.id} ${check}`);
-      if (count < maxEntriesPerJob) kept.push({ entry, job: planned });
-      else leftOut.add(describeEntry(entry));
+      if (count === 0 || (newChecks.length > 0 && count < maxEntriesPerJob)) kept.push({ entry, job: planned });
+      else leftOut.push(entry);
     }
   }
   const jobs = kept.map(({ entry, job }) => {
@@ -99,8 +102,10 @@ async function planMatrix(job: Job, label: Label, outer: Scope): Promise<readonl
       : '';
     return { ...job, id: job.id + suffix, name: job.name + suffix };
   });
-  if (leftOut.size === 0) return jobs;
-  return [...jobs, ciOnlyJob({ ...label, id: `${label.id} (others)` }, 'other-system', [...leftOut].join('; '))];
+  const keptValues = new Set(kept.flatMap(({ entry }) => listValues(entry)));
+  const otherValues = new Set(leftOut.flatMap(listValues).filter((value) => !keptValues.has(value)));
+  if (otherValues.size === 0) return jobs;
+  return [...jobs, ciOnlyJob({ ...label, id: `${label.id} (others)` }, 'other-system', [...otherValues].join('; '))];
 }
 
 /** Such a job compares two commits. Here it would see only the change, and always pass. */

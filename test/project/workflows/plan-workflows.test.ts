@@ -261,7 +261,7 @@ describe('a matrix', () => {
   const planMatrix = (matrix: unknown, steps: readonly unknown[]) =>
     planJob(steps, { strategy: { matrix }, 'runs-on': $("matrix.os || 'ubuntu-latest'") });
 
-  it('of versions gives its newest release on Linux, and names the other systems', async () => {
+  it('of versions gives its newest release on Linux, and names the other systems and versions', async () => {
     const matrix = {
       os: ['windows-latest', 'ubuntu-latest'],
       python: ['3.9', '3.12', '3.13', '3.14-dev'],
@@ -272,14 +272,17 @@ describe('a matrix', () => {
       { run: `pip install ${$('matrix.extra')}`, if: 'matrix.extra' },
       { run: `tox -e py${$('matrix.python')}` },
     ];
-    expect(await brief(planMatrix(matrix, steps))).toEqual(['tox -e py3.12', 'other-system: windows-latest']);
+    expect(await brief(planMatrix(matrix, steps))).toEqual([
+      'tox -e py3.12',
+      'other-system: windows-latest; 3.9; typing-extensions; 3.14-dev',
+    ]);
   });
 
   it('keeps the entry that turns a check on', async () => {
     const matrix = { node: [18, 20, 22], include: [{ node: 20, lint: true }] };
     const jobs = planMatrix(matrix, [{ run: 'test' }, { run: 'lint', if: 'matrix.lint' }]);
-    expect(await brief(jobs)).toEqual(['test', 'test', 'lint']);
-    expect((await jobs).map(({ name }) => name)).toEqual(['test (22)', 'test (20, true)']);
+    expect(await brief(jobs)).toEqual(['test', 'test', 'lint', 'other-system: 18']);
+    expect((await jobs).map(({ name }) => name)).toEqual(['test (22)', 'test (20, true)', 'test']);
   });
 
   it('keeps each check and each shard, and names what is too much', async () => {

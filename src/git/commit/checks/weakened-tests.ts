@@ -10,8 +10,8 @@ const testFilePattern =
 export const isTestFile = (path: string): boolean => testFilePattern.test(path);
 
 /** Matches markers that skip a test, or that run only one test. */
-const skipMarkerPattern =
-  /\b(?:it|test|describe|context)\.(?:skip|only|todo)\b|\bx(?:it|describe|test)\(|@(?:Ignore|Disabled|unittest\.skip|pytest\.mark\.skip)|\bt\.Skip(?:Now)?\(|#\[ignore/;
+export const skipMarkerPattern =
+  /\b(?:it|test|describe|context)\.(?:skip|only|todo)\b|\bskip: true|\b(?:x(?:it|describe|test)|pytest\.skip|t\.Skip\w*)\(|@(?:Ignore|Disabled|unittest\.skip|pytest\.mark\.skip)|#\[ignore/;
 
 /** Maximum number of test files to inspect, because each one costs a git process. */
 const maxInspectedFiles = 50;
