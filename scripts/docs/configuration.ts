@@ -8,39 +8,34 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   PEER_HOME: 'The state folder. Default: `~/.issue-mesh`.',
   PEER_MESH_KEY: 'The mesh key, 64 hex digits, instead of the one in the state folder.',
   PEER_API_TOKEN: 'The token of the [HTTP API](api.md), 16 characters or more, instead of the one in the state folder.',
-  'GITHUB_TOKEN, GH_TOKEN':
-    'For private repositories, pushes and pull requests. Agents never see it. Default: the login of `gh`.',
+  'GITHUB_TOKEN, GH_TOKEN': 'The [login for GitHub](github.md#logins). Default: the login of `gh`.',
   'GITHUB_APP_ID, GITHUB_APP_PRIVATE_KEY_FILE':
-    'A [GitHub App](github.md#as-a-github-app) to log in as, instead of a token: its id, and the absolute path of its private key.',
-  GITHUB_WEBHOOK_SECRET: 'The secret of the [webhooks](github.md#webhooks) that `peer start --webhook` receives.',
+    'A [GitHub App](github.md#as-a-github-app) to log in as, instead of a token.',
+  GITHUB_WEBHOOK_SECRET: 'The secret of [webhooks](github.md#webhooks).',
   GITHUB_SERVER_URL: 'The web address of your GitHub Enterprise. Default: `https://github.com`.',
   GITHUB_API_URL: 'Its API, if that is elsewhere than usual.',
-  GITEA_SERVER_URL: 'The web address of your [Gitea or Forgejo](gitea.md), which then takes the place of GitHub.',
-  GITEA_TOKEN: 'Its access token. Agents never see it.',
+  'GITEA_SERVER_URL, GITEA_TOKEN': 'Your [Gitea or Forgejo](gitea.md), instead of GitHub.',
   GIT_SSH_COMMAND: 'The command that git runs for ssh. Other settings for servers come from your git configuration.',
   ANTHROPIC_API_KEY: 'For the agents `anthropic` and `claude-code`.',
   ANTHROPIC_BASE_URL: 'Another server that speaks the Messages API. Default: `https://api.anthropic.com`.',
   ANTHROPIC_MODEL: 'The [model of that server](local-models.md), if it is not Claude.',
   ANTHROPIC_AUTH_TOKEN: 'For `claude-code`: the token of a gateway.',
-  CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude plan, from `claude setup-token`. Only Claude Code itself reads it.',
+  CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude plan, from `claude setup-token`.',
   CLAUDE_CODE_MAX_CONTEXT_TOKENS:
     'How much a [model of your own](local-models.md#the-model) can read, for `claude-code`.',
-  CLAUDE_CODE_PATH: 'The `claude` program, if it is not on the `PATH`.',
-  CLAUDE_CONFIG_DIR: 'Where Claude Code keeps your login. Default: `~/.claude`.',
-  CODEX_API_KEY: 'An OpenAI key for the agent `codex`. It goes before the login of `codex`.',
-  OPENAI_API_KEY: 'For the agent `codex`, if `codex` is not logged in.',
+  'CLAUDE_CODE_PATH, CODEX_PATH': 'The `claude` or `codex` program, if it is not on the `PATH`.',
+  'CLAUDE_CONFIG_DIR, CODEX_HOME': 'Where they keep your login. Default: `~/.claude` and `~/.codex`.',
+  'CODEX_API_KEY, OPENAI_API_KEY': 'An OpenAI key for [Codex](agents.md#codex).',
   OPENAI_BASE_URL:
     'Another server that speaks the Responses API, for these two keys. Default: `https://api.openai.com/v1`.',
-  CODEX_PATH: 'The `codex` program, if it is not on the `PATH`.',
-  CODEX_HOME: 'Where Codex keeps your login. Default: `~/.codex`.',
   LOG_LEVEL: 'How much the peer logs: `debug`, `info`, `warn`, `error` or `silent`. Default: `info`.',
   'HTTPS_PROXY, HTTP_PROXY, NO_PROXY': 'The proxy for internet access. Agents use it too.',
   'NODE_EXTRA_CA_CERTS, SSL_CERT_FILE': 'Certificates of your company. Agents get these and similar variables too.',
   'VIRTUAL_ENV, CONDA_PREFIX':
     'The Python environment that you started the peer in. The [setup](testing.md) then leaves out `pip install`.',
   'NPM_CONFIG_USERCONFIG, PIP_EXTRA_INDEX_URL, NETRC':
-    'Your own registries. The [sandbox](sandbox.md) follows these and similar variables, and hides their passwords.',
-  PEER_WATCHDOG: 'The peer sets it for itself while it [watches a new version](updating.md). Do not set it.',
+    'Your [private registries](sandbox.md#private-registries). Similar variables apply too.',
+  PEER_WATCHDOG: 'Only for the peer itself. Do not set it.',
   NO_COLOR: 'Set it to anything to switch colors off.',
 };
 
@@ -54,22 +49,18 @@ const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {
   interrupted: 'You pressed Ctrl-C while following a task. The task continues.',
 };
 
+const internal = 'What the peer notes for itself.';
+
 const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   identity: 'The private key of this peer. Never use it on two PCs.',
   mesh: 'The name, the key and the members of the mesh. Keep it as secret as a password. `mesh-*.json` is the same for another `PEER_MESH_KEY`.',
   name: 'The last `--name` given to this PC. A name in `config.json` wins over it.',
   config: 'Your settings.',
   lastOptions: 'The options of the last `peer start`, for the next one. `config.json` wins over them.',
-  pauseMarker: 'Exists from `peer pause` to `peer resume`.',
-  sandboxMarker:
-    'Exists once the peer has had a [sandbox](sandbox.md#if-it-does-not-start). `--sandbox off` removes it.',
   log: 'The log of a peer that was started with `--background`.',
-  apiToken: 'The token of the [HTTP API](api.md). Whoever has it can submit tasks. Delete it to get a new one.',
+  apiToken: 'The token of the [HTTP API](api.md#the-token). Delete it to get a new one.',
   signInSalt: 'Changes with `peer status --sign-out`. If you delete it, the first sign-ins work again.',
-  sentNotifications: 'Which [notifications](service.md#notifications) you have got, so that none is repeated.',
-  costs: 'What agents have cost, for a year. `peer cost` shows it.',
-  legacyPulls: 'Written by older versions only: what people have merged, closed or dismissed. The store has that now.',
-  idlePulls: 'Which open pull requests need nothing, so that a restart costs few requests. It may be deleted.',
+  costs: 'What agents have cost, for a year.',
   store:
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
@@ -79,7 +70,12 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   agentLogs: 'What agents printed, for 30 days and at most 1 GiB.',
   service: 'What `peer service install` made: the start script, and `environment` with the keys of the peer.',
   programs: 'The versions that `peer update` has added, and which one runs.',
-  scratch: 'Temporary files.',
+  pauseMarker: internal,
+  sandboxMarker: internal,
+  sentNotifications: internal,
+  legacyPulls: internal,
+  idlePulls: internal,
+  scratch: internal,
 };
 
 /** docs/configuration.md, generated from the settings and the tables above. */
@@ -87,10 +83,7 @@ export function configurationPage(): string {
   return `<!-- Written by \`npm run docs\` from the code. Do not edit. -->
 # Configuration
 
-*For people who look up a setting, a variable or an exit code.*
-
-A flag wins over \`config.json\`, and \`config.json\` wins over the default. \`peer COMMAND --help\` explains the flags of a
-command, with examples.
+A flag wins over \`config.json\`, and \`config.json\` wins over the default.
 
 ## \`config.json\`
 
@@ -110,9 +103,9 @@ peer doctor
 \`\`\`
 
 Comments and a comma after the last item are allowed. \`peer doctor\` checks the file, and names the line of a mistake. A
-running peer reads it at its next start.
+running peer reads it at its next start. In place of \`owner/name\`, a repository can be a URL or a path.
 
-${table(['setting', 'flag', 'takes', 'meaning'], settingRows.map(describeSetting))}
+${table(['setting and flag', 'takes', 'meaning'], settingRows.map(describeSetting))}
 
 ## Environment variables
 
@@ -137,9 +130,7 @@ ${table(
 
 ${table(['', 'holds'], stateRows())}
 
-If the store is missing, damaged or incomplete, the peer may have forgotten votes. It then joins as a new peer, with the
-same name and in the same mesh, unless you have used \`peer remove\`: then [invite it again](troubleshooting.md). It cannot tell if you restored the whole folder from a backup. So before you start a
-restored peer, delete its \`identity.key\`.
+Before you restore this folder from a backup or delete its store, read [A PC has trouble](troubleshooting.md#a-pc-has-trouble).
 `;
 }
 
@@ -147,12 +138,16 @@ function describeSetting([name, setting]: (typeof settingRows)[number]): readonl
   const flag = flagNameOf(setting);
   const defaultText = setting.default === undefined ? setting.ifUnset : code(JSON.stringify(setting.default));
   const meaning = defaultText === undefined ? setting.description : `${setting.description} Default: ${defaultText}.`;
-  return [code(name), flag === undefined ? '' : code(flag), setting.type.expected, meaning];
+  return [flag === undefined ? code(name) : `${code(name)}, ${code(flag)}`, setting.type.expected, meaning];
 }
 
 function stateRows(): readonly (readonly string[])[] {
   const home = locateHome({});
-  return Object.entries(stateFolder).map(([name, text]) => [code(basename(home[name as keyof Home])), text]);
+  const byText = Map.groupBy(Object.entries(stateFolder), ([, text]) => text);
+  return [...byText].map(([text, rows]) => [
+    rows.map(([name]) => code(basename(home[name as keyof Home]))).join(', '),
+    text,
+  ]);
 }
 
 const code = (text: string): string => `\`${text}\``;

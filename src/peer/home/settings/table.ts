@@ -64,7 +64,7 @@ export const settings = {
     type: t.oneOf(Executors),
     default: 'auto',
     flag: executorFlag,
-    description: 'Which agent runs the tasks. `auto` is the first that works.',
+    description: 'Which [agent](agents.md) runs the tasks.',
   },
   executors: {
     type: t.list(t.oneOf(NamedExecutors), 'a list such as ["claude-code", "anthropic"]', {
@@ -73,8 +73,7 @@ export const settings = {
       ...lowerCaseWords,
     }),
     flag: executorFlag,
-    description:
-      '[Several agents](money.md#go-on-with-another-agent), instead of `executor`. Each works while those before it have reached their usage limits.',
+    description: '[Several agents](money.md#go-on-with-another-agent), instead of `executor`.',
   },
   command: {
     type: t.text('a command line', 10_000),
@@ -99,14 +98,12 @@ export const settings = {
       { max: 100 },
     ),
     ifUnset: 'nothing',
-    description:
-      'What agents on this PC get of [your own set-up](agents.md#your-own-set-up): `instructions`, `skills`, `mcp:NAME`.',
+    description: 'What agents on this PC get of [your own set-up](agents.md#your-own-set-up).',
   },
   planReservePercent: {
     type: { schema: (z) => z.number().min(0).max(99), expected: 'a number from 0 to 99, such as 20' },
     default: 0,
-    description:
-      '[How much of your plan](money.md#keep-some-of-your-plan) is kept for you: with less left, its agent takes no new work.',
+    description: '[How much of your plan](money.md#keep-some-of-your-plan) is kept for you.',
   },
   dailyBudgetUsd: {
     type: t.usd,
@@ -121,9 +118,8 @@ export const settings = {
   },
   modelPrices: {
     type: t.modelPrices,
-    ifUnset: 'a guess',
-    description:
-      'What a million tokens cost, for each model that the peer [does not know](money.md#models-without-a-known-price).',
+    ifUnset: 'the published price, or a guess',
+    description: '[US dollars per million tokens](money.md#models-without-a-known-price), for each model.',
   },
   checkpointEvery: {
     type: t.duration,
@@ -133,37 +129,32 @@ export const settings = {
   },
   verify: {
     type: t.perRepository(t.commandOrNone, '"make check"'),
-    ifUnset: 'the tests of the repository',
-    description:
-      'The command that tests a result, for each repository: `owner/name`, URL or path. If it still fails in the end, the pull request is a draft. `false` runs none.',
+    ifUnset: "the repository's checks",
+    description: 'The command that [checks a result](testing.md#your-own-commands-and-files). `false` runs none.',
   },
   setup: {
     type: t.perRepository(t.commandOrNone, '"npm ci"'),
-    ifUnset: 'what installs the dependencies',
-    description:
-      'The command that [prepares a clone](testing.md) before its agent starts, for each repository, like `verify`. `false` runs none.',
+    ifUnset: 'the detected install and build',
+    description: 'The command that prepares a clone for its agent. `false` runs none.',
   },
   setupNetwork: {
     type: t.oneOf(['public', 'allowed']),
     default: 'public',
-    description:
-      'What the setup of the default branch [may download from](sandbox.md#the-setup-of-the-base) in a sandbox: any public host, or only the hosts that agents may reach.',
+    description: 'Which hosts [the setup of the base](sandbox.md#the-setup-of-the-base) may reach.',
   },
   lend: {
     type: t.perRepository(t.lentFiles, '{".env": "~/code/name/.env"}'),
-    description:
-      'Files of this PC that agents may read but never publish, for each repository: where they are in a clone, and where they are here.',
+    description: 'Files of this PC that agents may read but never publish, by their path in the clone.',
   },
   allowWorkflows: {
     type: t.perRepository(t.boolean, 'true'),
     ifUnset: 'no',
-    description: 'Whether the tasks that you submit here may publish changes to CI workflows, for each repository.',
+    description: 'Whether the tasks that you submit here may publish changes to CI workflows.',
   },
   signOff: {
     type: t.perRepository(t.boolean, 'true'),
     ifUnset: 'no',
-    description:
-      'Whether commits that this PC publishes are [signed off](github.md#sign-offs) in your name, for each repository.',
+    description: 'Whether commits that this PC publishes are [signed off](github.md#sign-offs) in your name.',
   },
   labels: {
     type: t.list(t.text('a label', Limits.label), 'a list of labels such as ["peer"]', {
@@ -200,12 +191,11 @@ export const settings = {
   },
   allowPaths: {
     type: t.list(t.path, 'a list of paths such as ["~/agent"]', { max: 100, asText: 'commas' }),
-    description: 'Files and folders that agents in a sandbox may read, such as the folder of your own agent.',
+    description: 'Files and folders that agents in a sandbox may read.',
   },
   agentLimits: {
     type: t.agentLimits,
-    description:
-      '[How much of this PC](sandbox.md#how-much-of-the-pc) each task may use: memory, processes and threads, and what must stay free on the disk.',
+    description: '[How much of this PC](sandbox.md#how-much-of-the-pc) each task may use.',
   },
   passEnv: {
     type: t.list(
@@ -213,8 +203,7 @@ export const settings = {
       'a list of names such as ["OPENAI_API_KEY"]',
       { max: 100, asText: 'words' },
     ),
-    description:
-      'Environment variables of the peer that agents and tests get, such as `OPENAI_API_KEY`. They get no other keys.',
+    description: 'Environment variables of the peer that agents and tests get. They get no other keys.',
   },
   listen: {
     type: t.list(t.peerAddress, 'a list of addresses such as ["192.168.1.10:4001"]', {
@@ -233,7 +222,7 @@ export const settings = {
       help: 'a peer that mDNS does not find, such as 192.168.1.10:4001; may be repeated',
       parse: parseWordList,
     },
-    description: 'Addresses of peers that mDNS does not find, such as `192.168.1.10:4001`.',
+    description: 'Peers that mDNS does not find.',
   },
   mdns: {
     type: t.boolean,
@@ -257,8 +246,7 @@ export const settings = {
     type: t.commandOrUrl,
     ifUnset: 'none',
     flag: noNotifyFlag,
-    description:
-      'Your own command, or an address that gets a POST, for [notifications](service.md#notifications) about all tasks.',
+    description: 'Where to send [notifications](service.md#notifications) about all tasks.',
   },
   desktopNotifications: {
     type: t.boolean,
