@@ -3,12 +3,12 @@
  */
 export interface Timing {
   /**
-   * How long a leader considers its lease valid, counted from just before it sent the request. Rules P1 and P5 in
-   * docs/protocol.md call this duration D_P.
+   * How long a leader considers its lease valid, counted from just before it sent the request. See P1 and P5 in
+   * docs/protocol.md. Tests call this duration D_P.
    */
   readonly leaseMs: number;
   /**
-   * How long an elector considers a lease valid (D_A in docs/protocol.md). Must be at least `leaseMs` times the maximum
+   * How long an elector considers a lease valid (D_A in tests). Must be at least `leaseMs` times the maximum
    * clock drift ratio, or two leaders can overlap.
    */
   readonly electorLeaseMs: number;
