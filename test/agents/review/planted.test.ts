@@ -67,7 +67,6 @@ const blockText = (content: unknown): string =>
 
 const pc = usePc();
 
-// docs/agents.md names the result.
 test('of ten planted mistakes, eight go back to the agent and are corrected', async () => {
   await using api = await messagesApi.start(reviews);
   const reviewer = new AnthropicExecutor({
