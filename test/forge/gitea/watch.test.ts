@@ -81,7 +81,7 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
       const draft = {
         key: issueKey(repository, i + 1),
         source,
-        repository: { type: 'github' as const, owner, name },
+        repository: { type: 'github' as const, owner, name, server: gitea.url },
       };
       const view = makeView(branch, {}, draft, clock.now());
       const result = { branch, commit: commit as CommitId, pullRequest: { number, url: 'u', state: 'open' } } as const;
