@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { glob } from 'node:fs/promises';
+import { glob, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { isWithin, tryRealpath } from './visible-files.ts';
 
@@ -40,8 +40,17 @@ const managedGlobs = [
 ];
 
 /** Settings that tools keep in their own installation, and that can hold credentials. */
-const settingsFiles =
-  '{.git,.condarc,pip.conf,uv-receipt.toml,pipx_metadata.json,init.d,etc/{npmrc,gemrc},conf/settings.xml}';
+const settingsFiles = [
+  '.git',
+  '.condarc',
+  'pip.conf',
+  'uv-receipt.toml',
+  'pipx_metadata.json',
+  'init.d',
+  'etc/npmrc',
+  'etc/gemrc',
+  'conf/settings.xml',
+];
 
 /** Each match is one download. Its parent folder is not shared, so a tool can still add another version there. */
 const downloadGlobs = [
@@ -63,7 +72,21 @@ async function findAll(folder: string, globs: readonly string[]): Promise<readon
 
 export const findManagedTools = (home: string) => findAll(home, managedGlobs);
 export const findDownloads = (home: string) => findAll(home, downloadGlobs);
-export const findSettingsFiles = (folder: string) => findAll(folder, [`{,*/,*/*/,*/envs/*/}${settingsFiles}`]);
+
+/** Searches two levels, and the `envs` of each version. This runs for every command, and a glob takes ten times as long. */
+export async function findSettingsFiles(folder: string): Promise<readonly string[]> {
+  const versions = await listSubfolders([folder]);
+  const deeper = await listSubfolders(versions.flatMap((version) => [version, join(version, 'envs')]));
+  const candidates = [folder, ...versions, ...deeper].flatMap((one) => settingsFiles.map((name) => join(one, name)));
+  return candidates.filter((path) => existsSync(path));
+}
+
+/** Includes links, which may lead to a folder. */
+async function listSubfolders(folders: readonly string[]): Promise<readonly string[]> {
+  const entries = await Promise.all(folders.map((folder) => readdir(folder, { withFileTypes: true }).catch(() => [])));
+  const subfolders = entries.flat().filter((entry) => !entry.isFile() && !entry.name.startsWith('.'));
+  return subfolders.map(({ parentPath, name }) => join(parentPath, name));
+}
 
 /** Finds a file in the installation of a program. A shim can stand for any version that its manager has installed. */
 export async function findInInstallation(program: string, file: string): Promise<readonly string[]> {
