@@ -105,7 +105,8 @@ async function planMatrix(job: Job, label: Label, outer: Scope): Promise<readonl
   const keptValues = new Set(kept.flatMap(({ entry }) => listValues(entry)));
   const otherValues = new Set(leftOut.flatMap(listValues).filter((value) => !keptValues.has(value)));
   if (otherValues.size === 0) return jobs;
-  return [...jobs, ciOnlyJob({ ...label, id: `${label.id} (others)` }, 'other-system', [...otherValues].join('; '))];
+  const others = { id: `${label.id} (others)`, name: jobs.length === 0 ? label.name : `${label.name} (other entries)` };
+  return [...jobs, ciOnlyJob(others, 'other-system', [...otherValues].join('; '))];
 }
 
 /** Such a job compares two commits. Here it would see only the change, and always pass. */

@@ -282,7 +282,7 @@ describe('a matrix', () => {
     const matrix = { node: [18, 20, 22], include: [{ node: 20, lint: true }] };
     const jobs = planMatrix(matrix, [{ run: 'test' }, { run: 'lint', if: 'matrix.lint' }]);
     expect(await brief(jobs)).toEqual(['test', 'test', 'lint', 'other-system: 18']);
-    expect((await jobs).map(({ name }) => name)).toEqual(['test (22)', 'test (20, true)', 'test']);
+    expect((await jobs).map(({ name }) => name)).toEqual(['test (22)', 'test (20, true)', 'test (other entries)']);
   });
 
   it('keeps each check and each shard, and names what is too much', async () => {
