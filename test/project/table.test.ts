@@ -277,6 +277,13 @@ describe('the install', () => {
     expect((await installs(files, 'api')).map(named)).toEqual(['npm ci', 'api: pip install', 'go mod download']);
   });
 
+  test('builds Go for the race detector only if the repository uses it', async () => {
+    const lineWith = async (run: string) =>
+      (await installs({ 'go.mod': '', '.github/workflows/ci.yml': `run: ${run}` }))[0]?.line;
+    expect(await lineWith('go test -race ./...')).toContain('-export -test -race');
+    expect(await lineWith('go test ./data-race')).not.toContain('-race');
+  });
+
   const pyproject = `[project]\nname = "a"\noptional-dependencies = { tests = ["b"], docs = ["c"] }
     [dependency-groups]\ntest = ["d>=1; x", { include-group = "base" }]\nbase = ["e"]\ndev = ["f"]`;
   test.each<[Files, string]>([

@@ -45,15 +45,14 @@ const go: Ecosystem = {
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
-  // `go list -export` fills the build cache, and links nothing. The tests report its errors.
-  findInstallCommand: async (project) =>
-    compiling(
-      createCommand(
-        project,
-        'go mod download',
-        'go mod download && { go list -e -export -test ./... > /dev/null 2>&1 || true; }',
-      ),
-    ),
+  findInstallCommand: async (project) => {
+    // The race detector needs its own build of every package, also of the standard library.
+    const scripts = project.root.pathsMatching(/^(?:\.\w+\/workflows\/|Makefile$)/);
+    const flags = (await project.root.anyContentMatches(scripts, /\s-race\b/)) ? ['', ' -race'] : [''];
+    // `go list -export` fills the build cache, and links nothing. The tests report its errors.
+    const builds = flags.map((flag) => `{ go list -e -export -test${flag} ./... > /dev/null 2>&1 || true; }`);
+    return compiling(createCommand(project, 'go mod download', ['go mod download', ...builds].join(' && ')));
+  },
   // Run `go test` even without test files, because it still compiles the code.
   findSuites: async (project) => [
     {
