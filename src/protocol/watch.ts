@@ -129,6 +129,11 @@ export const pullIdOf = ({ repository, number }: Pick<PullRequestStatus, 'reposi
 
 export const defaultLabel = 'peer';
 
-/** Whether an issue has a label such as `peer:plan`. It starts work like the watch's own label, but with a plan. */
+/** A label such as `peer:plan` starts work like the watch's own label, but with a plan. */
+export const planLabelOf = (watchLabel: string): string => `${watchLabel}:plan`;
+
+export const hasLabel = (labels: readonly string[], name: string): boolean =>
+  labels.some((label) => label.toLowerCase() === name.toLowerCase());
+
 export const hasPlanLabel = (labels: readonly string[], watchLabel: string): boolean =>
-  labels.some((label) => label.toLowerCase() === `${watchLabel.toLowerCase()}:plan`);
+  hasLabel(labels, planLabelOf(watchLabel));

@@ -72,6 +72,16 @@ describe('peer run', () => {
     expect(code, stderr).toBe(0);
   });
 
+  it('only presents a plan with --plan, and says how to approve it', async () => {
+    const before = branchesOf(repository);
+    const { code, stdout, stderr } = await runCli([...work('echo early > greeting; seq -f Step%g 3'), '--plan'], env);
+    expect(stdout).toContain('| Step1\n| Step2\n| Step3\n');
+    expect(stdout).toMatch(/`peer answer \w+ --approve`/);
+    expect(stderr).toContain('to answer, first start a peer');
+    expect(code).toBe(1);
+    expect(branchesOf(repository)).toEqual(before);
+  });
+
   it('says that an answer needs a running peer', async () => {
     const { code, stdout, stderr } = await runCli(work('echo Which greeting?; exit 10'), env);
     expect(stdout).toMatch(/\nasks: Which greeting\?\n`peer answer \w+ TEXT` answers\n/);

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { StatusJson } from '../../src/peer/control/schemas.ts';
 import type { PeerProcess, TaskJson } from '../support/mesh.ts';
@@ -8,6 +9,7 @@ import { waitFor } from '../support/wait.ts';
 import { letGo, untilLetGo } from './held-agents.ts';
 import { beginWork, cloneIn } from './person.ts';
 import { Scene, slug } from './support.ts';
+import { commented, labeled, Webhooks } from './webhooks.ts';
 
 const issues = {
   question: { number: 20, title: 'Which greeting' },
@@ -146,6 +148,45 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     const { attempts } = await old.done(approved.id);
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['late']);
   });
+
+  it.each(['oldest', 'latest'] as const)(
+    '%s: the work that it starts is replaced if it needs a plan',
+    async (release) => {
+      const webhooks = await Webhooks.create();
+      const [first, second] = webhooks.starts();
+      const starts = [
+        { ...first, name: 'alpha', program: releasedProgram(release) },
+        { ...second, name: 'beta' },
+      ];
+      await using scene = await Scene.start(
+        starts,
+        "if grep -q 'Plan first'; then echo Steps; else exec sleep 600; fi",
+      );
+      const { github } = scene;
+      await succeeds(scene.peer('alpha'), 'watch', '--repo', slug);
+      const list = () => scene.peer('beta').json<{ status: string; plan?: string }[]>(['tasks']);
+      // If the updated PC polls too, both may ask for a plan.
+      const whenMorePlansThan = (count: number) =>
+        waitFor(
+          `there are over ${count} plans, and no other work`,
+          async () => {
+            const tasks = await list();
+            const plans = tasks.filter(({ plan }) => plan === 'Steps');
+            return plans.length > count && tasks.every(({ status }) => status !== 'working') && plans.length;
+          },
+          list,
+        );
+      for (const label of ['peer:plan', 'peer']) github.label(7, label, 'acme');
+      await webhooks.send('alpha', labeled(7, 'acme'));
+      const count = await whenMorePlansThan(0);
+      github.label(7, 'peer:plan', 'acme', 'unlabeled');
+      // GitHub's times have whole seconds.
+      await delay(1_000);
+      await webhooks.send('alpha', commented(7, github.comment(7, 'acme', '/peer'), 'acme', '/peer'));
+      await whenMorePlansThan(count);
+      expect(Object.keys(scene.branches())).toEqual(['main']);
+    },
+  );
 
   it('words for an agent stay with the updated PCs: another one still follows the task, and says what it cannot do', async () => {
     const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('oldest') }];

@@ -24,9 +24,10 @@ export function describeWatches(
     terminalWidth: columns,
     flexibleColumn: 'REPOSITORY',
   });
-  const problems = watches.flatMap(({ repository, here }) =>
-    here?.problem == null ? [] : [`this PC cannot poll ${repository}: ${sanitizeLine(here.problem)}`],
-  );
+  const problems = watches.flatMap(({ repository, here, scheduleProblem }) => {
+    if (here?.problem != null) return `this PC cannot poll ${repository}: ${sanitizeLine(here.problem)}`;
+    return scheduleProblem ? `cannot list the schedules of ${repository}: ${sanitizeLine(scheduleProblem)}` : [];
+  });
   const settingNotes = watches.flatMap((watch) => settingLines(watch).map((line) => `${watch.repository}: ${line}`));
   const rateLimitLines = rateLimit === null ? [] : [formatRateLimit(rateLimit)];
   return wrapLines(

@@ -1,6 +1,7 @@
 import type { TaskView } from '../../peer/core/step/io.ts';
+import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { View } from '../../peer/core/view.ts';
-import type { TaskKey } from '../../protocol/values/ids.ts';
+import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 
@@ -55,4 +56,10 @@ export function underCurrentNames(view: View, server: string | undefined): TaskL
       ...view.rounds(key).map((round) => ({ ...round, round: round.round + roundOffsetOf(key) })),
     ],
   };
+}
+
+export function findLatestTask(view: TaskLookup, key: TaskKey, except?: TaskId): TaskView | null {
+  const rounds = view.rounds(key).filter(({ task, end }) => task !== except && !isDuplicate(end));
+  const latest = rounds.toSorted((a, b) => a.round - b.round).at(-1);
+  return latest === undefined ? null : view.task(latest.task);
 }

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { messageOf } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer } from '../../forge/server.ts';
@@ -43,7 +44,12 @@ export function watchSchedules({ env }: ProcessContext, service: PeerService, se
       for (const { watch, isOurs } of service.view().watches())
         if (isOurs) await nullIfFailed(pollerOf(watch).poll(watch, Date.now()));
     },
-    list: (watch: Watch) =>
-      Promise.race([nullIfFailed(pollerOf(watch).list(watch, Date.now())), delay(listTimeoutMs, null, { ref: false })]),
+    list(watch: Watch) {
+      const listing = pollerOf(watch).list(watch, Date.now());
+      // After the timeout, the listing goes on and fills the cache for the next try.
+      const late = { scheduleProblem: `reading them takes over ${listTimeoutMs / 1_000} s: try again` };
+      const answers = [listing.then((schedules) => ({ schedules })), delay(listTimeoutMs, late, { ref: false })];
+      return Promise.race(answers).catch((error) => ({ scheduleProblem: messageOf(error) }));
+    },
   };
 }

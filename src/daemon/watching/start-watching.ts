@@ -19,6 +19,7 @@ import { type Clock, Watcher } from '../../watch/intake/watcher.ts';
 import { reportBranchStates } from './folder-branches.ts';
 import type { IdlePullCache } from './idle-pull-cache.ts';
 import { watchSchedules } from './schedules.ts';
+import { replaceSkippedPlans } from './skipped-plans.ts';
 import { unwatchedPullsPoll } from './unwatched-pulls.ts';
 import { WatchedIssues } from './watched-issues.ts';
 
@@ -88,6 +89,7 @@ export function startWatching(
   const pollUnwatchedPulls = unwatchedPullsPoll(service, watchedIssues, server, clock.now);
   const schedules = watchSchedules(context, service, server);
   const stopFunctions = [
+    replaceSkippedPlans(service),
     every('starting schedules', scheduleCheckIntervalMs, schedules.poll),
     startPolling('looking at branches in folders', branchPollIntervalMs, () =>
       reportBranchStates(service, clock.now()),
@@ -113,7 +115,7 @@ export function startWatching(
     },
     nextRequestAt: () => server.quota?.nextPollAt(clock.now()) ?? clock.now(),
     localStatus: (key) => toLocalStatusJson(watcher?.status(key) ?? null),
-    listSchedules: async (watch) => (watcher === null ? null : schedules.list(watch)),
+    listSchedules: async (watch) => (watcher === null ? {} : schedules.list(watch)),
     rateLimit: () => {
       const rateLimit = watcher && (server.quota?.latestRateLimit ?? null);
       return rateLimit && { ...rateLimit, resetAt: toIsoString(rateLimit.resetAt) };

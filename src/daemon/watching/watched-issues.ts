@@ -8,7 +8,6 @@ import type { RepositoryName } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
-import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import {
@@ -26,7 +25,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
 import { extractPullKeyPrefix, issueKey, parseIssueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { hasPlanLabel, type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
@@ -34,7 +33,8 @@ import { fetchIssue } from '../../watch/intake/read-issue.ts';
 import type { IssueRound, TriggerEvent } from '../../watch/intake/triggers.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
 import type { IdlePullCache } from './idle-pull-cache.ts';
-import { type TaskLookup, underCurrentNames } from './renamed-view.ts';
+import { findLatestTask, type TaskLookup, underCurrentNames } from './renamed-view.ts';
+import { needsPlan } from './skipped-plans.ts';
 
 /** Turns issues of watched repositories into tasks. */
 export class WatchedIssues implements WatcherMesh {
@@ -90,6 +90,7 @@ export class WatchedIssues implements WatcherMesh {
         endedAt: endedAt && wallMs(Math.max(requestedAt, endedAt)),
         pull: pullNumber,
         hasAsked: hasAskedQuestion,
+        ...(taskView !== null && isPlanning(taskView.task.body) && { isPlanning: true }),
         ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget }),
       };
       // A failure needs no user attention if the task was pruned or retried.
@@ -144,13 +145,10 @@ export class WatchedIssues implements WatcherMesh {
     const trigger = toTriggerRecord(triggerEvent);
     const issue = await fetchIssue(openForge(this.#requestOrigin.env).repository({ owner, name }), number, { trigger });
     if (issue.state === 'closed') return { refused: 'the issue is closed: reopen it first' };
-    const lastTask = this.#latestTask({ owner, name }, number)?.task.body;
+    const lastTask = findLatestTask(this.#lookup(), issueKey({ owner, name }, number))?.task;
     const flags = {
       priority: 'normal',
-      // A comment that only says to start again is no approval.
-      plan:
-        hasPlanLabel(issue.labels, label) ||
-        (trigger.event === 'comment' && lastTask !== undefined && isPlanning(lastTask)),
+      plan: triggerEvent.isPlanLabel || needsPlan(issue.labels, label, trigger.event === 'comment', lastTask),
       ...(specialties.length > 0 && { requires: specialties }),
       ...(budgetUsd !== null && { budgetUsd }),
       ...(base !== undefined && { base }),
@@ -173,7 +171,7 @@ export class WatchedIssues implements WatcherMesh {
 
   /** Submits a comment as the answer to the agent's question. Returns null if the issue has no open question. */
   async #submitAnswer(repository: RepositoryName, { issue, text }: TriggerEvent): Promise<SubmitOutcome | null> {
-    const latest = this.#latestTask(repository, issue);
+    const latest = findLatestTask(this.#lookup(), issueKey(repository, issue));
     const answer = stripPeerCommand(text);
     if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined || answer === '')
       return null;
@@ -181,16 +179,6 @@ export class WatchedIssues implements WatcherMesh {
     const reply = await this.#service.sendCommand({ type: 'retry', task: latest.task.id, ...response });
     // If the question was already answered, return null. The caller then submits the comment as a new round.
     return 'task' in reply ? { task: reply.task } : null;
-  }
-
-  #latestTask(repository: RepositoryName, issue: number): TaskView | null {
-    const view = this.#lookup();
-    const latestRound = view
-      .rounds(issueKey(repository, issue))
-      .filter(({ end }) => !isDuplicate(end))
-      .toSorted((a, b) => a.round - b.round)
-      .at(-1);
-    return latestRound === undefined ? null : view.task(latestRound.task);
   }
 
   /**

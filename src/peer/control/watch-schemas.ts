@@ -35,6 +35,8 @@ export const watchJsonSchema = z.object({
       ]),
     )
     .exactOptional(),
+  /** Why `schedules` is absent, although this PC has a login. */
+  scheduleProblem: z.string().exactOptional(),
   /** The peer that polls GitHub, or null if no peer can. */
   poller: z.object({ peer: peerIdSchema, name: z.string() }).nullable(),
   /** This PC's status in polling the repository. Null if this PC has no GitHub login. */

@@ -11,8 +11,8 @@ import type { WatchesJson, WatchJson, WatchReply, WatchRequest } from './watch-s
 export interface WatchService {
   /** Returns this PC's polling status, or null if this PC has no GitHub login. */
   localStatus(key: WatchKey): WatchJson['here'];
-  /** Returns null if this PC cannot read them. */
-  listSchedules(watch: Watch): Promise<NonNullable<WatchJson['schedules']> | null>;
+  /** Returns neither field if this PC has no login. */
+  listSchedules(watch: Watch): Promise<Pick<WatchJson, 'schedules' | 'scheduleProblem'>>;
   rateLimit(): WatchesJson['rateLimit'];
   /**
    * Validates a user's request and turns it into a watch. `existing` is the repository's current watch, if any.
@@ -28,7 +28,7 @@ const pollerTimeoutMs = 3_000;
 /** Stub for a temporary client: the short-lived peer that a CLI command starts if no peer runs on this PC. */
 export const stubWatchService: WatchService = {
   localStatus: () => null,
-  listSchedules: async () => null,
+  listSchedules: async () => ({}),
   rateLimit: () => null,
   prepare: async () => {
     throw new ControlError('bad-request', 'only a running peer can watch a repository: start it with `peer start`');
@@ -78,17 +78,12 @@ const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watchServi
   here: watchService.localStatus(key),
 });
 
-async function watchJsonWithSchedules(view: WatchView, watchService: WatchService): Promise<WatchJson> {
-  const schedules = await watchService.listSchedules(view.watch);
-  return { ...watchJson(view, watchService), ...(schedules && { schedules }) };
-}
-
 export const watchHandlers = (service: PeerService, watchService: WatchService): Handlers => ({
   watches: async () => {
     const watches = service
       .view()
       .watches()
-      .map((view) => watchJsonWithSchedules(view, watchService));
+      .map(async (view) => ({ ...(await watchService.listSchedules(view.watch)), ...watchJson(view, watchService) }));
     return { watches: await Promise.all(watches), rateLimit: watchService.rateLimit() };
   },
   watch: ({ body }) => addWatch(service, watchService, body),

@@ -9,6 +9,7 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import { canQuote } from '../comments.ts';
 import type { WatcherMesh } from '../intake/mesh.ts';
 import type { IssueRound } from '../intake/triggers.ts';
+import { listLabelledIssues } from '../labelled-issues.ts';
 import { Writers } from '../writers.ts';
 
 /** Asking for the pull requests that close an issue is expensive. */
@@ -50,7 +51,7 @@ export class BlockedIssues {
       if (isBlockedComment(comment.body)) blockedIssues.add(comment.issue);
       else blockedIssues.delete(comment.issue);
     }
-    const unscannedIssues = this.#blockedIssues === null ? await this.#forge.tracker.listLabelledIssues(label) : [];
+    const unscannedIssues = this.#blockedIssues === null ? await listLabelledIssues(this.#forge.tracker, label) : [];
     for (const { number, commentCount } of unscannedIssues) {
       if (commentCount === 0 || syncedIssues.has(number) || this.#hasOpenTask(number)) continue;
       if (isBlockedComment((await this.#findProgressComment(number))?.body)) blockedIssues.add(number);

@@ -3,17 +3,18 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { BlockedIssues, formatBlockers } from '../blocked/blocked-issues.ts';
+import { listLabelledIssues } from '../labelled-issues.ts';
 import { Writers } from '../writers.ts';
 import { findRefusalReason } from './authorization.ts';
 import type { SubmitOutcome, WatcherMesh } from './mesh.ts';
-import { listLabelTriggers, type TriggerEvent } from './triggers.ts';
+import { findLabelling, type TriggerEvent, toTrigger } from './triggers.ts';
 
 type BacklogMesh = Pick<WatcherMesh, 'rounds'> & {
   submit(watch: Watch, trigger: TriggerEvent): Promise<SubmitOutcome>;
 };
 
 /**
- * Submits the open issues that have the watch's label, oldest first. Checks that an authorized account added each
+ * Submits the open issues that have one of the watch's labels, oldest first. Checks that an authorized account added each
  * label, because issue forms can label an outsider's issue automatically.
  *
  * @throws ForgeError
@@ -23,11 +24,11 @@ export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: 
   const notes: string[] = [];
   const writers = new Writers(forge);
   const blockedIssues = new BlockedIssues(forge, mesh, Date.now);
-  for (const { number: issue } of await forge.tracker.listLabelledIssues(watch.label)) {
-    const triggers = listLabelTriggers(await forge.tracker.listEvents(issue), watch);
-    const trigger = triggers.findLast(({ type }) => type === 'start');
+  for (const { number: issue } of await listLabelledIssues(forge.tracker, watch.label)) {
+    const event = findLabelling(await forge.tracker.listEvents(issue), watch);
+    const trigger = event && toTrigger(event, { ...watch, since: event.at }, () => false);
     const refusal = trigger && (await findRefusalReason(trigger.by, watch, writers));
-    if (trigger === undefined || refusal !== null) {
+    if (!trigger || refusal !== null) {
       notes.push(`#${issue}: ${refusal ?? `${forge.server.name} does not say who put the label on`}`);
       continue;
     }

@@ -50,6 +50,8 @@ export interface EventContext {
   stop(trigger: TriggerEvent): Promise<void>;
   /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
   isSolvedByMesh(issue: number): Promise<boolean>;
+  /** Whether the issue has the watch's own label now. */
+  hasWatchLabel(issue: number): Promise<boolean>;
   /** Whether the pull request was open at the time `at`. */
   wasOpen(pull: number, at: WallMs): Promise<boolean>;
   /** Replies to the trigger's comment at most once. */
@@ -86,6 +88,7 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
       if (!(await context.isSolvedByMesh(issue))) authorizedTriggers.push(trigger);
       return;
     }
+    if (await onlyTidiesUp(context, trigger, authorizedTriggers)) return;
     const refusal = await findRefusalReason(by, watch, context.writers);
     if (refusal === null) authorizedTriggers.push(trigger);
     else if (trigger.type === 'stop' || needsAction(trigger)) await refuse(context, trigger, refusal);
@@ -108,6 +111,21 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     await context.react(trigger, true);
   });
   return allApplied && allAnswered && allNotesSent;
+}
+
+/**
+ * Whether the trigger only tidies up the plan label. Its removal stops nothing if the work is past its plan, if a comment
+ * among `earlier` is about to answer the plan, or if the watch's own label stays.
+ */
+async function onlyTidiesUp(context: EventContext, trigger: TriggerEvent, earlier: TriggerEvent[]): Promise<boolean> {
+  const { type, isPlanLabel, issue } = trigger;
+  if (type !== 'stop' || !isPlanLabel) return false;
+  const rounds = context.listRounds(issue);
+  const latest = rounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
+  const isAnswer = (other: TriggerEvent): boolean =>
+    other.issue === issue && other.event === 'comment' && other.type === 'start' && isUnhandled(other, rounds);
+  const isPastPlan = latest !== undefined && !latest.isPlanning && !latest.isBlocked;
+  return isPastPlan || earlier.some(isAnswer) || context.hasWatchLabel(issue);
 }
 
 async function applyTrigger(context: EventContext, trigger: TriggerEvent): Promise<void> {

@@ -1,8 +1,9 @@
-import { ForgeError, nullIfInaccessible } from '../../forge/errors.ts';
+import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
-import { defaultLabel, serverHashOf, type Watch } from '../../protocol/watch.ts';
+import { defaultLabel, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
 import { findAutoMergeProblem } from '../follow-up/follower.ts';
+import { listLabelledIssues } from '../labelled-issues.ts';
 import { requireWriteAccess } from '../writers.ts';
 
 /** A user's request to watch a repository. If it is already watched, omitted settings keep their current values. */
@@ -19,7 +20,7 @@ export interface WatchOptions extends RepositoryName {
 }
 
 /**
- * Validates a watch request, and returns the watch and notices for the user. Creates the label if it is
+ * Validates a watch request, and returns the watch and notices for the user. Creates the labels if they are
  * missing. `watchWithSameName` is the stored watch for this repository name, if any.
  *
  * @throws ForgeError
@@ -61,8 +62,9 @@ export async function prepareWatch(
   };
   // Keep all validation above this point, because `ensureLabel` may change the repository.
   const mergeProblem = autoMerge === true ? findAutoMergeProblem(info) : null;
-  const notes = await ensureLabel(forge, effectiveLabel);
-  const backlogIssues = isSameLabel || backlog ? [] : await forge.tracker.listLabelledIssues(effectiveLabel);
+  const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
+  notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
+  const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(forge.tracker, effectiveLabel);
   if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
   return { watch, notes: mergeProblem === null ? notes : [...notes, mergeProblem] };
 }
@@ -87,8 +89,8 @@ async function resolveBot({ server, tracker }: ForgeRepository, input: string): 
 }
 
 /** Creates the label if it is missing. Returns notices for the user. */
-async function ensureLabel({ server, tracker }: ForgeRepository, label: string): Promise<string[]> {
-  const isCreated = await nullIfInaccessible(tracker.createLabel(label, 'Starts work on an issue', '1d76db'));
+async function ensureLabel({ server, tracker }: ForgeRepository, label: string, purpose: string): Promise<string[]> {
+  const isCreated = await nullIfRefused(tracker.createLabel(label, purpose, '1d76db'));
   if (isCreated !== null) return isCreated ? [`created the label ${label}`] : [];
   return [`the repository has no label ${label}, and this login may not create it: create it on ${server.name}`];
 }

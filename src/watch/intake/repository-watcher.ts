@@ -7,7 +7,7 @@ import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { type Comment, type IssueEvent, toCommentEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { hasLabel, serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
 import { postOnce } from '../comments.ts';
 import { Follower } from '../follow-up/follower.ts';
@@ -18,7 +18,7 @@ import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { type PeerCommand, parsePeerCommand } from './peer-command.ts';
-import { listLabelTriggers, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
+import { findLabelling, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
 
 const maxRejectedTriggers = 20;
 
@@ -211,10 +211,9 @@ export class RepositoryWatcher {
    * event is.
    */
   async #startUnblocked(issue: number): Promise<void> {
-    const events = await this.#forge.tracker.listEvents(issue);
-    const lastTrigger = events.findLast((event) => listLabelTriggers([event], this.watch).length > 0);
+    const lastTrigger = findLabelling(await this.#forge.tracker.listEvents(issue), this.watch);
     const context = this.#createEventContext();
-    if (lastTrigger?.type === 'labeled') {
+    if (lastTrigger !== undefined) {
       const watch = { ...this.watch, since: lastTrigger.at };
       if (
         !(await handleEvents([lastTrigger], { ...context, watch, now: () => lastTrigger.at })) ||
@@ -286,6 +285,8 @@ export class RepositoryWatcher {
         const closer = await nullIfRefused(tracker.findCloser(issue));
         return closer !== null && isMeshPullFor({ repository, number: issue }, rounds, closer);
       },
+      hasWatchLabel: async (issue) =>
+        hasLabel((await nullIfNotFound(tracker.fetchIssue(issue)))?.labels ?? [], repository.label),
       wasOpen: async (pull, at) => ((await reviews.fetchPull(pull)).endedAt ?? Number.POSITIVE_INFINITY) > at,
       // Both may be refused: the issue may be locked, or the token may be read-only.
       reply: async ({ issue, comment }, text) => {

@@ -2,7 +2,7 @@ import { isMeshComment } from '../../forge/text/marker.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { Account, IssueEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { hasPlanLabel, type Watch } from '../../protocol/watch.ts';
+import { hasLabel, hasPlanLabel, planLabelOf, type Watch } from '../../protocol/watch.ts';
 import type { CommandIntent } from './command-intent.ts';
 import { parsePeerCommand } from './peer-command.ts';
 
@@ -19,6 +19,8 @@ export interface TriggerEvent extends CommandIntent {
   readonly text: string;
   /** Specialties that a PC must have to take the task. */
   readonly specialties: readonly string[];
+  /** Set if the label is one such as `peer:plan`. */
+  readonly isPlanLabel?: true;
 }
 
 /**
@@ -42,9 +44,11 @@ export function toTrigger(
   if (event.type !== 'comment') {
     const bareTrigger = { ...common, comment: null, text: '', specialties: [], isBareCommand: true, isVague: false };
     if (event.type === 'closed') return { ...bareTrigger, type: 'stop', event: 'closed' };
-    if (event.label.toLowerCase() !== watch.label.toLowerCase() && !hasPlanLabel([event.label], watch.label))
-      return null;
-    return { ...bareTrigger, type: event.type === 'labeled' ? 'start' : 'stop', event: 'label' };
+    // Follow-ups have no plan, so on a pull request that label would start changes without an approval.
+    const isPlanLabel = !event.isPull && hasPlanLabel([event.label], watch.label);
+    if (!isPlanLabel && !hasLabel([event.label], watch.label)) return null;
+    const type = event.type === 'labeled' ? 'start' : 'stop';
+    return { ...bareTrigger, type, event: 'label', ...(isPlanLabel && { isPlanLabel }) };
   }
   // The mesh's own comments may quote a `/peer` line.
   if (isMeshComment(event.body) || isMeshPullComment(event.body)) return null;
@@ -55,9 +59,12 @@ export function toTrigger(
   return { ...common, ...command, event: 'comment', comment: event.comment, text: event.body };
 }
 
-/** Returns the triggers among the events of one issue, however old they are. */
-export const listLabelTriggers = (events: readonly IssueEvent[], watch: Watch): readonly TriggerEvent[] =>
-  events.flatMap((event) => toTrigger(event, { ...watch, since: wallMs(0) }, () => false) ?? []);
+/** Finds the last event of an issue, however old, that put on one of the watch's labels which is still there. */
+export function findLabelling(events: readonly IssueEvent[], { label }: Watch): IssueEvent | undefined {
+  const lastEventOf = (name: string) => events.findLast((event) => 'label' in event && hasLabel([event.label], name));
+  const lastEvents = [label, planLabelOf(label)].map(lastEventOf);
+  return events.findLast((event) => event.type === 'labeled' && lastEvents.includes(event));
+}
 
 /** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
 export interface IssueRound {
@@ -74,6 +81,8 @@ export interface IssueRound {
   readonly merged?: 'default-branch' | 'named-base';
   /** True if the task cannot start until other issues are closed. */
   readonly isBlocked?: boolean;
+  /** True if the task only presents a plan. */
+  readonly isPlanning?: boolean;
   /** True if the task ended with a question to the user. */
   readonly hasAsked?: boolean;
   /** True if the task failed or asked a question, and no user has responded yet. */

@@ -198,6 +198,8 @@ describe('somebody else’s pull request', () => {
     const [, { commit = '' } = {}] = setup.github.pulls();
     setup.github.discussion().check(commit, [{ name: 'test', step: 'test', log: 'no', conclusion: 'failure' }]);
     setup.github.comment(9, 'eve', '/peer');
+    // A follow-up cannot present a plan.
+    setup.github.label(9, 'peer:plan', 'Acme');
     const first = watcher();
     await first.poll();
     expect(tasks()).toEqual(['issue done']);

@@ -172,3 +172,30 @@ test('`--backlog` also submits open issues that somebody with write access has l
     `#8 is task ${view.task.id.slice(0, 8)}`,
   ]);
 });
+
+test('`--backlog` submits an issue with the label `peer:plan` once, and with a plan', async () => {
+  for (const number of [8, 10]) setup.github.label(number, 'peer', 'bob');
+  for (const number of [7, 8, 10]) setup.github.label(number, 'peer:plan', 'bob');
+  setup.github.label(10, 'peer:plan', 'bob', 'unlabeled');
+  expect(await watch('--backlog')).toBe(0);
+  const sources = service.commands.flatMap((command) => (command.type === 'submit' ? command.draft.source : []));
+  expect(sources.map((source) => source.type === 'issue' && [source.number, source.plan])).toEqual([
+    [7, 'wanted'],
+    [8, 'wanted'],
+    [10, undefined],
+  ]);
+});
+
+test('`peer watch` says why it lists no schedules', async () => {
+  expect(await watch('--budget-usd 2')).toBe(0);
+  await waitFor('access is checked', () => service.commands.some(({ type }) => type === 'polls'));
+  const problem = 'cannot list the schedules of Acme/Widgets: ';
+  setup.github.plan('repos/get', { type: 'answer', status: 403 });
+  expect(await world.run(['watch'])).toBe(0);
+  expect(world.stdout.at(-1)).toContain(problem);
+  const answer = Promise.withResolvers<void>();
+  setup.github.plan('repos/get', { type: 'first', run: () => () => answer.promise });
+  expect(await world.run(['watch'])).toBe(0);
+  answer.resolve();
+  expect(world.stdout.at(-1)).toContain(`${problem}reading them takes over 5 s: try again`);
+});

@@ -73,6 +73,7 @@ export class FakeDesk implements EventContext {
   /** Issues that were closed by merging the mesh's own pull request. */
   solved = false;
   isSolvedByMesh = async (): Promise<boolean> => this.solved;
+  hasWatchLabel = async (): Promise<boolean> => false;
   /** Every pull request was merged on day 17. */
   async wasOpen(_pull: number, at: WallMs): Promise<boolean> {
     return at < day(17);

@@ -18,7 +18,7 @@ test('polling ten repositories uses less than 1 % of GitHub’s limit in a quiet
   await world.clock.pass(hour / 6);
   expect(world.github.requests.length - asked).toBe(10 * 2 * 20);
   // That is, nothing after the start.
-  expect([charged, world.github.rateLimits.charged - charged]).toEqual([50, 0]);
+  expect([charged, world.github.rateLimits.charged - charged]).toEqual([60, 0]);
   watcher.close();
 });
 
