@@ -5,6 +5,22 @@ import { GitError, type GitOptions, git, quietFetchArgs } from './git.ts';
 export const gitOutput = async (args: readonly string[], options: GitOptions): Promise<string> =>
   (await git(args, options)).stdout.trim();
 
+/** Runs git with `-z` among its arguments, and returns the entries that it lists. */
+export const gitList = async (args: readonly string[], options: GitOptions): Promise<readonly string[]> =>
+  splitNul((await git(args, options)).stdout);
+
+/** Runs git and returns its stdout as it is. Drops the chunks that follow the first `maxBytes`. */
+export async function gitBytes(args: readonly string[], options: GitOptions, maxBytes = Infinity): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  const onOutput = (chunk: Buffer): void => {
+    if (bytes < maxBytes) chunks.push(chunk);
+    bytes += chunk.length;
+  };
+  await git(args, { ...options, onOutput });
+  return Buffer.concat(chunks);
+}
+
 /** Runs git and returns its stdout, or null on exit code 1 (no match). */
 export async function gitOutputOrNull(args: readonly string[], options: GitOptions): Promise<string | null> {
   try {
@@ -35,6 +51,30 @@ export async function independentCommits(commits: readonly CommitId[], options: 
 export const findMergeBase = async (a: string, b: string, options: GitOptions): Promise<CommitId | null> =>
   commitIdSchema.safeParse(await gitOutputOrNull(['merge-base', a, b], options)).data ?? null;
 
+/** Resolves a revision to a commit id. Returns null if there is no such commit. */
+export const resolveCommit = async (name: string, options: GitOptions): Promise<CommitId | null> =>
+  commitIdSchema
+    .nullable()
+    .parse(await gitOutputOrNull(['rev-parse', '--quiet', '--verify', `${name}^{commit}`], options));
+
+/** Returns what a `git log` format, such as `%B`, gives for one commit. */
+export const readCommitField = (commit: CommitId, format: string, options: GitOptions): Promise<string> =>
+  gitOutput(['log', '-1', `--format=${format}`, commit], options);
+
+/** Maps each path to the value of a git attribute, such as `lfs` or `unspecified` for `filter`. */
+export async function readAttribute(
+  name: string,
+  paths: readonly string[],
+  options: GitOptions,
+  flags: readonly string[] = [],
+): Promise<ReadonlyMap<string, string>> {
+  const { stdout } = await git(['check-attr', ...flags, '-z', '--stdin', name], { ...options, input: joinNul(paths) });
+  // The output is a sequence of triples: path, attribute name, value.
+  return new Map(
+    [...stdout.matchAll(/([^\0]*)\0[^\0]*\0([^\0]*)\0/g)].map(([, path = '', value = '']) => [path, value]),
+  );
+}
+
 export async function hasCommit(commit: CommitId, options: GitOptions): Promise<boolean> {
   try {
     await git(['cat-file', '-e', `${commit}^{commit}`], options);
@@ -50,18 +90,11 @@ export async function fetchById(gitDir: string, commit: CommitId, options: GitOp
   await git(['-c', 'protocol.version=2', ...quietFetchArgs, '--', gitDir, commit], options);
 }
 
-/** Formats paths as the NUL-terminated list that git uses with `-z`. */
 /** Returns the text of a file in a commit, or null if there is none. Reads at most 2 MiB. */
 export async function readCommitFile(commit: string, path: string, options: GitOptions): Promise<string | null> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  const onOutput = (chunk: Uint8Array): void => {
-    if (bytes < 2 * 1024 * 1024) chunks.push(chunk);
-    bytes += chunk.length;
-  };
-  const result = await git(['cat-file', 'blob', `${commit}:${path}`], { ...options, onOutput }).catch(() => null);
+  const content = await gitBytes(['cat-file', 'blob', `${commit}:${path}`], options, 2 * 1024 ** 2).catch(() => null);
   options.signal?.throwIfAborted();
-  return result && Buffer.concat(chunks).toString();
+  return content?.toString() ?? null;
 }
 
 /** Returns the lines that differ between two commits or trees, as a patch. Omits the text of files over 1 MiB. */
@@ -70,5 +103,6 @@ export async function readPatch(from: string, to: string, options: GitOptions): 
   return (await git(['-c', 'core.bigFileThreshold=1m', 'diff-tree', ...diffArgs, from, to], options)).stdout;
 }
 
+/** Formats paths as the NUL-terminated list that git uses with `-z`. */
 export const joinNul = (paths: readonly string[]): string => paths.map((path) => `${path}\0`).join('');
 export const splitNul = (text: string): readonly string[] => text.split('\0').filter((path) => path !== '');

@@ -12,7 +12,7 @@ import {
 } from './disk-space.ts';
 import { WorkspaceError } from './errors.ts';
 import { GitError, type GitOptions, type GitRemote, git, quietFetchArgs } from './git.ts';
-import { gitOutputOrNull, hasCommit, isAncestor } from './git-queries.ts';
+import { hasCommit, isAncestor, resolveCommit } from './git-queries.ts';
 
 /** The branch and commit that the work starts from. */
 export interface Base {
@@ -376,10 +376,9 @@ async function listBranches(dir: string): Promise<ReadonlyMap<string, CommitId>>
 }
 
 /** Returns the branch's tip at the last fetch, or null if the branch was missing. */
-export async function readBranchTip({ dir: gitDir }: MirrorHandle, branch: string, signal: AbortSignal) {
-  // Use `rev-parse` for an exact match. `for-each-ref` matches prefixes, so `release` would also find `release/1`.
-  const tip = await gitOutputOrNull(['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`], { gitDir, signal });
-  return tip === null ? null : commitIdSchema.parse(tip);
+export function readBranchTip({ dir: gitDir }: MirrorHandle, branch: string, signal: AbortSignal) {
+  // `for-each-ref` would match prefixes, so `release` would also find `release/1`.
+  return resolveCommit(`refs/heads/${branch}`, { gitDir, signal });
 }
 
 /**

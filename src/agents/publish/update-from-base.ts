@@ -1,10 +1,10 @@
 import { mkdtemp } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { RefusalError } from '../../forge/git/refusal.ts';
-import { commitTree, type GitIdentity, readCommitMessage } from '../../git/commit/commit.ts';
+import { commitTree, type GitIdentity } from '../../git/commit/commit.ts';
 import { mergeTrees } from '../../git/commit/merge.ts';
 import { removeFolder } from '../../git/folders.ts';
-import { findMergeBase, gitOutput } from '../../git/git-queries.ts';
+import { findMergeBase, readCommitField } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -42,14 +42,13 @@ export async function updateFromBase(
       fix: `Run \`git merge origin/${baseBranch}\`, and resolve the conflicts.`,
     });
   }
-  const readCommitField = (format: string): Promise<string> =>
-    gitOutput(['log', '-1', `--format=${format}`, commit], options);
-  const isSingleCommit = (await readCommitField('%P')) === mergeBase;
+
+  const isSingleCommit = (await readCommitField(commit, '%P', options)) === mergeBase;
   // Copy the trailers to the merge commit: the trailers of a branch's last commit identify the task that owns the
   // branch.
   const message = isSingleCommit
-    ? await readCommitMessage(commit, options)
-    : `Merge branch '${baseBranch}'\n\n${await readCommitField('%(trailers)')}`;
+    ? await readCommitField(commit, '%B', options)
+    : `Merge branch '${baseBranch}'\n\n${await readCommitField(commit, '%(trailers)', options)}`;
   return commitTree(
     identity,
     { message, trailers: [], tree, parents: isSingleCommit ? [baseTip] : [commit, baseTip] },

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
-import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
+import { failedError, usageError } from '../../base/exit.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { RetryRequest } from '../../peer/control/schemas.ts';
@@ -134,7 +134,7 @@ async function startNextRound(
     'waiting for the PCs that store the task',
     client.call('retry', { id: taskRef, body: request }),
   );
-  if (reply.type === 'refused') throw new CliError(ExitCodes.failed, reply.reason);
+  if (reply.type === 'refused') throw failedError(reply.reason);
   // With --follow, the text ends in "as", because the new task's id is printed right after it.
   const answeredText = `${request?.approve ? 'approved' : 'answered'}, the work goes on${flags.follow === true ? ' as' : ''}`;
   const task = printSubmission(context, reply, flags, isAnswer ? answeredText : undefined);

@@ -1,5 +1,5 @@
 import { sanitizeLine } from '../../base/console-text.ts';
-import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
+import { failedError, usageError } from '../../base/exit.ts';
 import { findRemoteFor } from '../../daemon/work/repository.ts';
 import {
   createScratchFolder,
@@ -10,8 +10,7 @@ import {
   formatWorkAge,
   requestWork,
 } from '../../daemon/work/saved-work.ts';
-import { git } from '../../git/git.ts';
-import { hasCommit, joinNul, splitNul } from '../../git/git-queries.ts';
+import { gitList, hasCommit, readAttribute } from '../../git/git-queries.ts';
 import { type CheckoutResult, checkOut, findCommitsLeftBehind, setUpstream } from '../../git/local/branch.ts';
 import { importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
@@ -59,7 +58,7 @@ export async function checkout(
   let takeOverResult = flags.take === true ? await requestTakeOver(false) : null;
   if (takeOverResult !== null) ({ work } = await fetchWork());
   if (work === null && takeOverResult !== 'taken' && takeOverResult !== 'idle')
-    throw new CliError(ExitCodes.failed, formatNoWorkReason(task));
+    throw failedError(formatNoWorkReason(task));
   const checkoutResult = work && (await importAndCheckOut(context, clone, task, { work, lineage }, fetchContext));
   // Taking over an idle task (no running agent) cancels the task and deletes its saved work. So allow the cancellation
   // only now that the work is in the clone.
@@ -86,17 +85,11 @@ export async function checkout(
   if (checkoutResult?.switchError != null) {
     // `git switch` would overwrite an ignored file, which `git stash` does not save.
     const hint = `commit that or move it away, then run \`peer checkout ${task.id.slice(0, 8)}${flags.take ? ' --take' : ''}\` again`;
-    throw new CliError(
-      ExitCodes.failed,
-      `did not switch, because ${sanitizeLine(checkoutResult.switchError)}: ${hint}`,
-    );
+    throw failedError(`did not switch, because ${sanitizeLine(checkoutResult.switchError)}: ${hint}`);
   }
   if (takeOverResult === 'unanswered') {
     const hint = `try again, or end the task with \`peer cancel ${task.id.slice(0, 8)}\``;
-    throw new CliError(
-      ExitCodes.failed,
-      `the task was not taken, because its PCs are off or run an older version: ${hint}`,
-    );
+    throw failedError(`the task was not taken, because its PCs are off or run an older version: ${hint}`);
   }
 }
 
@@ -186,7 +179,7 @@ async function importAndCheckOut(
 async function warnAboutToolConfig({ err }: Context, clone: LocalClone, { base, commit }: Work): Promise<void> {
   const { options, namedPaths, skippedFilters } = clone;
   const range = [...(base === null ? ['--no-commit-id'] : [base]), commit];
-  const paths = splitNul((await git(['diff-tree', '-r', '-z', '--name-only', ...range], options)).stdout);
+  const paths = await gitList(['diff-tree', '-r', '-z', '--name-only', ...range], options);
   const configPattern = /^(?:.*?\/)??(?:\.claude|\.codex|\.mcp\.json|\.envrc|\.husky|\.githooks|\.vscode)(?=\/|$)/s;
   const configPaths = paths.flatMap(
     (path) => configPattern.exec(path)?.[0] ?? namedPaths.find((named) => `${path}/`.startsWith(`${named}/`)) ?? [],
@@ -195,11 +188,8 @@ async function warnAboutToolConfig({ err }: Context, clone: LocalClone, { base, 
   if (configPaths.length > 0)
     err(`note: the work changes ${list(configPaths)}, which can start programs: read that first`);
   if (skippedFilters.length === 0) return;
-  // The output is a sequence of triples: path, attribute name, value.
-  const fields = splitNul(
-    (await git(['check-attr', '-z', '--stdin', 'filter'], { ...options, input: joinNul(paths) })).stdout,
-  );
-  const unfiltered = fields.filter((_, index) => index % 3 === 0 && skippedFilters.includes(fields[index + 2] ?? ''));
+  const filters = await readAttribute('filter', paths, options);
+  const unfiltered = paths.filter((path) => skippedFilters.includes(filters.get(path) ?? ''));
   if (unfiltered.length > 0)
     err(
       `note: your git filter did not run on ${list(unfiltered)}: read the work, then delete and \`git restore\` these files`,

@@ -1,17 +1,21 @@
-import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readGitIdentity } from '../../agents/publish/identity.ts';
 import { toRepositoryStyleTitle } from '../../agents/publish/title.ts';
 import { formatElapsed, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
-import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
+import { ExitCodes, failedError, usageError } from '../../base/exit.ts';
+import { hashFile } from '../../base/files/inspect.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
 import { createScratchFolder, fetchMissingCommits, transferTimeoutMs } from '../../daemon/work/saved-work.ts';
 import { readCommitConventions } from '../../git/commit/sign-off.ts';
-import { findMergeBase, gitOutput } from '../../git/git-queries.ts';
+import { findMergeBase, gitOutput, resolveCommit } from '../../git/git-queries.ts';
 import { readUncommittedChanges, registerCloneSecrets, type UncommittedChanges } from '../../git/local/changes.ts';
-import { resolveCommit } from '../../git/local/clone.ts';
-import { createScratchRepository, packHandover, requireNoPausedOperation } from '../../git/local/handover.ts';
+import {
+  createScratchRepository,
+  notSentError,
+  packHandover,
+  requireNoPausedOperation,
+} from '../../git/local/handover.ts';
 import { findSquashMerged } from '../../git/local/target.ts';
 import { type ControlClient, rethrowAsOutdatedPeer, type SubmitReplyJson } from '../../peer/control/client.ts';
 import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts';
@@ -45,7 +49,7 @@ export async function submitHere(
   await requireNoPausedOperation(clone);
   if (continues !== null) await client.call('handoverSupport').catch(rethrowAsOutdatedPeer);
   else if (plan.earlierTask !== null && !isEnded(plan.earlierTask))
-    throw refusal(
+    throw notSentError(
       `the mesh still works on this: stop it with \`peer checkout ${plan.earlierTask.id.slice(0, 8)} --take\``,
     );
   const { draft, again } = await draftHandover(plan, flags, buildDraft);
@@ -102,16 +106,13 @@ export async function submitHere(
     again,
     file: packed.file,
   };
-  const uploadPromise = client.call('handOver', {
-    body,
-    timeoutMs: transferTimeoutMs,
-  });
-  const { reply, holders } = await withProgress(context, 'copying your work to the other PCs', uploadPromise).catch();
+  const uploadPromise = client.call('handOver', { body, timeoutMs: transferTimeoutMs });
+  const { reply, holders } = await withProgress(context, 'copying your work to the other PCs', uploadPromise);
   if (reply.type === 'existing') {
     const hint = reply.ended
       ? 'add --again'
       : `end that with \`peer cancel ${reply.task.slice(0, 8)}\`, and add --again`;
-    throw new CliError(ExitCodes.failed, `your work was not sent, because the issue has a task already: ${hint}`);
+    throw failedError(`your work was not sent, because the issue has a task already: ${hint}`);
   }
   if (reply.type === 'refused') return reply;
   context.err(describeCopies(holders, draft.repository));
@@ -189,18 +190,18 @@ async function findRange(context: Context, plan: HandoverPlan, scratchDir: strin
   if (tip === null || base === null) {
     const isShallow = (await gitOutput(['rev-parse', '--is-shallow-repository'], clone.options)) === 'true';
     const fetchCommand = `git fetch ${isShallow ? '--unshallow ' : ''}${remoteName} ${branch}:${prefix}${branch}`;
-    throw refusal(
+    throw notSentError(
       `this clone has no commit in common with ${branch}: run \`${fetchCommand}\`, or name another branch with --base`,
     );
   }
   if (continues !== null && base !== tip && base !== head)
-    throw refusal(
+    throw notSentError(
       `this clone and the branch ${branch} each have commits of their own: run \`git pull ${remoteName} ${branch}\`, or push yours`,
     );
   const squashed = await findSquashMerged(base, head, tip, options).catch(() => null);
   if (squashed !== null) {
     const rebase = `git fetch ${remoteName} && git rebase --autostash --onto ${prefix}${branch} ${squashed.slice(0, 10)}`;
-    throw refusal(
+    throw notSentError(
       `${branch} already has your commits up to ${squashed.slice(0, 10)}, squashed into one: run \`${rebase}\``,
     );
   }
@@ -214,18 +215,14 @@ async function findRange(context: Context, plan: HandoverPlan, scratchDir: strin
   return { gitDir, head, base, pushedCommits };
 }
 
-const refusal = (reason: string): CliError => usageError(sanitizeLine(`nothing was sent, because ${reason}`));
-
 async function createCheckpoint(
   file: string,
   work: Pick<Checkpoint, 'base' | 'commit' | 'session'>,
 ): Promise<Checkpoint> {
-  const content = await readFile(file);
-  const blob = createHash('sha256').update(content).digest('hex');
   return checkpointSchema.parse({
     ...work,
-    blob,
-    bytes: content.length,
+    blob: await hashFile(file),
+    bytes: (await stat(file)).size,
     attempt: 1,
     number: 1,
     finished: false,

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatElapsed, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
-import { CliError, ExitCodes } from '../../base/exit.ts';
+import { failedError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { type GitOptions, git, quietFetchArgs } from '../../git/git.ts';
 import { hasCommit } from '../../git/git-queries.ts';
@@ -106,10 +106,7 @@ export async function fetchCommits(
   } catch (error) {
     if (!isRemoteError(error)) throw error;
     const message = `cannot fetch the commits that the work needs from ${formatRepository(repository)} (${error.message})`;
-    throw new CliError(
-      ExitCodes.failed,
-      `${sanitizeLine(message)}: run \`git fetch\` in a clone of it, and try again there`,
-    );
+    throw failedError(`${sanitizeLine(message)}: run \`git fetch\` in a clone of it, and try again there`);
   }
 }
 

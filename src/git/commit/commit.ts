@@ -2,7 +2,7 @@ import { clip } from '../../base/lines.ts';
 import { sanitizeForForge, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
-import { gitOutput } from '../git-queries.ts';
+import { gitOutput, readCommitField } from '../git-queries.ts';
 import { formatSignOff, stripSignOff } from './sign-off.ts';
 
 /** Timeout for signing a commit. A slower signing tool is probably waiting for a passphrase. */
@@ -137,9 +137,6 @@ export const isCommitMessageOfTask = (
   message: string,
 ): boolean => message.split(/\r?\n/).some((line) => line === `Mesh-Task: ${task}` || line === `Mesh-Event: ${event}`);
 
-export const readCommitMessage = (commit: CommitId, options: GitOptions): Promise<string> =>
-  gitOutput(['log', '-1', '--format=%B', commit], options);
-
 /**
  * Removes the `Mesh-*` and agent co-author trailers, so that the message can be reused for a new commit. The old values
  * may be stale, or forged by the agent.
@@ -161,7 +158,7 @@ export type CommitChecks = Pick<CommitMetadata, 'verified' | 'review'>;
  */
 export async function readCheckTrailers(commit: CommitId, options: GitOptions): Promise<CommitChecks> {
   const readTrailer = (key: string): Promise<string> =>
-    gitOutput(['log', '-1', `--format=%(trailers:key=${key},valueonly)`, commit], options);
+    readCommitField(commit, `%(trailers:key=${key},valueonly)`, options);
   return {
     verified: parseVerifyTrailer(await readTrailer('Mesh-Verify')),
     review: parseReviewTrailer(await readTrailer('Mesh-Review')),

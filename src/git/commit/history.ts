@@ -1,6 +1,6 @@
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { type GitOptions, git } from '../git.ts';
-import { gitOutput, gitSucceeds, independentCommits, isAncestor, splitNul } from '../git-queries.ts';
+import type { GitOptions } from '../git.ts';
+import { gitList, gitOutput, gitSucceeds, independentCommits, isAncestor } from '../git-queries.ts';
 import type { ReadWorkRequest } from './import.ts';
 import type { BranchHistory, Commit } from './work.ts';
 
@@ -66,7 +66,7 @@ export async function listCommits(
   const input = [head, ...excluded.map((commit) => `^${commit}`), ''].join('\n');
   const orderArgs = ['--topo-order', '--reverse', `--max-count=${2 * maxCommits}`];
   const args = ['log', '-z', ...orderArgs, ...flags, '--boundary', '--format=%m%H %T %P%n%at %ae%n%B', '--stdin'];
-  const entries = splitNul((await git(args, { ...options, input })).stdout);
+  const entries = await gitList(args, { ...options, input });
   // git marks a boundary commit with `-`.
   const isBoundary = (entry: string): boolean => entry.startsWith('-');
   return {

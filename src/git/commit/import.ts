@@ -81,6 +81,19 @@ export async function importObjects(
   await git(['index-pack', '--strict', '--stdin'], { ...publishGitOptions(request), inputFile, signal });
 }
 
+/** Imports trees of the agent's work, without the objects that the work's parents have. */
+export function importTrees(
+  request: ReadWorkRequest,
+  trees: readonly string[],
+  work: {
+    readonly history: { readonly parents: readonly CommitId[] };
+    readonly cloneObjectsEnv: Record<string, string>;
+  },
+) {
+  const excluded = work.history.parents.map((parent) => `^${parent}^{tree}`);
+  return importObjects(request, [...trees, ...excluded], work.cloneObjectsEnv);
+}
+
 export function rethrowAsBadResult(error: unknown): never {
   if (!(error instanceof GitError && error.code === 'failed')) throw error;
   throw new WorkspaceError('bad-result', `the commits that the agent left cannot be read: ${error.message}`);

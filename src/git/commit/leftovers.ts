@@ -6,7 +6,7 @@ import { commitIdSchema } from '../../protocol/values/ids.ts';
 import { gitOutput } from '../git-queries.ts';
 import { findUnpublishedFiles } from './checks/unpublished.ts';
 import { isTestFile } from './checks/weakened-tests.ts';
-import { importObjects, publishGitOptions } from './import.ts';
+import { importTrees, publishGitOptions } from './import.ts';
 import { isIncidentalLockChange, lockFileNames } from './lock-files.ts';
 import { parentFoldersOf } from './staging/artifacts.ts';
 import { addToIndex, changedPaths, type GitFileEntry, listTreeFiles, removeFromIndex } from './staging/index-files.ts';
@@ -45,10 +45,10 @@ export async function excludeLeftovers(
   const unchangedResult = { work, excludedPaths: [] };
   if (tree === baseTree) return unchangedResult;
   const { baseFiles } = work.staged;
-  const candidates = await findLeftoverCandidates({ request, work, agentPaths, baseFiles });
+  const candidates = await findLeftoverCandidates(request, work, agentPaths);
   if (candidates.length === 0) return unchangedResult;
   const files = await listTreeFiles(tree, publishGitOptions(request));
-  const reducedTree = await revertFiles(candidates, request, work, baseFiles);
+  const reducedTree = await revertFiles(candidates, request, work);
   const { clone, publishDir: gitDir, scratch, base, signal } = request;
   const commit = commitIdSchema.parse(reducedTree);
   const referencedPaths = new Set(await findUnpublishedFiles({ clone, gitDir, scratch, base, commit, signal }));
@@ -59,9 +59,7 @@ export async function excludeLeftovers(
     indexOptions,
   );
   const finalTree =
-    pathsToExclude.length === candidates.length
-      ? reducedTree
-      : await revertFiles(pathsToExclude, request, work, baseFiles);
+    pathsToExclude.length === candidates.length ? reducedTree : await revertFiles(pathsToExclude, request, work);
   if (finalTree !== baseTree || work.head.tree === baseTree)
     return { work: { ...work, tree: finalTree }, excludedPaths: collapseNewFolders(pathsToExclude, baseFiles) };
   // The agent committed these files and changed nothing else, so they are intentional. Keep them.
@@ -70,13 +68,8 @@ export async function excludeLeftovers(
 }
 
 /** Reverts the files to their state in the base. Returns the new tree. */
-async function revertFiles(
-  paths: readonly string[],
-  request: SnapshotRequest,
-  work: Work,
-  baseFiles: readonly GitFileEntry[],
-) {
-  const { indexOptions } = work.staged;
+async function revertFiles(paths: readonly string[], request: SnapshotRequest, work: Work) {
+  const { indexOptions, baseFiles } = work.staged;
   const revertedPaths = new Set(paths);
   await removeFromIndex(paths, indexOptions);
   await addToIndex(
@@ -84,22 +77,13 @@ async function revertFiles(
     indexOptions,
   );
   const tree = await gitOutput(['write-tree'], indexOptions);
-  const negatedParentTrees = work.history.parents.map((parent) => `^${parent}^{tree}`);
-  if (tree !== work.baseTree) await importObjects(request, [tree, ...negatedParentTrees], work.cloneObjectsEnv);
+  if (tree !== work.baseTree) await importTrees(request, [tree], work);
   return tree;
 }
 
-interface LeftoverContext {
-  readonly request: SnapshotRequest;
-  readonly work: Work;
-  /** The files that the agent changed. */
-  readonly agentPaths: readonly string[];
-  readonly baseFiles: readonly GitFileEntry[];
-}
-
 /** Returns the changed files that look like accidental leftovers. */
-async function findLeftoverCandidates(context: LeftoverContext): Promise<readonly string[]> {
-  const { request, work, agentPaths, baseFiles } = context;
+async function findLeftoverCandidates(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
+  const { baseFiles } = work.staged;
   const { taskText, clone } = request;
   const { baseTree, tree } = work;
   const taskMentionsLockFiles = /\block ?-?files?\b/i.test(taskText);
@@ -121,7 +105,7 @@ async function findLeftoverCandidates(context: LeftoverContext): Promise<readonl
     ...lockFiles.filter((_, i) => isSideEffect[i]),
     ...logs,
     ...localSymlinks,
-    ...(await findUncommittedFiles(context)),
+    ...(await findUncommittedFiles(request, work, agentPaths)),
   ]);
   return [...candidates].filter((path) => !taskText.includes(basename(path)));
 }
@@ -132,15 +116,10 @@ const homeAndTempFolders = [homedir(), tmpdir()];
  * Returns the files that the agent created before its last commit, but did not commit. Skips a file if it is a test, or
  * if its folder has committed files of the same type.
  */
-async function findUncommittedFiles({
-  request,
-  work,
-  agentPaths,
-  baseFiles,
-}: LeftoverContext): Promise<readonly string[]> {
-  const { baseTree, head, history, cloneObjectsEnv } = work;
+async function findUncommittedFiles(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
+  const { baseTree, head, history, staged, cloneObjectsEnv } = work;
   if (history.agentCommits.length === 0 || head.commit === request.start) return [];
-  const basePaths = new Set(baseFiles.map(({ path }) => path));
+  const basePaths = new Set(staged.baseFiles.map(({ path }) => path));
   const committedPaths = await changedPaths(baseTree, head.tree, {
     ...publishGitOptions(request),
     env: cloneObjectsEnv,

@@ -1,6 +1,6 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../git.ts';
-import { gitOutput } from '../git-queries.ts';
+import { readCommitField } from '../git-queries.ts';
 
 interface Signer {
   readonly name: string;
@@ -30,7 +30,7 @@ export function stripSignOff(message: string, signer: Signer): string {
 const signOffFormat = '%(trailers:key=Signed-off-by,valueonly)';
 
 export const isSignedOff = async (commit: CommitId, options: GitOptions): Promise<boolean> =>
-  (await gitOutput(['log', '-1', `--format=${signOffFormat}`, commit], options)) !== '';
+  (await readCommitField(commit, signOffFormat, options)) !== '';
 
 /** The commit conventions that a branch's recent commits follow. */
 export interface CommitConventions {

@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { git } from '../git.ts';
-import { gitOutput } from '../git-queries.ts';
+import { gitOutput, readCommitField } from '../git-queries.ts';
 import { readTextChanges } from './checks/text-changes.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { commitTree, stripMeshTrailers, trailersOf } from './commit.ts';
 import { emptyHistory, readHistory } from './history.ts';
 import {
   importObjects,
+  importTrees,
   initPublishRepository,
   publishGitOptions,
   type ReadWorkRequest,
@@ -157,9 +158,7 @@ export async function recreateCommit(
   const excludedRevisions = previous.parents.map((parent) => `^${parent}`);
   await importObjects(request, [commit, ...excludedRevisions], await borrowObjects(sourceGitDir, request.scratch));
   const options = publishGitOptions(request);
-  const [ids = '', message = ''] = (await gitOutput(['log', '-1', '--format=%T %P%x00%B', commit], options)).split(
-    '\0',
-  );
+  const [ids = '', message = ''] = (await readCommitField(commit, '%T %P%x00%B', options)).split('\0');
   const [tree = '', ...parents] = ids.split(' ');
   const newCommit = { message: stripMeshTrailers(message), trailers: trailersOf(request), tree, parents };
   return (await commitTree(request.identity, newCommit, options)) as SnapshotCommit;
@@ -180,14 +179,13 @@ export async function readWork(request: ReadWorkRequest): Promise<Work> {
   const nestedRepoPaths = staged.nestedRepos.map(({ path }) => path);
   await removeFromIndex(nestedRepoPaths, staged.indexOptions);
   const tree = await gitOutput(['write-tree'], staged.indexOptions).catch(rethrowAsBadResult);
-  const { baseTree } = headInfo;
-  const excludedRevisions = headInfo.history.parents.map((parent) => `^${parent}^{tree}`);
-  if (tree !== baseTree) await importObjects(request, [tree, ...excludedRevisions], cloneObjectsEnv);
+  const { baseTree, history } = headInfo;
+  if (tree !== baseTree) await importTrees(request, [tree], { history, cloneObjectsEnv });
   return {
     baseTree,
     tree,
     head: headInfo,
-    history: headInfo.history,
+    history,
     staged,
     nestedRepoPaths: nestedRepoPaths.filter((path) => nonArtifactPaths.has(path)),
     cloneObjectsEnv,

@@ -3,8 +3,7 @@ import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
-import { independentCommits } from '../git-queries.ts';
-import { readCommitMessage } from './commit.ts';
+import { independentCommits, readCommitField } from '../git-queries.ts';
 import { commitWithPureMerge } from './merge.ts';
 import { pathsChangedFromAllParents, withWorkTree } from './staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
@@ -84,7 +83,7 @@ export async function excludeWorkflowChanges(
   const excludedChanges = { files, patch: await readPatch(tree, commit, options) };
   if (tree === (await git(['rev-parse', `${remoteBase}^{tree}`], options)).stdout)
     return { commit: null, excludedChanges };
-  const message = await readCommitMessage(commit, options);
+  const message = await readCommitField(commit, '%B', options);
   const trailers = [`Mesh-Left-Out: ${sanitizeLineForForge(files.join(', '), 500)}`];
   const squashed = { message, trailers, tree, parents: await independentCommits(parents, options) };
   const split = { mergeTrailers: [], restMessage: message };

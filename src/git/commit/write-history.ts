@@ -1,10 +1,9 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { git } from '../git.ts';
-import { gitOutput, independentCommits, isAncestor, splitNul } from '../git-queries.ts';
+import { gitList, gitOutput, independentCommits, isAncestor } from '../git-queries.ts';
 import { findLeaks } from './checks/leaks.ts';
 import { findLargeFiles } from './checks/lfs.ts';
 import { buildCommitMessage, coAuthorTrailers, trailersOf, unfinishedTrailer } from './commit.ts';
-import { importObjects, publishGitOptions } from './import.ts';
+import { importTrees, publishGitOptions } from './import.ts';
 import { commitWithPureMerge } from './merge.ts';
 import { changedPaths, pathsChangedFromAllParents } from './staging/index-files.ts';
 import type { Commit, CommittedWork, SnapshotRequest, Work } from './work.ts';
@@ -37,8 +36,7 @@ export async function writeHistory(
   if (canKeepCommits && agentCommits.length > 0) {
     const plan = await planCommits(request, work, isFinished);
     const trees = plan.flatMap(({ tree }) => (tree === work.tree ? [] : [tree]));
-    if (trees.length > 0)
-      await importObjects(request, [...trees, ...parents.map((parent) => `^${parent}^{tree}`)], work.cloneObjectsEnv);
+    if (trees.length > 0) await importTrees(request, trees, work);
     const history = { commit: await writeCommits(request, plan, isFinished), parents };
     if (plan.length === 1 || !(await hasUnwantedFiles(request, work, history, isFinished))) return history;
   }
@@ -113,7 +111,7 @@ async function hasUnwantedFiles(request: SnapshotRequest, work: Work, history: C
   const options = publishGitOptions(request);
   // For a merge commit, `-c` lists only the files that differ from all parents.
   const logArgs = ['log', '-c', '-z', '--name-only', '--no-renames', '--format=', commit, '--not', ...parents];
-  const touchedPaths = splitNul((await git(logArgs, options)).stdout);
+  const touchedPaths = await gitList(logArgs, options);
   if (!allowWorkflows && touchedPaths.some(isWorkflow)) return true;
   const publishedPaths = new Set(await pathsChangedFromAllParents(parents, commit, options));
   const unpublishedPaths = touchedPaths.filter((path) => !publishedPaths.has(path));

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { changedPaths } from '../commit/staging/index-files.ts';
 import { GitError, git } from '../git.ts';
-import { gitOutput, gitOutputOrNull, gitSucceeds, isAncestor, joinNul, splitNul } from '../git-queries.ts';
-import { type LocalClone, resolveCommit } from './clone.ts';
+import { gitList, gitOutput, gitOutputOrNull, isAncestor, joinNul, resolveCommit } from '../git-queries.ts';
+import { type LocalClone, scratchIndexSettings } from './clone.ts';
 
 export interface CheckoutRequest {
   readonly commit: CommitId;
@@ -61,8 +61,7 @@ export async function findCommitsLeftBehind(
     const forkPoint = tip && (await gitOutputOrNull(['merge-base', tip, `refs/heads/${branch}`], options));
     if (tip === null || forkPoint === null || forkPoint === tip) continue;
     const checkedOut = await gitOutputOrNull(['config', `branch.${other}.peerCommit`], options);
-    const isOnCheckout =
-      checkedOut !== null && (await gitSucceeds(['merge-base', '--is-ancestor', checkedOut, tip], options));
+    const isOnCheckout = checkedOut !== null && (await isAncestor(checkedOut, tip, options));
     if (checkedOut !== tip) return { branch: other, since: isOnCheckout ? checkedOut : forkPoint };
   }
   return null;
@@ -140,15 +139,19 @@ async function commitHandedOverChanges(clone: LocalClone, { handedOver, commit, 
     return null;
   // Once HEAD contains the handover, every difference is a later change.
   if (await isAncestor(handedOver, 'HEAD', options)) return null;
-  const scratchIndex = { ...options, env: { ...options.env, GIT_INDEX_FILE: join(scratchDir, 'index') } };
-  const inScratchIndex = ['-c', 'core.splitIndex=false', '-c', 'index.sparse=false'];
-  const paths = await findUntouchedPaths(clone, handedOver, scratchIndex, inScratchIndex);
+  const scratchIndex = {
+    ...options,
+    settings: [...(options.settings ?? []), ...scratchIndexSettings],
+    env: { ...options.env, GIT_INDEX_FILE: join(scratchDir, 'index') },
+  };
+
+  const paths = await findUntouchedPaths(clone, handedOver, scratchIndex);
   if (paths.length === 0) return null;
   const input = joinNul(paths);
   const resetArgs = ['--literal-pathspecs', 'reset', '--quiet', '--pathspec-from-file=-', '--pathspec-file-nul'];
-  await git([...inScratchIndex, 'read-tree', 'HEAD'], scratchIndex);
-  await git([...inScratchIndex, ...resetArgs, handedOver], { ...scratchIndex, input });
-  const tree = await gitOutput([...inScratchIndex, 'write-tree'], scratchIndex);
+  await git(['read-tree', 'HEAD'], scratchIndex);
+  await git([...resetArgs, handedOver], { ...scratchIndex, input });
+  const tree = await gitOutput(['write-tree'], scratchIndex);
   const identity = ['-c', 'user.name=issue-mesh', '-c', 'user.email=issue-mesh@localhost'];
   const temporary = await gitOutput([...identity, 'commit-tree', tree, '-p', 'HEAD', '-m', 'handed over'], options);
   const stagedTree = await gitOutput(['write-tree'], options);
@@ -170,14 +173,13 @@ async function findUntouchedPaths(
   { root, options }: LocalClone,
   handedOver: CommitId,
   scratchIndex: LocalClone['options'],
-  inScratchIndex: readonly string[],
 ): Promise<readonly string[]> {
   const listNames = async (args: readonly string[], gitOptions = options): Promise<ReadonlySet<string>> =>
-    new Set(splitNul((await git([...args, '-z', '--name-only', '--no-renames'], gitOptions)).stdout));
+    new Set(await gitList([...args, '-z', '--name-only', '--no-renames'], gitOptions));
   if ((await listNames(['diff-files', '--diff-filter=U'])).size > 0) return [];
-  await git([...inScratchIndex, 'read-tree', handedOver], scratchIndex);
-  await gitOutputOrNull([...inScratchIndex, 'update-index', '-q', '--refresh'], scratchIndex);
-  const modified = await listNames([...inScratchIndex, 'diff-files'], scratchIndex);
+  await git(['read-tree', handedOver], scratchIndex);
+  await gitOutputOrNull(['update-index', '-q', '--refresh'], scratchIndex);
+  const modified = await listNames(['diff-files'], scratchIndex);
   const deleted = await listNames(['diff-tree', '-r', '--diff-filter=D', 'HEAD', handedOver]);
   const staged = await listNames(['diff-index', '--cached', 'HEAD']);
   const stagedOtherwise = await listNames(['diff-index', '--cached', handedOver]);

@@ -1,10 +1,10 @@
 import { createReadStream, createWriteStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
+import { usageError } from '../../base/exit.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { sessionRef, workRef } from '../bundle.ts';
 import { type GitOptions, git } from '../git.ts';
-import { cloneStateError } from './clone.ts';
 
 /** A git bundle with a task's saved work, split into its packfile and its header fields. */
 export interface BundlePack {
@@ -28,7 +28,7 @@ export async function splitBundle(bundle: string, file: string): Promise<BundleP
   const handle = await open(bundle);
   const { buffer } = await handle.read({ buffer: Buffer.alloc(maxHeaderBytes) }).finally(() => handle.close());
   const headerEnd = buffer.indexOf('\n\n');
-  if (headerEnd < 0) throw cloneStateError('the saved work is not a git bundle');
+  if (headerEnd < 0) throw usageError('the saved work is not a git bundle');
   await pipeline(createReadStream(bundle, { start: headerEnd + 2 }), createWriteStream(file));
   const header = buffer.toString('latin1', 0, headerEnd);
   const matchCommitIds = (pattern: RegExp) => [...header.matchAll(pattern)].map(([, id]) => commitIdSchema.parse(id));

@@ -6,8 +6,8 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { isExampleFile } from '../commit/checks/leaks.ts';
 import { defaultExcludes } from '../commit/staging/default-excludes.ts';
 import { git } from '../git.ts';
-import { gitOutput, splitNul } from '../git-queries.ts';
-import { type LocalClone, resolveCommit } from './clone.ts';
+import { gitList, gitOutput, resolveCommit } from '../git-queries.ts';
+import type { LocalClone } from './clone.ts';
 
 /** The uncommitted changes in a user's clone. */
 export interface UncommittedChanges {
@@ -29,10 +29,10 @@ export const isSecretFileName = (path: string): boolean =>
 
 /** Lists the uncommitted changes without writing to the clone. Skips ignored files. */
 export async function readUncommittedChanges({ root, options }: LocalClone): Promise<UncommittedChanges> {
-  const status = await git(['status', '--porcelain', '-z', '--untracked-files=no', '--no-renames'], options);
+  const status = await gitList(['status', '--porcelain', '-z', '--untracked-files=no', '--no-renames'], options);
   const excludeArgs = defaultExcludes.map((pattern) => `--exclude=${pattern}`);
-  const untracked = await git(['ls-files', '-z', '--others', '--exclude-standard', ...excludeArgs], options);
-  const entries = [...splitNul(status.stdout), ...splitNul(untracked.stdout).map((path) => `?? ${path}`)];
+  const untracked = await gitList(['ls-files', '-z', '--others', '--exclude-standard', ...excludeArgs], options);
+  const entries = [...status, ...untracked.map((path) => `?? ${path}`)];
   const writtenFileSizes = new Map<string, number>();
   const deletedPaths: string[] = [];
   const conflictedPaths: string[] = [];
@@ -64,10 +64,11 @@ export async function registerCloneSecrets(
   { excludedPaths, writtenFileSizes }: UncommittedChanges,
   base: CommitId,
 ): Promise<void> {
-  const ignored = await git(['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'], options);
-  for (const path of [...splitNul(ignored.stdout), ...excludedPaths, ...writtenFileSizes.keys()].filter(
-    isSecretFileName,
-  ))
+  const ignored = await gitList(
+    ['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'],
+    options,
+  );
+  for (const path of [...ignored, ...excludedPaths, ...writtenFileSizes.keys()].filter(isSecretFileName))
     await registerSecretsOf(path, join(root, path));
   const { stdout } = await git(['rev-list', '--objects', 'HEAD', `^${base}`], options);
   // A folder may have such a name too.

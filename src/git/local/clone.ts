@@ -1,7 +1,5 @@
-import { CliError, ExitCodes } from '../../base/exit.ts';
-import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { GitError, type GitOptions, git } from '../git.ts';
-import { gitOutput, gitOutputOrNull } from '../git-queries.ts';
+import { GitError, git } from '../git.ts';
+import { gitOutput } from '../git-queries.ts';
 import { type ClonePrograms, inspectPrograms } from './programs.ts';
 
 /** The clone or linked worktree that a user works in. git runs there with the user's config, but not its programs. */
@@ -32,14 +30,8 @@ export async function listRemotes({
   return remotes.toSorted((a, b) => Number(b.name === 'origin') - Number(a.name === 'origin'));
 }
 
-/** Resolves a revision to a commit id. Returns null if there is no such commit. */
-export const resolveCommit = async (name: string, options: GitOptions): Promise<CommitId | null> =>
-  commitIdSchema
-    .nullable()
-    .parse(await gitOutputOrNull(['rev-parse', '--quiet', '--verify', `${name}^{commit}`], options));
-
-/**
- * Creates a usage error for a command that cannot run in the clone's current state. `message` should end with what the
- * user must do.
- */
-export const cloneStateError = (message: string): CliError => new CliError(ExitCodes.usage, message);
+/** For a temporary index of the user's clone. A split index would write its shared part into the clone. */
+export const scratchIndexSettings = [
+  ['core.splitIndex', 'false'],
+  ['index.sparse', 'false'],
+] as const;

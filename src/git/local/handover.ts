@@ -1,6 +1,7 @@
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pluralize, sanitizeLine } from '../../base/console-text.ts';
+import { type CliError, usageError } from '../../base/exit.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { commitSession, packCheckpoint } from '../bundle.ts';
@@ -10,10 +11,10 @@ import { commitTree, type GitIdentity, unfinishedTrailer } from '../commit/commi
 import { listChangedWorkflows } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
-import { gitOutput, joinNul, splitNul } from '../git-queries.ts';
+import { gitList, gitOutput, joinNul, readAttribute } from '../git-queries.ts';
 import { initBare } from '../mirror.ts';
 import type { UncommittedChanges } from './changes.ts';
-import { cloneStateError, type LocalClone } from './clone.ts';
+import { type LocalClone, scratchIndexSettings } from './clone.ts';
 
 /** A request to pack a user's local work, so that an agent in the mesh can continue it. */
 export interface HandoverRequest {
@@ -44,6 +45,10 @@ export interface Handover {
 
 const maxCheckpointMiB = Limits.checkpoint / 1024 ** 2;
 
+/** Refuses a handover. `reason` ends with what the user should do. */
+export const notSentError = (reason: string): CliError =>
+  usageError(sanitizeLine(`nothing was sent, because ${reason}`));
+
 /** Creates a bare repository that reads the clone's objects. New objects go there, so the clone is not modified. */
 export async function createScratchRepository({ commonDir }: LocalClone, head: CommitId, scratchDir: string) {
   const gitDir = join(scratchDir, 'work.git');
@@ -59,7 +64,7 @@ export async function requireNoPausedOperation({ options }: LocalClone): Promise
   const operation = await readPausedOperation(await gitOutput(['rev-parse', '--absolute-git-dir'], options));
   if (operation === null) return;
   const fix = operation === 'bisect' ? 'run `git bisect reset`' : `run \`git ${operation} --continue\` or \`--abort\``;
-  throw cloneStateError(`nothing was sent, because a ${operation} is paused in this clone: ${fix}`);
+  throw notSentError(`a ${operation} is paused in this clone: ${fix}`);
 }
 
 /**
@@ -79,13 +84,11 @@ export async function packHandover(request: HandoverRequest): Promise<Handover |
     ? []
     : await listChangedWorkflows(remoteCommits, commit, { gitDir, signal });
   if (workflow !== undefined)
-    throw cloneStateError(
-      `nothing was sent, because the work changes ${sanitizeLine(workflow)}, which would run before a review: add --allow-workflows`,
-    );
+    throw notSentError(`the work changes ${workflow}, which would run before a review: add --allow-workflows`);
   const [leak] = await findLeaks({ gitDir, commit, remoteCommits: [base], isUsersWork: true, signal });
   if (leak !== undefined) {
     const fix = 'remove it, also from unpushed commits, or add the file to .gitignore';
-    throw cloneStateError(`nothing was sent, because the work contains ${sanitizeLine(describeLeak(leak))}: ${fix}`);
+    throw notSentError(`the work contains ${describeLeak(leak)}: ${fix}`);
   }
   const sessionCommit =
     sessionDir === null ? null : await commitSession({ gitDir, base, sessionDir, scratch: scratchDir, signal });
@@ -100,15 +103,11 @@ export async function packHandover(request: HandoverRequest): Promise<Handover |
     signal,
   }).catch((error: unknown) => {
     throw error instanceof WorkspaceError
-      ? cloneStateError(
-          `nothing was sent, because ${error.message}: push your large commits, and name their branch with --base`,
-        )
+      ? notSentError(`${error.message}: push your large commits, and name their branch with --base`)
       : error;
   });
   if (bundle?.sizeWithSessionBytes != null)
-    throw cloneStateError(
-      `nothing was sent, because the work and the conversation have more than ${maxCheckpointMiB} MiB: leave out --session`,
-    );
+    throw notSentError(`the work and the conversation have more than ${maxCheckpointMiB} MiB: leave out --session`);
   return bundle && { file, commit };
 }
 
@@ -118,44 +117,35 @@ async function validateChanges({
   base,
 }: HandoverRequest): Promise<void> {
   if (conflictedPaths.length > 0)
-    throw cloneStateError(
+    throw usageError(
       `${pluralize(conflictedPaths.length, 'file')} of this clone ${conflictedPaths.length === 1 ? 'has' : 'have'} conflicts: resolve them, or abort the merge or rebase`,
     );
   const sizes = [...writtenFileSizes].toSorted(([, a], [, b]) => b - a);
   const bytes = sizes.reduce((sum, [, size]) => sum + size, 0);
   if (bytes > Limits.checkpoint) {
     const reason = `the changed files have ${Math.ceil(bytes / 1024 ** 2)} MiB, and the limit is ${maxCheckpointMiB} MiB`;
-    throw cloneStateError(
-      `nothing was sent, because ${reason}: add the largest, ${sanitizeLine(sizes[0]?.[0] ?? '')}, to .gitignore`,
-    );
+    throw notSentError(`${reason}: add the largest, ${sizes[0]?.[0]}, to .gitignore`);
   }
-  const committedDiff = await git(
+  const committed = await gitList(
     ['diff-tree', '-r', '-z', '--name-only', '--diff-filter=d', base, 'HEAD'],
     clone.options,
   );
-  const input = joinNul([...writtenFileSizes.keys(), ...splitNul(committedDiff.stdout)]);
-  // The output is a sequence of triples: path, attribute name, value.
-  const fields = (await git(['check-attr', '-z', '--stdin', 'filter'], { ...clone.options, input })).stdout.split('\0');
-  const lfsPath = fields.find((_, index) => index % 3 === 0 && fields[index + 2] === 'lfs');
-  if (lfsPath !== undefined)
-    throw cloneStateError(
-      `nothing was sent, because ${sanitizeLine(lfsPath)} is in Git LFS: push it, and name its branch with --base`,
-    );
+  const filters = await readAttribute('filter', [...writtenFileSizes.keys(), ...committed], clone.options);
+  const [lfsPath] = [...filters].find(([, filter]) => filter === 'lfs') ?? [];
+  if (lfsPath !== undefined) throw notSentError(`${lfsPath} is in Git LFS: push it, and name its branch with --base`);
 }
 
 /** Commits the uncommitted changes on top of `head`. Returns the new commit, or `head` if nothing changed. */
 async function commitChanges({ clone, changes, head, identity, message, gitDir, scratchDir }: HandoverRequest) {
   const env = { GIT_INDEX_FILE: join(scratchDir, 'index'), GIT_OBJECT_DIRECTORY: join(gitDir, 'objects') };
   // The user's filters must run, as in `git add`: one may encrypt a file.
-  const options: GitOptions = { ...clone.options, settings: [], env };
-  // A split index would write its shared part into the clone.
-  const indexConfigArgs = ['-c', 'core.splitIndex=false', '-c', 'index.sparse=false'];
+  const options: GitOptions = { ...clone.options, settings: scratchIndexSettings, env };
   const updateIndex = (flags: readonly string[], paths: readonly string[]) =>
-    git([...indexConfigArgs, 'update-index', ...flags, '-z', '--stdin'], { ...options, input: joinNul(paths) });
-  await git([...indexConfigArgs, 'read-tree', head], options);
+    git(['update-index', ...flags, '-z', '--stdin'], { ...options, input: joinNul(paths) });
+  await git(['read-tree', head], options);
   await updateIndex(['--force-remove'], changes.deletedPaths);
   await updateIndex(['--add', '--replace'], [...changes.writtenFileSizes.keys()]);
-  const tree = await gitOutput([...indexConfigArgs, 'write-tree'], options);
+  const tree = await gitOutput(['write-tree'], options);
   if (tree === (await gitOutput(['rev-parse', `${head}^{tree}`], options))) return head;
   return commitTree(identity, { message, trailers: [unfinishedTrailer], tree, parents: [head] }, { gitDir });
 }

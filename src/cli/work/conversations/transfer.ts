@@ -6,8 +6,8 @@ import { withoutMeshRules } from '../../../agents/attempt/mesh-rules.ts';
 import { toolResultsFolderOf } from '../../../agents/executors/claude-code/tool-results.ts';
 import { parseSavedModel, SessionFiles } from '../../../agents/executors/cli/session-files.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
-import { type GitOptions, git } from '../../../git/git.ts';
-import { splitNul } from '../../../git/git-queries.ts';
+import type { GitOptions } from '../../../git/git.ts';
+import { gitBytes, gitList } from '../../../git/git-queries.ts';
 import { type Conversation, parseEntries, type ShellContext } from './agent-cli.ts';
 import { agentClis, type LocalConversation, listConversations } from './find.ts';
 
@@ -65,15 +65,11 @@ async function readSavedConversation(
   prefix: string,
   transcriptPattern: RegExp,
 ): Promise<(Conversation & { readonly id: string; readonly path: string }) | null> {
-  const paths = splitNul((await git(['ls-tree', '-r', '-z', '--name-only', commit], options)).stdout);
+  const paths = await gitList(['ls-tree', '-r', '-z', '--name-only', commit], options);
   const pathsBelow = (start: string) =>
     paths.flatMap((path) => (path.startsWith(start) ? path.slice(start.length) : []));
-  const read = async (path: string): Promise<Buffer> => {
-    const chunks: Buffer[] = [];
-    if (paths.includes(path))
-      await git(['cat-file', 'blob', `${commit}:${path}`], { ...options, onOutput: (chunk) => chunks.push(chunk) });
-    return Buffer.concat(chunks);
-  };
+  const read = async (path: string): Promise<Buffer> =>
+    paths.includes(path) ? gitBytes(['cat-file', 'blob', `${commit}:${path}`], options) : Buffer.alloc(0);
   const currentId = (await read(SessionFiles.id)).toString().trim();
   // Without an id, take the earliest transcript: Codex names files by start time, and subagents start after the main
   // conversation.

@@ -5,6 +5,7 @@ import { secrets } from '../../../base/secrets/secrets.ts';
 import { minSecretLength } from '../../../base/secrets/values.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
+import { gitBytes } from '../../git-queries.ts';
 import { ObjectReader } from '../object-reader.ts';
 
 /** A secret that a commit would expose. */
@@ -141,12 +142,12 @@ function describeLocation(type: string, path: string): string {
 async function grepCommits(commits: readonly CommitId[], texts: readonly string[], options: GitOptions) {
   if (commits.length === 0 || texts.length === 0) return '';
   const input = texts.map((text) => `${Buffer.from(text, 'latin1').toString()}\n`).join('');
-  const chunks: Buffer[] = [];
   const args = ['grep', '-h', '--only-matching', '--text', '--fixed-strings', '-f', '-', ...commits];
-  await git(args, { ...options, input, onOutput: (bytes) => chunks.push(bytes) }).catch((error: unknown) => {
-    if (!(error instanceof GitError && error.exitCode === 1)) throw error;
+  const output = await gitBytes(args, { ...options, input }).catch((error: unknown) => {
+    if (error instanceof GitError && error.exitCode === 1) return Buffer.alloc(0);
+    throw error;
   });
-  return [...new Set(Buffer.concat(chunks).toString('latin1').split('\n'))].join('\n');
+  return [...new Set(output.toString('latin1').split('\n'))].join('\n');
 }
 
 export const describeLeak = ({ secretName, location }: Leak): string => `${secretName} in ${location}`;

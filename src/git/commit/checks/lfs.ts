@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { git } from '../../git.ts';
 import { gitSucceeds } from '../../git-queries.ts';
-import { blobIdOf, diffTrees, listTreeFiles, readAttribute } from '../staging/index-files.ts';
+import { blobIdOf, diffTrees, filterByAttribute, listTreeFiles } from '../staging/index-files.ts';
 
 /**
  * An agent's clone holds only pointers to Git LFS files, because the peer does not fetch LFS content. A changed LFS
@@ -41,8 +41,8 @@ export async function findLfsChanges(scanOptions: CommitScanOptions): Promise<re
   if (!(await usesLfs(gitDir, commit, signal))) return [];
   const changedFiles = await diffTrees(`${parents[0]}`, commit, options, ['--no-renames', '--diff-filter=AM']);
   const paths = changedFiles.map(({ path }) => path);
-  const filters = paths.length === 0 ? [] : await readAttribute(commit, 'filter', paths, { ...options, scratch });
-  const changedLfsFiles = changedFiles.filter((_, i) => filters[i] === 'lfs');
+  const lfsPaths = new Set(await filterByAttribute(commit, ['filter', 'lfs'], paths, { ...options, scratch }));
+  const changedLfsFiles = changedFiles.filter(({ path }) => lfsPaths.has(path));
   if (changedLfsFiles.length === 0) return [];
   const parentFiles = (await Promise.all(parents.map((parent) => listTreeFiles(parent, options)))).flat();
   const parentBlobs = new Set(parentFiles.map(({ modeAndId }) => blobIdOf(modeAndId)));

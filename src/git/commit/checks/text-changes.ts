@@ -1,7 +1,7 @@
 import { git } from '../../git.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import { ObjectReader } from '../object-reader.ts';
-import { blobIdOf, readAttribute, type TreeDiffEntry } from '../staging/index-files.ts';
+import { blobIdOf, filterByAttribute, type TreeDiffEntry } from '../staging/index-files.ts';
 import type { Work } from '../work.ts';
 
 const traitPatterns = Object.entries({
@@ -63,8 +63,6 @@ export async function findConflicts(request: ReadWorkRequest, { tree, staged }: 
     .filter(({ before, after }) => after.hasConflictMarkers && !before?.hasConflictMarkers)
     .filter(({ after }) => !staged.baseFiles.some(({ modeAndId }) => modeAndId.endsWith(after.id)))
     .map(({ path }) => path);
-  if (paths.length === 0) return [];
   const options = { ...publishGitOptions(request), scratch: request.scratch };
-  const markerSizes = await readAttribute(tree, 'conflict-marker-size', paths, options);
-  return paths.filter((_, i) => markerSizes[i] === 'unspecified');
+  return filterByAttribute(tree, ['conflict-marker-size', 'unspecified'], paths, options);
 }

@@ -2,7 +2,7 @@ import { basename, dirname, extname, join } from 'node:path';
 import { escapeRegExp } from '../../../base/lines.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../../git.ts';
-import { gitOutputOrNull, readPatch, splitNul } from '../../git-queries.ts';
+import { gitList, gitOutputOrNull, readPatch } from '../../git-queries.ts';
 import { defaultExcludes } from '../staging/default-excludes.ts';
 import { withWorkTree } from '../staging/index-files.ts';
 
@@ -39,7 +39,7 @@ export async function findUnpublishedFiles(options: FindUnpublishedOptions): Pro
   if (untrackedPaths.length === 0) return [];
   const words = await readAddedWords(base, commit, { gitDir, signal });
   const isMentionedInDiff = (path: string): boolean => importNamesOf(path).some((name) => words.has(name));
-  const sourceStems = new Set(splitNul((await git(['ls-files', '-z'], indexOptions)).stdout).map(stemOf));
+  const sourceStems = new Set((await gitList(['ls-files', '-z'], indexOptions)).map(stemOf));
   const likelyHandwrittenFiles = untrackedPaths.filter(
     (path) => !isMentionedInDiff(path) && dirname(path) !== '.' && !sourceStems.has(stemOf(path)),
   );
@@ -60,7 +60,7 @@ export async function listUntrackedFiles(options: ListOptions): Promise<Readonly
   const indexOptions = indexOptionsOf(options);
   await git(['read-tree', options.commit], indexOptions);
   const args = ['ls-files', '--others', '-z', ...defaultExcludes.map((pattern) => `--exclude=${pattern}`)];
-  return new Set(splitNul((await git(args, indexOptions)).stdout).filter((path) => !path.endsWith('/')));
+  return new Set((await gitList(args, indexOptions)).filter((path) => !path.endsWith('/')));
 }
 
 /**

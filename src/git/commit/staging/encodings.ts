@@ -1,8 +1,8 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
-import { type GitOptions, git } from '../../git.ts';
-import { gitOutput, gitSucceeds, joinNul, splitNul } from '../../git-queries.ts';
+import type { GitOptions } from '../../git.ts';
+import { gitList, gitOutput, gitSucceeds, readAttribute } from '../../git-queries.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
 import type { GitFileEntry } from './index-files.ts';
 
@@ -17,29 +17,26 @@ const maxTextBytes = 16 * 1024 ** 2;
  * which git would reject or garble.
  */
 export async function storeUtf8Files(
-  { clone, ...request }: ReadWorkRequest,
+  request: ReadWorkRequest,
   baseFiles: readonly GitFileEntry[],
   indexOptions: GitOptions,
 ): Promise<readonly GitFileEntry[]> {
   const gitattributesPathspecs = baseFiles.flatMap(({ path }) =>
     /(?:^|\/)\.gitattributes$/.test(path) ? [`:(top,literal)${path}`] : [],
   );
-  const options = publishGitOptions({ clone, ...request });
+  const options = publishGitOptions(request);
   const grepArgs = ['grep', '--quiet', 'working-tree-encoding=', request.base, '--', ...gitattributesPathspecs];
   if (gitattributesPathspecs.length === 0 || !(await gitSucceeds(grepArgs, options))) return [];
-  const changedFileList = await git(['ls-files', '--modified', '--others', '--exclude-standard', '-z'], indexOptions);
-  const input = joinNul(splitNul(changedFileList.stdout).filter((path) => !path.endsWith('/')));
-  const { stdout } = await git(['check-attr', '-z', '--stdin', 'working-tree-encoding'], { ...indexOptions, input });
-  const fields = stdout.split('\0');
+  const changed = await gitList(['ls-files', '--modified', '--others', '--exclude-standard', '-z'], indexOptions);
+  const paths = changed.filter((path) => !path.endsWith('/'));
   const files: GitFileEntry[] = [];
-  for (let i = 0; i + 2 < fields.length; i += 3) {
-    const [path = '', , encoding = ''] = fields.slice(i);
+  for (const [path, encoding] of await readAttribute('working-tree-encoding', paths, indexOptions)) {
     if (['unspecified', 'unset'].includes(encoding)) continue;
-    const text = await readRegularFile(join(clone, path), maxTextBytes);
+    const text = await readRegularFile(join(request.clone, path), maxTextBytes);
     // NUL bytes or invalid UTF-8 mean that the file really has another encoding.
     if (text === null || /[\0\uFFFD]/.test(text)) continue;
     const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });
-    const isExecutable = ((await lstat(join(clone, path))).mode & 0o100) !== 0;
+    const isExecutable = ((await lstat(join(request.clone, path))).mode & 0o100) !== 0;
     files.push({ path, modeAndId: `${isExecutable ? '100755' : '100644'} ${id}` });
   }
   return files;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type GitOptions, git } from '../../git.ts';
-import { joinNul, splitNul } from '../../git-queries.ts';
+import { gitList, joinNul, readAttribute } from '../../git-queries.ts';
 
 /** A file entry in a git index or tree. */
 export interface GitFileEntry {
@@ -52,12 +52,12 @@ export async function listTreeFiles(tree: string, options: GitOptions): Promise<
 }
 
 /** Lists the files that differ from the index. Never runs git in a submodule, whose config an agent may have written. */
-export const listModifiedFiles = async (indexOptions: GitOptions): Promise<readonly string[]> =>
-  splitNul((await git(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], indexOptions)).stdout);
+export const listModifiedFiles = (indexOptions: GitOptions): Promise<readonly string[]> =>
+  gitList(['diff-files', '--name-only', '--ignore-submodules=all', '-z'], indexOptions);
 
 /** Lists the files that are neither in the index nor ignored. A nested repository appears as `folder/`. */
-export const listNewFiles = async (indexOptions: GitOptions): Promise<readonly string[]> =>
-  splitNul((await git(['ls-files', '--others', '--exclude-standard', '-z'], indexOptions)).stdout);
+export const listNewFiles = (indexOptions: GitOptions): Promise<readonly string[]> =>
+  gitList(['ls-files', '--others', '--exclude-standard', '-z'], indexOptions);
 
 /** Updates the index's record of unchanged files. Ignores the exit code, which is 1 if a file has changed. */
 export const refreshIndex = (indexOptions: GitOptions): Promise<unknown> =>
@@ -103,18 +103,18 @@ export async function diffTrees(
 
 const toModeAndId = (mode = '', id = ''): string | null => (mode === '000000' ? null : `${mode} ${id}`);
 
-/** Returns the value of a git attribute for each path, according to the tree's `.gitattributes` files. */
-export async function readAttribute(
+/** Returns those of the paths for which the tree's `.gitattributes` files give an attribute this value. */
+export async function filterByAttribute(
   tree: string,
-  name: string,
+  [name, value]: readonly [name: string, value: string],
   paths: readonly string[],
   { scratch, ...options }: GitOptions & { readonly scratch: string },
 ): Promise<readonly string[]> {
+  if (paths.length === 0) return [];
   const indexOptions = { ...options, env: { GIT_INDEX_FILE: join(scratch, 'attributes-index') } };
   await git(['read-tree', tree], indexOptions);
-  const args = ['check-attr', '--cached', '-z', '--stdin', name];
-  // The output is a sequence of triples: path, attribute name, value.
-  return (await git(args, { ...indexOptions, input: joinNul(paths) })).stdout.split('\0').filter((_, i) => i % 3 === 2);
+  const values = await readAttribute(name, paths, indexOptions, ['--cached']);
+  return paths.filter((path) => values.get(path) === value);
 }
 
 /** Returns the paths that differ between two commits or trees. */

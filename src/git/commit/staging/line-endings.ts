@@ -1,9 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { git } from '../../git.ts';
-import { gitOutput } from '../../git-queries.ts';
+import { gitBytes, gitOutput } from '../../git-queries.ts';
 import type { TextChange } from '../checks/text-changes.ts';
-import { importObjects, publishGitOptions } from '../import.ts';
+import { importTrees, publishGitOptions } from '../import.ts';
 import type { SnapshotRequest, Work } from '../work.ts';
 import { addToIndex } from './index-files.ts';
 
@@ -18,7 +17,7 @@ const lineEndingTaskPattern = /\bline[ -]?(?:end|break|feed)|\bcrlf\b|\beol\b|\^
  * endings, which would mark every line as changed.
  */
 export async function restoreLineEndings(request: SnapshotRequest, work: Work, changes: readonly TextChange[]) {
-  const { baseTree, history, staged } = work;
+  const { baseTree, staged } = work;
   const converted = changes.filter(
     ({ before, after }) =>
       (before?.lineEndings === 'lf' || before?.lineEndings === 'crlf') &&
@@ -42,8 +41,7 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work, c
     await addToIndex(filesWithChangedEndings, staged.indexOptions);
     return work;
   }
-  const excludedTrees = history.parents.map((parent) => `^${parent}^{tree}`);
-  await importObjects(request, [restoredTree, ...excludedTrees], work.cloneObjectsEnv);
+  await importTrees(request, [restoredTree], work);
   return { ...work, tree: restoredTree };
 }
 
@@ -53,9 +51,7 @@ export async function restoreLineEndings(request: SnapshotRequest, work: Work, c
  */
 async function convertLineEndings(id: string, toCrlf: boolean, request: SnapshotRequest): Promise<string> {
   const options = publishGitOptions(request);
-  const chunks: Buffer[] = [];
-  await git(['cat-file', 'blob', id], { ...options, onOutput: (bytes) => void chunks.push(bytes) });
-  const text = Buffer.concat(chunks).toString('latin1');
+  const text = (await gitBytes(['cat-file', 'blob', id], options)).toString('latin1');
   const file = join(request.scratch, 'line-ends');
   await writeFile(file, text.replaceAll(/\r?\n/g, toCrlf ? '\r\n' : '\n'), 'latin1');
   return gitOutput(['hash-object', '-w', '--no-filters', '--', file], options);
