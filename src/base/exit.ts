@@ -9,8 +9,8 @@ export type ExitCode = (typeof ExitCodes)[keyof typeof ExitCodes];
 export class CliError extends Error {
   override readonly name = 'CliError';
   readonly exitCode: ExitCode;
-  constructor(exitCode: ExitCode, message: string, options?: ErrorOptions) {
-    super(message, options);
+  constructor(exitCode: ExitCode, message: string) {
+    super(message);
     this.exitCode = exitCode;
   }
 }

@@ -3,13 +3,14 @@ import { homedir, networkInterfaces } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { pluralize, sanitizeLine, sanitizeName, shellQuote } from '../base/console-text.ts';
 import { messageOf } from '../base/exit.ts';
+import type { Environment } from '../base/process-context.ts';
 import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
 import { checkStart } from '../daemon/checks/start-checks.ts';
+import { readLogin } from '../daemon/requests/forge.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
 import { forgeAddress } from '../forge/address.ts';
-import { checkToken } from '../forge/open.ts';
 import { freeBytesOf, requireWritableDisk } from '../git/disk-space.ts';
 import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
@@ -25,7 +26,6 @@ import { checkForgePermissions } from './forge/permissions.ts';
 import { ServiceFiles } from './service/start-script.ts';
 
 type CheckFunction<Args extends readonly unknown[]> = (...args: Args) => Promise<Finding | readonly Finding[]>;
-type Env = Context['env'];
 
 const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
@@ -112,9 +112,9 @@ async function checkStateFolder(home: Home): Promise<Finding> {
     : badFinding(`${home.folder} cannot be written (${writeError}): check the disk`);
 }
 
-const appKeyFiles = ({ GITHUB_APP_PRIVATE_KEY_FILE: file }: Env): readonly string[] => (file ? [file] : []);
+const appKeyFiles = ({ GITHUB_APP_PRIVATE_KEY_FILE: file }: Environment): readonly string[] => (file ? [file] : []);
 
-async function checkSecretPermissions(home: Home, env: Env): Promise<Finding> {
+async function checkSecretPermissions(home: Home, env: Environment): Promise<Finding> {
   const exposedFiles: string[] = [];
   for (const file of [home.identity, home.mesh, join(home.service, ServiceFiles.environment), ...appKeyFiles(env)]) {
     const stats = await lstat(file).catch(() => null);
@@ -126,7 +126,7 @@ async function checkSecretPermissions(home: Home, env: Env): Promise<Finding> {
 }
 
 /** Lists what a sandbox shows of the user's home, such as `~/.nvm/{alias,versions}`. */
-async function listSharedHomePaths(home: Home, env: Env): Promise<Finding> {
+async function listSharedHomePaths(home: Home, env: Environment): Promise<Finding> {
   const userHome = env.HOME || homedir();
   const { allowPaths = [] } = await loadNormalizedConfig(env, home, () => {}).catch(() => ({ allowPaths: [] }));
   const { roots } = await findTools(env, userHome);
@@ -181,18 +181,18 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
  * Reports the running peer's GitHub login, or the login in this terminal's environment if no peer responds. Also warns
  * if GitHub rejects the terminal's login, because the next `peer start` here would use it.
  */
-async function checkForgeLogin(env: Env, client: ControlClient): Promise<readonly Finding[]> {
+async function checkForgeLogin(env: Environment, client: ControlClient): Promise<readonly Finding[]> {
   const peerLogin = await fetchPeerLogin(client);
-  if (peerLogin === null) return [loginFinding(env, await readShellLogin(env), '', '')];
+  if (peerLogin === null) return [loginFinding(env, await readLogin(env), '', '')];
   const peerFinding = loginFinding(env, peerLogin, 'the running peer: ', ', then run `peer stop` and `peer start`');
   // Skip the second check if the login comes from the `gh` CLI: that login is the same in every shell.
-  const shellLogin = forgeAddress(env).isLoginShared ? null : await readShellLogin(env);
+  const shellLogin = forgeAddress(env).isLoginShared ? null : await readLogin(env);
   return shellLogin?.type === 'refused'
     ? [peerFinding, warningFinding(`this terminal: ${shellLogin.reason}`)]
     : [peerFinding];
 }
 
-function loginFinding(env: Env, login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
+function loginFinding(env: Environment, login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
   switch (login.type) {
     case 'none':
       return warningFinding(`${prefix}no login, so no pull requests: ${forgeAddress(env).loginAdvice}${suffix}`);
@@ -201,11 +201,6 @@ function loginFinding(env: Env, login: RouteReply<'forgeLogin'>, prefix: string,
     case 'refused':
       return badFinding(`${prefix}${login.reason}${suffix}`);
   }
-}
-
-async function readShellLogin(env: Env): Promise<RouteReply<'forgeLogin'>> {
-  const token = await checkToken(env);
-  return token.type === 'refused' ? { type: 'refused', reason: token.error.message } : token;
 }
 
 function checkNetworkInterfaces(): Finding {

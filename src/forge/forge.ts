@@ -59,7 +59,10 @@ export interface AttachedImage {
   readonly extension: string;
 }
 
-/** Where an attempt publishes its result: a plain git remote, or a repository on a forge. Throws ForgeError or GitError. */
+/**
+ * Where an attempt publishes its result: a plain git remote, or a repository on a forge. A plain git remote lacks the
+ * optional methods. Throws ForgeError or GitError.
+ */
 export interface Forge {
   /** The URL to clone from and push to. */
   readonly url: string;
@@ -72,18 +75,15 @@ export interface Forge {
    * Checks the permissions before an agent starts.
    * @throws ForgeError if this PC's login is known to lack the permission to publish.
    */
-  assertCanPublish(): Promise<void>;
-  /**
-   * Returns the forge's rules for commits. A null `base` means the default branch. A forge that does not expose its
-   * rules omits this method.
-   */
+  assertCanPublish?(): Promise<void>;
+  /** Returns the forge's rules for commits. A null `base` means the default branch. */
   fetchCommitRules?(branch: string, base: string | null): Promise<CommitRules>;
   /** Downloads an image from the text of an issue or pull request. Returns null if that fails. */
-  fetchImage(issue: number, id: string): Promise<AttachedImage | null>;
+  fetchImage?(issue: number, id: string): Promise<AttachedImage | null>;
   /** Downloads a file attached to an issue or pull request. Returns null if that fails. */
-  fetchAttachment(url: string): Promise<Uint8Array | null>;
+  fetchAttachment?(url: string): Promise<Uint8Array | null>;
   /** Returns the pull request template that applies to the repository, or null if there is none. */
-  fetchPullTemplate(): Promise<string | null>;
+  fetchPullTemplate?(): Promise<string | null>;
   /** Returns the title and body of a pull request. */
   fetchPullDescription?(pull: number): Promise<string>;
   isPullOpen?(pull: number): Promise<boolean>;
@@ -100,9 +100,9 @@ export interface Forge {
    */
   openPullRequest(draft: NewPullRequest): Promise<TaskResult>;
   /** Replies to the reviewers of a pull request. Skips replies that were already posted. */
-  postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void>;
+  postReplies?(pull: number, replies: readonly ReviewReply[]): Promise<void>;
   /** Turns a draft into a normal pull request. Call it when the tests pass. */
-  markReady(pull: number): Promise<void>;
+  markReady?(pull: number): Promise<void>;
 }
 
 /**

@@ -40,26 +40,8 @@ export function joinIntoFrame(messages: readonly Uint8Array[]): Uint8Array {
   return frame;
 }
 
-export const encodeFrame = (messages: readonly Message[]): Uint8Array => joinIntoFrame(messages.map(encodeMessage));
 export const encodeGossip = (gossip: Gossip): Uint8Array => encodeCbor(gossip);
 export const encodeHello = (hello: Hello): Uint8Array => encodeCbor(hello);
-
-export interface DecodedFrame {
-  readonly messages: readonly Message[];
-  /**
-   * One rejection reason for each skipped message. A newer peer may send message types that this peer does not know.
-   */
-  readonly rejected: readonly string[];
-}
-
-/** Decodes a frame and skips malformed messages. Fails only if the frame itself is invalid. */
-export function decodeFrame(bytes: Uint8Array, now: WallMs): Decoded<DecodedFrame> {
-  const frame = splitFrame(bytes);
-  if (!frame.ok) return frame;
-  const decoded = frame.value.map((item) => decodeMessage(item, now));
-  const messages = decoded.flatMap((item) => (item.ok ? [item.value] : []));
-  return { ok: true, value: { messages, rejected: decoded.flatMap((item) => (item.ok ? [] : [item.reason])) } };
-}
 
 /** Splits a frame into raw messages. Validation is much slower and is left to `decodeMessage`. */
 export function splitFrame(bytes: Uint8Array): Decoded<readonly unknown[]> {

@@ -28,20 +28,6 @@ export class PathForge implements Forge {
     return this.#path;
   }
 
-  async assertCanPublish(): Promise<void> {}
-
-  async fetchPullTemplate(): Promise<null> {
-    return null;
-  }
-
-  async fetchImage(): Promise<null> {
-    return null;
-  }
-
-  async fetchAttachment(): Promise<null> {
-    return null;
-  }
-
   async remote(): Promise<{ readonly url: string; readonly authorization: null }> {
     return { url: this.#path, authorization: null };
   }

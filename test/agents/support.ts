@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
+import { buildPrompt } from '../../src/agents/attempt/prompt.ts';
 import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
 import type { AgentReport, Job } from '../../src/protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../src/protocol/checkpoint.ts';
@@ -164,3 +165,11 @@ export class CheckpointFolderFiles implements CheckpointFiles {
 
 /** Living processes whose environment has the mark. */
 export const alive = (mark: string): number => listProcesses(mark).filter(({ isTagged }) => isTagged).length;
+
+/** The prompt of a task in a repository that has no checks of its own and no template. */
+export const plainPromptOf = (task: Task): string =>
+  buildPrompt(task, {
+    checkCommands: task.body.verify === null ? [] : [task.body.verify],
+    pullTemplate: null,
+    hints: [],
+  });

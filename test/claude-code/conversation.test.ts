@@ -1,7 +1,6 @@
 import { rmSync } from 'node:fs';
 import { describe, expect, inject, test } from 'vitest';
-import { buildPrompt } from '../../src/agents/attempt/prompt.ts';
-import { taskFor } from '../agents/support.ts';
+import { plainPromptOf, taskFor } from '../agents/support.ts';
 import { useBench } from '../contracts/executor.ts';
 import { personAt } from '../contracts/own-conversation.ts';
 import { claudeTools } from '../support/claude-tools.ts';
@@ -41,7 +40,7 @@ describe.each(versions)("a person's conversation with Claude Code %s", (version)
     rmSync(laptop.home, { recursive: true });
 
     const executor = realExecutor(api.url, { ANTHROPIC_API_KEY: key }, program);
-    const changes = { followUp: buildPrompt(taskFor('/r')), specialist: { model: 'haiku' } };
+    const changes = { followUp: plainPromptOf(taskFor('/r')), specialist: { model: 'haiku' } };
     expect(await bench.run(executor, changes)).toMatchObject({ type: 'finished' });
     expect([lastCall()?.model, timesSeen()]).toEqual([model, 1]);
     expect(JSON.stringify(lastCall()?.body)).toContain('Do not push');

@@ -1,8 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, test } from 'vitest';
-import { buildPrompt } from '../../src/agents/attempt/prompt.ts';
-import { taskFor } from '../agents/support.ts';
+import { plainPromptOf, taskFor } from '../agents/support.ts';
 import { write } from '../cli/work/desk.ts';
 import { useBench } from '../contracts/executor.ts';
 import { personAt } from '../contracts/own-conversation.ts';
@@ -39,7 +38,7 @@ describe.each(versions)("a person's conversation with Codex %s", (version) => {
     await ann.talk('exec', '--model', 'big', 'fork', first, 'Remember tulip.');
     await ann.handOver();
 
-    const changes = { followUp: buildPrompt(taskFor('/r')), specialist: { prompt: 'Never deploy.' } };
+    const changes = { followUp: plainPromptOf(taskFor('/r')), specialist: { prompt: 'Never deploy.' } };
     const outcome = await bench.run(realCodex(version, { baseUrl: api.url, key: keyOf('a key') }), changes);
     expect([outcome.type, bench.read('mesh')]).toEqual(['finished', '']);
     expect(lastCallOf(api)).toEqual({

@@ -1,9 +1,10 @@
 import type { Effect } from '../../src/peer/core/step/io.ts';
 import type { DurableRecord, StoredState } from '../../src/peer/core/step/stored.ts';
 import { parseStoreEntries, recordToOperations } from '../../src/peer/store/format.ts';
-import { decodeFrame, decodeGossip, encodeFrame, encodeGossip } from '../../src/protocol/codec.ts';
+import { decodeGossip, encodeGossip } from '../../src/protocol/codec.ts';
 import { compareStrings, type WallMs, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
+import { decodeFrame, encodeFrame } from '../support/frames.ts';
 
 /** Messages that have passed the check. One that goes to several peers is checked once. */
 const good = new WeakSet<object>();

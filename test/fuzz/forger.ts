@@ -1,5 +1,5 @@
 import type { Input } from '../../src/peer/core/step/io.ts';
-import { decodeFrame, decodeGossip, decodeHello, joinIntoFrame } from '../../src/protocol/codec.ts';
+import { decodeGossip, decodeHello, joinIntoFrame } from '../../src/protocol/codec.ts';
 import type { Gossip, Message } from '../../src/protocol/messages.ts';
 import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/record.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
@@ -9,6 +9,7 @@ import { names } from '../peer/core/support.ts';
 import { gossips, hello, messages, other, peer } from '../protocol/samples.ts';
 import type { Random } from '../sim/random.ts';
 import { peerIdOf, type World } from '../sim/world.ts';
+import { decodeFrame } from '../support/frames.ts';
 import { mutated, Seen, translated } from './mutations.ts';
 
 /** Members of the mesh whose peers never run. Only the forger sends messages for them. */

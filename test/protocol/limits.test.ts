@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { encodeFrame } from '../../src/protocol/codec.ts';
 import { gossipSchema, type Message, messageSchema } from '../../src/protocol/messages.ts';
 import { signTask, taskBodySchema } from '../../src/protocol/record.ts';
 import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
+import { encodeFrame } from '../support/frames.ts';
 import { largest } from './largest.ts';
 
 const byType = (options: typeof messageSchema.options | typeof gossipSchema.options) =>

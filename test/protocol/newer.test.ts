@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { decodeFrame, decodeGossip, decodeHello, encodeMessage } from '../../src/protocol/codec.ts';
+import { decodeGossip, decodeHello, encodeMessage } from '../../src/protocol/codec.ts';
 import type { Message } from '../../src/protocol/messages.ts';
 import { isSupportedDraft, signTask, verifyTask } from '../../src/protocol/record.ts';
 import {
@@ -15,6 +15,7 @@ import { tombstoneOf } from '../../src/protocol/tombstone.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
+import { decodeFrame } from '../support/frames.ts';
 import { body, gossips, hello, messages, other, peer } from './samples.ts';
 
 const now = wallMs(1_800_000_000_000);

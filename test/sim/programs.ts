@@ -5,7 +5,7 @@ import type { CoreConfig, ReceivedGossip } from '../../src/peer/core/step/io.ts'
 import type { StoredRegister } from '../../src/peer/core/step/stored.ts';
 import type { CoreView } from '../../src/peer/core/view.ts';
 import type { AgentReport } from '../../src/protocol/agent.ts';
-import { decodeFrame, decodeGossip, decodeHello } from '../../src/protocol/codec.ts';
+import { decodeGossip, decodeHello } from '../../src/protocol/codec.ts';
 import type { Hello } from '../../src/protocol/mesh/hello.ts';
 import type { MembershipStatus } from '../../src/protocol/mesh/member.ts';
 import type { Gossip } from '../../src/protocol/messages.ts';
@@ -13,6 +13,7 @@ import { type SignedRecord, type Task, verifyTask } from '../../src/protocol/rec
 import type { TaskState } from '../../src/protocol/state.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import type { Now, PeerId, TaskId } from '../../src/protocol/values/ids.ts';
+import { decodeFrame, frameDecoderOf } from '../support/frames.ts';
 import type { Release } from '../support/other-programs.ts';
 import { aboutNow, type Incoming, openedMembers } from './opened.ts';
 import type { Outgoing } from './records.ts';
@@ -71,7 +72,8 @@ async function released(release: Release): Promise<Program> {
   );
   const exports = Object.assign({}, ...(await Promise.all(parts)));
   const renamed = release === 'latest' ? { openTask: exports.verifyTask } : { Core: withCurrentNames(exports) };
-  return { ...exports, ...renamed, toBytes: encodeCbor, lacks: lacking[release] };
+  // Older releases bring their own `decodeFrame`.
+  return { decodeFrame: frameDecoderOf(exports), ...exports, ...renamed, toBytes: encodeCbor, lacks: lacking[release] };
 }
 
 interface ReleasedCore {

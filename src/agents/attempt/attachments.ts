@@ -30,12 +30,12 @@ export async function downloadAttachments(
     localPaths.set(key, path);
   };
   for (const [index, id] of findImageIds(prompt).slice(0, maxAttachments).entries()) {
-    const image = await forge.fetchImage(source.number, id);
-    if (image !== null) await save(id, `picture-${index + 1}.${image.extension}`, image.bytes);
+    const image = await forge.fetchImage?.(source.number, id);
+    if (image) await save(id, `picture-${index + 1}.${image.extension}`, image.bytes);
   }
   for (const [index, url] of findFileUrls(prompt).slice(0, maxAttachments).entries()) {
-    const bytes = await forge.fetchAttachment(url);
-    if (bytes !== null) await save(url, `file-${index + 1}-${toFileName(url)}`, bytes);
+    const bytes = await forge.fetchAttachment?.(url);
+    if (bytes) await save(url, `file-${index + 1}-${toFileName(url)}`, bytes);
   }
   const promptWithImages = replaceImagePlaceholders(prompt, (id) =>
     localPaths.has(id) ? `[image: ${localPaths.get(id)}]` : '[an image that could not be loaded]',

@@ -138,7 +138,7 @@ export class JobRun {
     if ('reason' in executor) return refusedResult({ code: 'no-executor', fixes: [] });
     // Prepare the sandbox and the template in parallel with fetching the repository.
     let sandbox = this.#openSandbox();
-    const template = publisher.isNewWork ? forge.fetchPullTemplate() : Promise.resolve(null);
+    const template = (publisher.isNewWork ? forge.fetchPullTemplate?.() : null) ?? Promise.resolve(null);
     template.catch(() => {});
     try {
       const preflightResult = await preflight(forge, task, this.#deps.identityFor(repository));

@@ -30,14 +30,8 @@ export interface PromptContext {
  * Builds the agent's prompt. Only task text written by the mesh's user is treated as an instruction. Anyone can write
  * an issue, so issue text is wrapped in markers that declare it as untrusted data.
  */
-export const buildPrompt = (
-  task: Task,
-  context: PromptContext = {
-    checkCommands: task.body.verify === null ? [] : [task.body.verify],
-    pullTemplate: null,
-    hints: [],
-  },
-): string => `${buildPromptHeader(task, context)}\n${formatTaskText(task)}`;
+export const buildPrompt = (task: Task, context: PromptContext): string =>
+  `${buildPromptHeader(task, context)}\n${formatTaskText(task)}`;
 
 /** The part of the prompt that comes before the task itself. */
 export const buildPromptHeader = (task: Task, context: PromptContext): string =>

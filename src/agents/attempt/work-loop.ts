@@ -330,7 +330,7 @@ export class WorkLoop {
     reportProgress(
       `changes to workflows are not published without --allow-workflows: ${excludedChanges.files.join(', ')}`,
     );
-    for (const line of excludedChanges.patch.split('\n')) onEvent({ type: 'output', line, stream: 'stdout' });
+    for (const line of excludedChanges.patch.split('\n')) onEvent({ type: 'output', line });
     if (commit !== null) return commit;
     // The agent changed only workflows. Save the work, so that a retry with `--allow-workflows` can publish it.
     await checkpointer.save(agentCommit, true);

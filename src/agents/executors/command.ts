@@ -47,7 +47,7 @@ export class CommandExecutor implements Executor {
       : new TailBuffer(maxTailLines * (1 + replyCount), maxTailLineLength);
     const { command, confined, readable } = await prepareShellCommand(this.#command, context, stdin);
     const exit = await runWithTimeLimits(confined, limits, signal, (line, stream) => {
-      onEvent({ type: 'output', line, stream });
+      onEvent({ type: 'output', line });
       const text = tail.push(line);
       if (text !== '' && stream === 'stdout') onEvent({ type: 'progress', text });
     });
@@ -57,7 +57,7 @@ export class CommandExecutor implements Executor {
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
     const hiddenHomeHint = await explainUnsharedHomePath(tail.lines, confined.visiblePaths ?? []);
     const hint = hiddenHomeHint ?? (await explainHiddenSiblings(readable, confined.visiblePaths ?? []));
-    if (hint !== null) onEvent({ type: 'output', line: `[mesh] ${hint}`, stream: 'stderr' });
+    if (hint !== null) onEvent({ type: 'output', line: `[mesh] ${hint}` });
     return hiddenHomeHint === null ? outcome : { ...outcome, reason: `${hiddenHomeHint}; ${outcome.reason}` };
   }
 }

@@ -5,7 +5,6 @@ import type { AttemptDetails } from '../../protocol/values/attempt-details.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { remainingUsd } from '../../protocol/values/money.ts';
 import type { TimeLimits } from '../../sandbox/limits/time-limits.ts';
-import type { OutputStream } from '../../sandbox/processes/supervised.ts';
 import type { Confine } from '../../sandbox/sandbox.ts';
 import type { PersonalConfig } from '../specialists/personal.ts';
 import type { Specialist } from '../specialists/specialist.ts';
@@ -99,7 +98,7 @@ export type ExecutorEvent =
   /** One line that tells users what the agent is doing. */
   | { readonly type: 'progress'; readonly text: string }
   /** Raw output, for the attempt's log. */
-  | { readonly type: 'output'; readonly line: string; readonly stream: OutputStream }
+  | { readonly type: 'output'; readonly line: string }
   /** A tool that the agent was not allowed to use. */
   | { readonly type: 'denied'; readonly tool: string; readonly detail: string }
   /** The model that the agent works with. */

@@ -113,8 +113,8 @@ export class ExistingBranchPublisher implements Publisher {
     const shouldMarkReady = verified === true && !isAdopted;
     const send = async (): Promise<void> => {
       await acquireGrant(this.#deps, 'open', commit, commit);
-      await forge.postReplies(pull.number, replies);
-      if (shouldMarkReady) await forge.markReady(pull.number);
+      await forge.postReplies?.(pull.number, replies);
+      if (shouldMarkReady) await forge.markReady?.(pull.number);
     };
     if (replies.length > 0 || shouldMarkReady) await withRetries(send, backoffMs, signal);
     return outcome;

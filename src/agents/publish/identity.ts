@@ -1,6 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { oneLine } from '../../base/lines.ts';
 import { commitTree, type GitIdentity, meshIdentity } from '../../git/commit/commit.ts';
 import { GitError, git } from '../../git/git.ts';
@@ -40,15 +38,12 @@ export async function readGitIdentity(
  * unattended.
  */
 async function canSign(identity: GitIdentity): Promise<boolean> {
-  const gitDir = await mkdtemp(join(tmpdir(), 'signing-'));
-  try {
-    await git(['init', '--quiet', '--bare', gitDir], { cwd: gitDir });
-    const tree = (await git(['hash-object', '-w', '-t', 'tree', '--stdin'], { gitDir, input: '' })).stdout;
-    const commit = await commitTree(identity, { message: 'test', trailers: [], tree, parents: [] }, { gitDir });
-    return (await git(['cat-file', 'commit', commit], { gitDir })).stdout.includes('\ngpgsig');
-  } finally {
-    await rm(gitDir, { recursive: true, force: true });
-  }
+  await using folder = await createTempFolder('signing-');
+  const gitDir = folder.path;
+  await git(['init', '--quiet', '--bare', gitDir], { cwd: gitDir });
+  const tree = (await git(['hash-object', '-w', '-t', 'tree', '--stdin'], { gitDir, input: '' })).stdout;
+  const commit = await commitTree(identity, { message: 'test', trailers: [], tree, parents: [] }, { gitDir });
+  return (await git(['cat-file', 'commit', commit], { gitDir })).stdout.includes('\ngpgsig');
 }
 
 /**

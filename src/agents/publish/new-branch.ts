@@ -176,7 +176,7 @@ export class NewBranchPublisher implements Publisher {
       });
       const replies = this.#buildIssueReplies(result, agentText, { commit, files: description.files ?? null });
       if (result.pullRequest !== null && replies.length > 0)
-        await forge.postReplies(result.pullRequest.number, replies);
+        await forge.postReplies?.(result.pullRequest.number, replies);
       return result;
     };
     return toOutcome(await withRetries(open, backoffMs, signal));

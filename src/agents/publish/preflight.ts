@@ -34,7 +34,7 @@ export async function preflight(
   const [identity, remote, , rules = noCommitRules] = await awaitAll([
     pendingIdentity,
     forge.remote(),
-    forge.assertCanPublish(),
+    forge.assertCanPublish?.(),
     forge.fetchCommitRules?.(resultBranchOf(task), task.body.base),
   ]);
   const isSigned = identity.signing !== undefined;

@@ -1,9 +1,8 @@
-import { mkdtemp } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
+import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { RefusalError } from '../../forge/git/refusal.ts';
 import { commitTree, type GitIdentity } from '../../git/commit/commit.ts';
 import { mergeTrees } from '../../git/commit/merge.ts';
-import { removeFolder } from '../../git/folders.ts';
 import { findMergeBase, readCommitField } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -31,10 +30,8 @@ export async function updateFromBase(
   const baseTip = await readBranchTip(mirror, baseBranch, signal);
   const mergeBase = baseTip && (await findMergeBase(commit, baseTip, options));
   if (baseTip === null || mergeBase === null || mergeBase === baseTip) return null;
-  const scratch = await mkdtemp(join(dirname(publishDir), 'merge-'));
-  const tree = await mergeTrees({ publishDir, scratch, signal }, [mergeBase], baseTip, commit).finally(() =>
-    removeFolder(scratch),
-  );
+  await using scratch = await createTempFolder('merge-', dirname(publishDir));
+  const tree = await mergeTrees({ publishDir, scratch: scratch.path, signal }, [mergeBase], baseTip, commit);
   if (tree === null) {
     const reason = `GitHub takes the work only with the newest workflows of \`${baseBranch}\`, and it conflicts with that branch`;
     throw new RefusalError(reason, {

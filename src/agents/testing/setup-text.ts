@@ -24,7 +24,7 @@ export const createShellLogger =
     const name = formatWithFolder(event.command.name, event.command.folder);
     if (event.type === 'started') return reportProgress(`${activity}: ${name}`);
     if (event.type === 'output') {
-      onEvent({ type: 'output', line: event.line, stream: event.stream });
+      onEvent({ type: 'output', line: event.line });
       if (event.line.trim() !== '') onEvent({ type: 'progress', text: `${activity}: ${event.line}` });
       return;
     }

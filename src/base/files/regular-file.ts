@@ -23,12 +23,10 @@ export async function copyRegularFile(from: string, to: string, maxBytes: number
 }
 
 async function withRegularFile<T>(path: string, maxBytes: number, read: (file: FileHandle) => Promise<T>) {
-  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW).catch(() => null);
+  await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW).catch(
+    () => null,
+  );
   if (file === null) return null;
-  try {
-    const stats = await file.stat();
-    return stats.isFile() && stats.size <= maxBytes ? await read(file) : null;
-  } finally {
-    await file.close();
-  }
+  const stats = await file.stat();
+  return stats.isFile() && stats.size <= maxBytes ? await read(file) : null;
 }

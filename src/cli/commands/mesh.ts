@@ -4,6 +4,7 @@ import { CliError, ExitCodes, usageError } from '../../base/exit.ts';
 import { isBehindWslNat, wslNatWarning } from '../../base/systems/wsl.ts';
 import { readTextStream } from '../../base/user-input/text-file.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
+import { shareableAddresses } from '../../peer/home/address.ts';
 import { openHome } from '../../peer/home/home.ts';
 import { parseDisplayName } from '../../peer/home/settings/flag-parsers.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -161,9 +162,7 @@ async function askForCode({ ask, input }: Context): Promise<string> {
 
 async function localPeerAddresses(client: ControlClient): Promise<readonly string[]> {
   try {
-    const { addresses } = await client.peers();
-    const nonLoopback = addresses.filter((address) => !/^\/ip(4\/127\.|6\/::1\/)/.test(address));
-    return nonLoopback.length > 0 ? nonLoopback : addresses;
+    return shareableAddresses((await client.peers()).addresses);
   } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'no-peer') throw error;
     throw new CliError(ExitCodes.noPeer, '--addresses needs a running peer: start it with `peer start`');

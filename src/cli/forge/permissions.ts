@@ -1,18 +1,12 @@
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import { readOriginRepository } from '../../agents/intake/repository.ts';
 import type { Environment } from '../../base/process-context.ts';
+import { badFinding, type Finding, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { MissingPermission, PermissionReport } from '../../forge/code-host.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { isWatched } from './is-watched.ts';
-
-/** A `peer doctor` finding about the GitHub login's permissions in one repository. */
-export interface PermissionFinding {
-  /** `warning` means that the login lacks a permission, but another PC may do the work instead. */
-  readonly state: 'good' | 'warning' | 'bad';
-  readonly detail: string;
-}
 
 /**
  * Checks the GitHub login's permissions in the watched repositories and in the current folder's repository. Uses the
@@ -23,7 +17,7 @@ export async function checkForgePermissions(
   cwd: string,
   env: Environment,
   client: ControlClient,
-): Promise<readonly PermissionFinding[]> {
+): Promise<readonly Finding[]> {
   const watches = (await client.isPeerRunning()) ? (await client.call('watches')).watches : [];
   const localRepository = await findCurrentRepository(cwd, env);
   const findings = await Promise.all([
@@ -37,22 +31,23 @@ export async function checkForgePermissions(
 
 /**
  * Checks one repository. Returns null if there is no login. `lacksPoller` means that the repository is watched, but no
- * PC is polling it. A missing permission is then an error instead of a warning.
+ * PC is polling it. A missing permission is then an error. Otherwise it is a warning, because another PC may do the
+ * work.
  */
 async function checkRepositoryPermissions(
   repository: string,
   lacksPoller: boolean,
   env: Environment,
   client: ControlClient,
-): Promise<PermissionFinding | null> {
+): Promise<Finding | null> {
   const [owner = '', name = ''] = repository.split('/');
-  const problemFinding = (text: string): PermissionFinding =>
-    lacksPoller ? { state: 'bad', detail: `${text}; no PC watches it now` } : { state: 'warning', detail: text };
+  const problemFinding = (text: string): Finding =>
+    lacksPoller ? badFinding(`${text}; no PC watches it now`) : warningFinding(text);
   try {
     const permissionReport = await fetchPermissions({ owner, name }, env, client);
     if (permissionReport === null) return null;
     const text = formatPermissionReport(repository, permissionReport);
-    return permissionReport.missing.length === 0 ? { state: 'good', detail: text } : problemFinding(text);
+    return permissionReport.missing.length === 0 ? goodFinding(text) : problemFinding(text);
   } catch (error) {
     // Report the error as a finding, so that the other repositories are still reported.
     if (error instanceof ForgeError || (error instanceof ControlError && error.code === 'forge'))
@@ -78,9 +73,7 @@ async function fetchPermissions(
   client: ControlClient,
 ): Promise<PermissionReport | null> {
   try {
-    return await client.call('forgeRights', {
-      body: repository,
-    });
+    return await client.call('forgeRights', { body: repository });
   } catch (error) {
     if (!(error instanceof ControlError) || error.code === 'forge') throw error;
     return (await import('../../forge/open.ts')).checkPermissions(env, repository);

@@ -1,8 +1,7 @@
 import { statSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { failedError, usageError } from '../../base/exit.ts';
+import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { pollUntil } from '../../base/retry.ts';
 import { cliPath } from '../../daemon/updater/cli-path.ts';
 import { addVersion, inspectPackage, type PackageVersion } from '../../daemon/updater/package.ts';
@@ -31,16 +30,12 @@ export async function installPackage(
   if (cliPath.endsWith('.ts')) throw usageError('this program runs from its sources: update them instead');
   const home = await openHome(context.env);
   // Use the system's temp folder. Nothing would delete an interrupted update's files from the state folder.
-  const tempFolder = await mkdtemp(join(tmpdir(), 'peer-update-'));
-  try {
-    if (statSync(resolve(context.cwd, source), { throwIfNoEntry: false })?.isDirectory()) await confirm(null);
-    const tarball = await withProgress(context, 'getting the package', resolveTarball(context, source, tempFolder));
-    await confirm(await inspectPackage(tarball));
-    const unpacking = addVersion(home, tarball, readVersionChoice(home, buildIdOf(cliPath)));
-    return await withProgress(context, 'unpacking the package', unpacking);
-  } finally {
-    await rm(tempFolder, { recursive: true, force: true });
-  }
+  await using tempFolder = await createTempFolder('peer-update-');
+  if (statSync(resolve(context.cwd, source), { throwIfNoEntry: false })?.isDirectory()) await confirm(null);
+  const tarball = await withProgress(context, 'getting the package', resolveTarball(context, source, tempFolder.path));
+  await confirm(await inspectPackage(tarball));
+  const unpacking = addVersion(home, tarball, readVersionChoice(home, buildIdOf(cliPath)));
+  return await withProgress(context, 'unpacking the package', unpacking);
 }
 
 /**

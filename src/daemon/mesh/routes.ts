@@ -3,6 +3,7 @@ import { ControlError } from '../../peer/control/errors.ts';
 import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
 import type { MemberView } from '../../peer/core/step/io.ts';
+import { shareableAddresses } from '../../peer/home/address.ts';
 import { encodeInvitation } from '../../peer/network/handshake/invitation.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { compareStrings } from '../../protocol/values/ids.ts';
@@ -15,13 +16,7 @@ const invitationTtlMs = 15 * 60_000;
 export function createInvitation(service: PeerService): string {
   const secret = randomBytes(16);
   service.invite(secret, invitationTtlMs);
-  const allAddresses = service.addresses();
-  const externalAddresses = allAddresses.filter((address) => !/^\/ip(4\/127\.|6\/::1\/)/.test(address));
-  return encodeInvitation({
-    secret,
-    inviter: service.self,
-    addresses: externalAddresses.length > 0 ? externalAddresses : allAddresses,
-  });
+  return encodeInvitation({ secret, inviter: service.self, addresses: shareableAddresses(service.addresses()) });
 }
 
 type RolloutSource = Pick<Rollout, 'versionIssuedBy'> | null;

@@ -13,6 +13,7 @@ import type { OptionText } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
 import { forgeAddress, withServer } from '../../forge/address.ts';
+import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
@@ -118,7 +119,7 @@ export async function createIssueRequest(
       (formatOption) =>
         `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue`,
     );
-  if (issueRepository !== null && slugOf(issueRepository) !== slugOf(repository)) {
+  if (issueRepository !== null && !isSameRepository(issueRepository, repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;
     throw new RepositoryError(
       'not-an-issue',
@@ -217,7 +218,7 @@ async function fetchSubmittableIssue(
   lookups: SubmissionLookups,
 ): Promise<IssueSnapshot> {
   const issue = await lookups.fetchIssue(repository, number, allComments === true);
-  const name = `${issue.repository.owner}/${issue.repository.name}#${number}`;
+  const name = `${slugOf(issue.repository)}#${number}`;
   if (issue.state === 'open' || again === true || (await lookups.hasTaskFor(name))) {
     const { blockedBy = [], solvedBy = [] } = issue;
     if (blockedBy.length > 0)
@@ -315,8 +316,6 @@ export const contentFromPrompt = ({ prompt, repository }: Pick<Draft, 'prompt' |
   repository,
   labels: [],
 });
-
-const slugOf = ({ owner, name }: HostedRepository): string => `${owner}/${name}`.toLowerCase();
 
 /** Placeholder host id. The peer that receives the draft replaces it with its own id. */
 const unassignedHost = 'unassigned' as HostId;

@@ -5,14 +5,16 @@ import { findBranchPull } from '../../forge/branch-pull.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { checkPermissions, checkToken, openForge } from '../../forge/open.ts';
 import { ControlError } from '../../peer/control/errors.ts';
-import type { Handlers } from '../../peer/control/routes.ts';
+import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
 import { fetchIssueWithBlockers } from '../../watch/intake/read-issue.ts';
 
+export async function readLogin(env: Environment): Promise<RouteReply<'forgeLogin'>> {
+  const token = await checkToken(env);
+  return token.type === 'refused' ? { type: 'refused', reason: token.error.message } : token;
+}
+
 export const forgeHandlers = (env: Environment): Handlers => ({
-  forgeLogin: async () => {
-    const tokenCheck = await checkToken(env);
-    return tokenCheck.type === 'refused' ? { type: 'refused', reason: tokenCheck.error.message } : tokenCheck;
-  },
+  forgeLogin: () => readLogin(env),
   forgeIssue: ({ body: { number, allComments, ...repository } }) =>
     askForge(() => fetchIssueWithBlockers(openForge(env).repository(repository), number, allComments)),
   forgePull: ({ body }) => askForge(() => findBranchPull(openForge(env), body)),

@@ -3,7 +3,7 @@ import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { View } from '../../peer/core/view.ts';
 import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 
 export type TaskLookup = Pick<View, 'tasks' | 'task' | 'rounds'>;
 
@@ -62,4 +62,13 @@ export function findLatestTask(view: TaskLookup, key: TaskKey, except?: TaskId):
   const rounds = view.rounds(key).filter(({ task, end }) => task !== except && !isDuplicate(end));
   const latest = rounds.toSorted((a, b) => a.round - b.round).at(-1);
   return latest === undefined ? null : view.task(latest.task);
+}
+
+/** The way back: the core matches a pull request to its tasks by the repository's name as a task has stored it. */
+export function alsoUnderFormerNames(view: View, pulls: readonly PullRequestStatus[]): readonly PullRequestStatus[] {
+  const formerNames = new Map(view.watches().map(({ key, watch }) => [key, watch.formerly]));
+  return pulls.flatMap((pull) => {
+    const repository = formerNames.get(pull.repository);
+    return repository === undefined || formerNames.has(repository) ? pull : [{ ...pull, repository }, pull];
+  });
 }

@@ -33,7 +33,7 @@ import { fetchIssue } from '../../watch/intake/read-issue.ts';
 import type { IssueRound, TriggerEvent } from '../../watch/intake/triggers.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
 import type { IdlePullCache } from './idle-pull-cache.ts';
-import { findLatestTask, type TaskLookup, underCurrentNames } from './renamed-view.ts';
+import { alsoUnderFormerNames, findLatestTask, type TaskLookup, underCurrentNames } from './renamed-view.ts';
 import { needsPlan } from './skipped-plans.ts';
 
 /** Turns issues of watched repositories into tasks. */
@@ -344,12 +344,7 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   async broadcastPulls(statuses: readonly PullRequestStatus[]): Promise<void> {
-    // The core matches a status to its tasks by the repository's name as the task has stored it.
-    const formerNames = new Map(this.watches().map(({ key, watch }) => [key, watch.formerly]));
-    const pulls = statuses.flatMap((pull) => {
-      const repository = formerNames.get(pull.repository);
-      return repository === undefined || formerNames.has(repository) ? pull : [{ ...pull, repository }, pull];
-    });
+    const pulls = alsoUnderFormerNames(this.#service.view(), statuses);
     for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
       await this.#service.sendCommand({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
   }

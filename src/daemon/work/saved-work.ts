@@ -1,7 +1,7 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatElapsed, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { failedError } from '../../base/exit.ts';
+import { createTempFolder } from '../../base/files/temp-folder.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { type GitOptions, git, quietFetchArgs } from '../../git/git.ts';
 import { hasCommit } from '../../git/git-queries.ts';
@@ -25,14 +25,8 @@ export const transferTimeoutMs = 11 * 60_000;
  * Creates a temporary folder that is deleted on dispose. Uses the peer's state folder, because the peer process may not
  * share this process's temp folder.
  */
-export async function createScratchFolder({
-  env,
-}: Pick<ProcessContext, 'env'>): Promise<AsyncDisposable & { readonly path: string }> {
-  const { scratch } = locateHome(env);
-  await mkdir(scratch, { recursive: true, mode: 0o700 });
-  const path = await mkdtemp(join(scratch, 'work-'));
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
-}
+export const createScratchFolder = ({ env }: Pick<ProcessContext, 'env'>) =>
+  createTempFolder('work-', locateHome(env).scratch);
 
 export interface CurrentWork extends WorkJson {
   /** The tip of the branch that the work aims at. Set if people have pushed, because they may have merged or rebased. */

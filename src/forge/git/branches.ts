@@ -1,6 +1,6 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { z } from 'zod';
+import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { parseReviewTrailer, parseVerifyTrailer } from '../../git/commit/commit.ts';
 import { GitError, type GitErrorCode, type GitRemote, git } from '../../git/git.ts';
 import { initBare } from '../../git/mirror.ts';
@@ -33,9 +33,9 @@ export async function readBranchCommit(
 export async function readTip(remote: GitRemote, branch: string, scratchDir: string): Promise<BranchTip | null> {
   const commit = await readBranchCommit(remote, branch);
   if (commit === null) return null;
-  const folder = await makeTempFolder(scratchDir);
+  await using folder = await createTempFolder('branch-', scratchDir);
   try {
-    const gitDir = join(folder, 'tip.git');
+    const gitDir = join(folder.path, 'tip.git');
     await initBare(gitDir, commit);
     const options = ['--quiet', '--filter=tree:0', '--no-tags', '--no-recurse-submodules'];
     // Fetch by branch name, because some servers refuse to send a commit by its id.
@@ -50,14 +50,7 @@ export async function readTip(remote: GitRemote, branch: string, scratchDir: str
     // The branch may have been deleted in the meantime.
     if (error instanceof GitError && (await readBranchCommit(remote, branch)) === null) return null;
     throw error;
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
-}
-
-async function makeTempFolder(scratchDir: string): Promise<string> {
-  await mkdir(scratchDir, { recursive: true, mode: 0o700 });
-  return mkdtemp(join(scratchDir, 'branch-'));
 }
 
 /**
@@ -171,7 +164,8 @@ export async function removeBranch(
   scratchDir: string,
 ): Promise<boolean> {
   // `git push` needs a repository, even if it only deletes a branch.
-  const gitDir = await makeTempFolder(scratchDir);
+  await using folder = await createTempFolder('branch-', scratchDir);
+  const gitDir = folder.path;
   try {
     await initBare(gitDir, commit);
     await git([...basePushArgs, forceWithLeaseOption(branch, commit), '--', remote.url, `:${branchRef(branch)}`], {
@@ -183,7 +177,5 @@ export async function removeBranch(
     if (!(error instanceof GitError && ambiguousPushErrors.has(error.code))) throw error;
     if ((await readBranchCommit(remote, branch)) !== commit) return false;
     throw classifyPushError(error, remote);
-  } finally {
-    await rm(gitDir, { recursive: true, force: true });
   }
 }

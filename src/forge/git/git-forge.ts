@@ -27,21 +27,6 @@ export class GitForge implements Forge {
     return this.#remote;
   }
 
-  /** Does nothing: a plain git server reveals permissions only by rejecting a push. */
-  async assertCanPublish(): Promise<void> {}
-
-  async fetchPullTemplate(): Promise<null> {
-    return null;
-  }
-
-  async fetchImage(): Promise<null> {
-    return null;
-  }
-
-  async fetchAttachment(): Promise<null> {
-    return null;
-  }
-
   fetchTip(branch: string): Promise<BranchTip | null> {
     return readTip(this.#remote, branch, this.#scratchDir);
   }
@@ -49,10 +34,6 @@ export class GitForge implements Forge {
   push(request: PushRequest): Promise<PushResult> {
     return pushBranch(this.#remote, request);
   }
-
-  async postReplies(): Promise<void> {}
-
-  async markReady(): Promise<void> {}
 
   async openPullRequest({ branch, commit }: NewPullRequest): Promise<TaskResult> {
     return { branch, commit, pullRequest: null };

@@ -141,18 +141,14 @@ export class CheckpointFolder {
 
 /** Writes the chunks, and throws if their hash is not `blob`. */
 async function writeVerified(path: string, blob: BlobId, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
+  await using file = await open(path, 'wx', 0o600);
   const hash = createHash('sha256');
-  try {
-    for await (const chunk of chunks) {
-      hash.update(chunk);
-      await file.writeFile(chunk);
-    }
-    if (hash.digest('hex') !== blob) throw new CheckpointError('damaged', 'the checkpoint was damaged in transit');
-    await file.sync();
-  } finally {
-    await file.close();
+  for await (const chunk of chunks) {
+    hash.update(chunk);
+    await file.writeFile(chunk);
   }
+  if (hash.digest('hex') !== blob) throw new CheckpointError('damaged', 'the checkpoint was damaged in transit');
+  await file.sync();
 }
 
 const tooLargeError = (bytes: number): CheckpointError =>

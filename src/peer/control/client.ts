@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { dirname } from 'node:path';
 import { Readable } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import type { EventSourceMessage } from 'eventsource-parser/stream';
 import type { z } from 'zod';
 import { failedError } from '../../base/exit.ts';
@@ -143,15 +144,8 @@ function parseReply<T>(schema: z.ZodType<T>, reply: unknown): T {
   throw new ControlError('malformed', message, { cause: error });
 }
 
-async function readBody(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  try {
-    for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
-  } catch (error) {
-    throw brokenConnectionError(error);
-  }
-  return Buffer.concat(chunks).toString('utf8');
-}
+const readBody = (response: IncomingMessage): Promise<string> =>
+  readText(response).catch((error) => Promise.reject(brokenConnectionError(error)));
 
 const noPeerErrorCodes = new Set(['ENOENT', 'ECONNREFUSED']);
 

@@ -48,3 +48,9 @@ export const formatHttpUrl = ({ host, port }: HttpAddress): string =>
 
 /** Whether `host` is `localhost` or a loopback address. An IPv6 address may be in brackets, as in a URL. */
 export const isLoopback = (host: string): boolean => /^(?:localhost|127(?:\.\d+){3}|\[?::1\]?)$/i.test(host);
+
+/** Returns the multiaddrs at which other PCs can reach a peer. Keeps loopback addresses only if it has no others. */
+export function shareableAddresses(addresses: readonly string[]): readonly string[] {
+  const external = addresses.filter((address) => !/^\/ip(4\/127\.|6\/::1\/)/.test(address));
+  return external.length > 0 ? external : addresses;
+}

@@ -66,8 +66,6 @@ export interface Libp2pNetworkOptions {
    * interfaces.
    */
   readonly mdns?: boolean | readonly string[];
-  /** How long to wait for a lost neighbour to reconnect before calling `onDown`. */
-  readonly graceMs?: number;
   /** Resolves host names. Defaults to the system's DNS resolver. */
   readonly lookup?: ResolveName;
   readonly log?: NetworkLog;
@@ -311,7 +309,7 @@ class Libp2pNetwork implements Network {
   private createNeighbourDeps(node: MeshNode, handler: NetworkHandler): NeighbourDeps {
     return {
       self: this.self,
-      graceMs: this.options.graceMs ?? 300,
+      graceMs: 300,
       handler,
       log: this.log,
       getMembershipStatus: this.admission.getMembershipStatus,

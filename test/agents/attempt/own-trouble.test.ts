@@ -32,7 +32,7 @@ test('an error that keeps the agent from starting makes this PC decline the task
 
 test('an error after the first output of the agent is a failure, since the agent may have caused it', async () => {
   const reports = start((_, onEvent) => {
-    onEvent({ type: 'output', line: 'chmod 000 .', stream: 'stdout' });
+    onEvent({ type: 'output', line: 'chmod 000 .' });
     return Promise.reject(noAccess());
   });
   expect(await reports.wait('failed')).toMatchObject({ final: false, reason: 'EACCES: permission denied' });

@@ -39,7 +39,7 @@ test('a command gets the prompt on its standard input, and the task in a file ou
     branch: expect.stringMatching(/^peer\/task-/),
     specialist: { name: 'general', model: null },
   });
-  expect(bench.events).toContainEqual({ type: 'output', line: 'note', stream: 'stderr' });
+  expect(bench.events).toContainEqual({ type: 'output', line: 'note' });
 });
 
 test('a command can reply to each of 20 review comments', async () => {

@@ -161,15 +161,11 @@ async function readChunk(
   offset: number,
   limitBytes: number,
 ): Promise<{ readonly data: Buffer; readonly isAtEnd: boolean } | null> {
-  const file = await open(path, 'r').catch(() => null);
+  await using file = await open(path, 'r').catch(() => null);
   if (file === null) return null;
-  try {
-    const buffer = Buffer.alloc(limitBytes);
-    const { bytesRead } = await file.read({ buffer, position: offset });
-    return { data: buffer.subarray(0, bytesRead), isAtEnd: offset + bytesRead >= (await file.stat()).size };
-  } finally {
-    await file.close();
-  }
+  const buffer = Buffer.alloc(limitBytes);
+  const { bytesRead } = await file.read({ buffer, position: offset });
+  return { data: buffer.subarray(0, bytesRead), isAtEnd: offset + bytesRead >= (await file.stat()).size };
 }
 
 /** Returns the length of `bytes` without a trailing incomplete UTF-8 character. */

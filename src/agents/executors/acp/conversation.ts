@@ -152,7 +152,7 @@ export class AcpConversation {
     if (session === null) return { type: 'no-session' };
     this.#sessionId = session.sessionId;
     await onSession(session.sessionId);
-    onEvent(outputEvent(`session ${session.sessionId}`, 'stdout'));
+    onEvent(outputEvent(`session ${session.sessionId}`));
     await this.#chooseModel(session);
     return null;
   }

@@ -56,7 +56,7 @@ export class SessionUpdateTracker {
   }
 
   #emit(lines: readonly string[], progressText: string): void {
-    for (const line of lines) this.#onEvent(outputEvent(line, 'stdout'));
+    for (const line of lines) this.#onEvent(outputEvent(line));
     for (const event of progressEvents(firstLine(progressText, maxProgressLength))) this.#onEvent(event);
   }
 }

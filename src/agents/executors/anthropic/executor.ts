@@ -160,10 +160,10 @@ class AgentOutputReader {
     const message = parseWireMessage(text);
     switch (message?.type) {
       case 'progress':
-        this.#onEvent({ type: 'output', line: message.text, stream: 'stdout' });
+        this.#onEvent({ type: 'output', line: message.text });
         return this.#onEvent(message);
       case 'said':
-        return this.#onEvent({ type: 'output', line: message.text, stream: 'stdout' });
+        return this.#onEvent({ type: 'output', line: message.text });
       case 'denied':
         return this.#onEvent(message);
       case 'heard':
@@ -174,7 +174,7 @@ class AgentOutputReader {
   }
 
   handleStderr(line: string): void {
-    this.#onEvent({ type: 'output', line, stream: 'stderr' });
+    this.#onEvent({ type: 'output', line });
     this.stderrTail.push(line);
   }
 }

@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { readFileOrEmpty } from '../../../base/files/inspect.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
+import type { Environment } from '../../../base/process-context.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { BilledLogin } from '../api-proxy/api-proxy.ts';
@@ -36,8 +37,6 @@ export interface UserClaudeCli {
   readonly env: Readonly<Record<string, string>>;
 }
 
-type Env = Readonly<Record<string, string | undefined>>;
-
 /** Variables that the CLI reads itself. The peer only passes them through. */
 const passthroughVariables = [
   'CLAUDE_CONFIG_DIR',
@@ -61,7 +60,7 @@ export type ClaudeCodeSettings = ReturnType<typeof readClaudeCodeSettings>;
  * takes precedence, as it does in the CLI. If the peer ignored a gateway URL in the file, it would send the gateway's
  * key to Anthropic.
  */
-export function readClaudeCodeSettings(shellEnv: Env) {
+export function readClaudeCodeSettings(shellEnv: Environment) {
   const { apiKeyHelper = null, env: settingsEnv = {} } = readUserSettings(shellEnv) ?? {};
   // If the shell selects a self-hosted server and settings.json names no server, ignore the credentials in
   // settings.json. They are not meant for that server.
@@ -70,7 +69,7 @@ export function readClaudeCodeSettings(shellEnv: Env) {
     Object.entries(settingsEnv).filter(([name]) => !isServerFromShellOnly && loginVariablePattern.test(name)),
   );
   secrets.registerVariables(loginEnv);
-  const env: Env = { ...shellEnv, ...loginEnv };
+  const env: Environment = { ...shellEnv, ...loginEnv };
   return {
     /** The path of the executable. Null means `claude` on the PATH. */
     path: env.CLAUDE_CODE_PATH || null,
@@ -99,16 +98,12 @@ export function readClaudeCodeSettings(shellEnv: Env) {
   };
 }
 
-function readUserSettings({ CLAUDE_CONFIG_DIR: customConfigDir, HOME: home }: Env) {
+function readUserSettings({ CLAUDE_CONFIG_DIR: customConfigDir, HOME: home }: Environment) {
   const folder = customConfigDir || (home && join(home, '.claude'));
-  try {
-    return folder ? parseJsonAs(userSettingsSchema, readFileSync(join(folder, 'settings.json'), 'utf8')) : null;
-  } catch {
-    return null;
-  }
+  return folder ? parseJsonAs(userSettingsSchema, readFileOrEmpty(join(folder, 'settings.json'))) : null;
 }
 
-function loginFromEnv(env: Env): ClaudeLogin {
+function loginFromEnv(env: Environment): ClaudeLogin {
   if (env.ANTHROPIC_AUTH_TOKEN) return { type: 'auth-token', key: env.ANTHROPIC_AUTH_TOKEN };
   if (env.ANTHROPIC_API_KEY) return { type: 'api-key', key: env.ANTHROPIC_API_KEY };
   // Self-hosted servers need no key, and must not receive a subscription login.
@@ -117,7 +112,7 @@ function loginFromEnv(env: Env): ClaudeLogin {
   return { type: 'plan' };
 }
 
-function userCliFromEnv(env: Env): UserClaudeCli {
+function userCliFromEnv(env: Environment): UserClaudeCli {
   const home = env.HOME || homedir();
   const customConfigDir = env.CLAUDE_CONFIG_DIR || null;
   const passthrough = passthroughVariables.flatMap((name) => (env[name] ? [[name, env[name]]] : []));

@@ -62,12 +62,12 @@ export class ClaudeTranscript {
     }
     const event = parseEvent(parsed.json);
     this.madeProgress = event !== null && event.type !== 'system' && event.type !== 'rate_limit_event';
-    if (event === null) return isLogNoise(parsed.json) ? [] : [outputEvent(parsed.line, stream)];
+    if (event === null) return isLogNoise(parsed.json) ? [] : [outputEvent(parsed.line)];
     if (event.type === 'user' && event.isReplay === true) {
       this.acknowledgedId = event.uuid ?? null;
       return [];
     }
-    const lines = formatClaudeEvent(event, this.#cwd).map((line) => outputEvent(line, stream));
+    const lines = formatClaudeEvent(event, this.#cwd).map(outputEvent);
     return [...lines, ...this.#onEvent(event), ...(this.#planUsage?.handle(event) ?? [])];
   }
 
@@ -146,7 +146,7 @@ export class ClaudeTranscript {
 }
 
 /** Returns events that write the text to the log and show it as progress. */
-const statusEvents = (text: string): readonly ExecutorEvent[] => [outputEvent(text, 'stdout'), ...progressEvents(text)];
+const statusEvents = (text: string): readonly ExecutorEvent[] => [outputEvent(text), ...progressEvents(text)];
 
 /** Whether the event is a tool heartbeat or an input lifecycle event. Both kinds would flood the log. */
 const isLogNoise = (json: unknown): boolean =>

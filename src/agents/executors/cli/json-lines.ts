@@ -34,11 +34,11 @@ export class JsonLineReader {
   #depthTracker = new DepthTracker();
 
   push(chunk: string, stream: OutputStream): JsonLine | UnparsedOutput {
-    if (stream === 'stderr') return { events: [outputEvent(chunk, stream)], isIncomplete: false };
+    if (stream === 'stderr') return { events: [outputEvent(chunk)], isIncomplete: false };
     const jsonLine = this.#tryCompleteLine(chunk);
     if (jsonLine !== undefined) return jsonLine;
     const isIncomplete = this.#bufferedLength > 0;
-    return { events: isIncomplete ? [] : [outputEvent(chunk, stream)], isIncomplete };
+    return { events: isIncomplete ? [] : [outputEvent(chunk)], isIncomplete };
   }
 
   /** Buffers the chunk. Returns undefined if the line is still incomplete or is not JSON. */

@@ -1,7 +1,6 @@
 import { isAbsolute, relative } from 'node:path';
 import { clip } from '../../../base/lines.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
 import type { ExecutorEvent, ExecutorOutcome, UnusableReason } from '../executor.ts';
 
 export const maxProgressLength = 300;
@@ -9,11 +8,7 @@ const maxLogLineLength = 64 * 1024;
 const maxDetailLength = 500;
 const toolResultLimits = { lines: 40, characters: 4_000 } as const;
 
-export const outputEvent = (line: string, stream: OutputStream): ExecutorEvent => ({
-  type: 'output',
-  line: clip(line, maxLogLineLength),
-  stream,
-});
+export const outputEvent = (line: string): ExecutorEvent => ({ type: 'output', line: clip(line, maxLogLineLength) });
 
 export const progressEvents = (text: string): readonly ExecutorEvent[] =>
   text === '' ? [] : [{ type: 'progress', text }];
@@ -57,11 +52,7 @@ export function shortPath(path: string, cwd: string): string {
 }
 
 /** Creates a log line that comes from the peer and not from the agent. The `[mesh]` prefix marks it. */
-export const meshLogEvent = (text: string): ExecutorEvent => ({
-  type: 'output',
-  line: `[mesh] ${text}`,
-  stream: 'stderr',
-});
+export const meshLogEvent = (text: string): ExecutorEvent => ({ type: 'output', line: `[mesh] ${text}` });
 
 /**
  * Logs why this PC can no longer run the CLI. Returns a `quota` outcome, which means "the agent is unavailable here":

@@ -1,5 +1,6 @@
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Environment } from '../../../base/process-context.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 
 /** An API key that is billed by usage. Agents use it through the peer's API proxy. */
@@ -28,14 +29,12 @@ export interface UserCodexCli {
   readonly env: Readonly<Record<string, string>>;
 }
 
-type Env = Readonly<Record<string, string | undefined>>;
-
 export const openAiUrl = 'https://api.openai.com/v1';
 
 export type CodexSettings = ReturnType<typeof readCodexSettings>;
 
 /** Reads the settings of the `codex` executor from the environment. */
-export const readCodexSettings = (env: Env) => ({
+export const readCodexSettings = (env: Environment) => ({
   /** The path of the executable. Null means `codex` on the PATH. */
   path: env.CODEX_PATH || null,
   searchPath: env.PATH ?? '',
@@ -56,12 +55,12 @@ export const readCodexSettings = (env: Env) => ({
   env,
 });
 
-function keyFromEnv(env: Env, variable: string): OpenAiKey | null {
+function keyFromEnv(env: Environment, variable: string): OpenAiKey | null {
   const key = env[variable];
   return key ? { type: 'api-key', key, origin: variable } : null;
 }
 
-function userCliFromEnv(env: Env): UserCodexCli {
+function userCliFromEnv(env: Environment): UserCodexCli {
   const home = env.HOME || homedir();
   const configDir = env.CODEX_HOME || join(home, '.codex');
   return { home, configDir, env: { ...buildAgentEnvironment(tmpdir(), env), CODEX_HOME: configDir } };

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { clip, oneLine } from '../../../base/lines.ts';
+import { oneLine } from '../../../base/lines.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { ForgeError } from '../../errors.ts';
 import type { RepositoryName } from '../../names.ts';
@@ -250,8 +250,7 @@ function toForgeError(
 }
 
 /** Returns GitHub's error message without the documentation link. */
-const errorMessageOf = (error: HttpFailure): string =>
-  clip(oneLine(error.message.replace(/ - https?:\/\/\S+$/, ''), 300), 300);
+const errorMessageOf = (error: HttpFailure): string => oneLine(error.message.replace(/ - https?:\/\/\S+$/, ''), 300);
 
 function networkError(error: HttpFailure, { apiUrl }: GitHubSettings): ForgeError {
   if (!URL.canParse(apiUrl)) {

@@ -2,19 +2,17 @@
 export class Backoff {
   private readonly initialMs: number;
   private readonly maxMs: number;
-  private readonly random: () => number;
   private failureCount = 0;
 
-  constructor(initialMs: number, maxMs: number, random: () => number = Math.random) {
+  constructor(initialMs: number, maxMs: number) {
     this.initialMs = initialMs;
     this.maxMs = maxMs;
-    this.random = random;
   }
 
   recordFailureAndGetDelayMs(): number {
     const baseMs = Math.min(this.maxMs, this.initialMs * 2 ** Math.min(this.failureCount, 30));
     this.failureCount += 1;
-    return baseMs * (0.75 + this.random() / 2);
+    return baseMs * (0.75 + Math.random() / 2);
   }
 
   hasFailed(): boolean {

@@ -52,7 +52,7 @@ describe('a transcript of the real CLI gives', () => {
 
   test('unknown events as they are', () => {
     const line = '{"type":"of next year"}';
-    expect(hear([line]).events).toEqual([{ type: 'output', line, stream: 'stdout' }]);
+    expect(hear([line]).events).toEqual([{ type: 'output', line }]);
   });
 });
 
@@ -77,7 +77,7 @@ describe('a line counts as progress', () => {
 
   test('but not if it comes on stderr', () => {
     const transcript = new ClaudeTranscript('/clone');
-    expect(transcript.push('a warning', 'stderr')).toEqual([{ type: 'output', line: 'a warning', stream: 'stderr' }]);
+    expect(transcript.push('a warning', 'stderr')).toEqual([{ type: 'output', line: 'a warning' }]);
     expect(transcript.madeProgress).toBe(false);
   });
 });

@@ -37,7 +37,7 @@ export class CodexTranscript {
     const event = parseEvent(parsed.json);
     if (event === null) return [];
     this.madeProgress = event.type !== 'error';
-    const lines = formatCodexEvent(event, this.#cwd).map((line) => outputEvent(line, stream));
+    const lines = formatCodexEvent(event, this.#cwd).map(outputEvent);
     return [...lines, ...this.#onEvent(event)];
   }
 
