@@ -106,7 +106,7 @@ export async function submitHere(
     again,
     file: packed.file,
   };
-  const uploadPromise = client.call('handOver', { body, timeoutMs: transferTimeoutMs });
+  const uploadPromise = client.call('handOver', { body, timeoutMs: transferTimeoutMs }).catch(rethrowAsOutdatedPeer);
   const { reply, holders } = await withProgress(context, 'copying your work to the other PCs', uploadPromise);
   if (reply.type === 'existing') {
     const hint = reply.ended
