@@ -263,7 +263,11 @@ it.each([
 });
 
 describe('behind an upstream proxy', () => {
-  it('requests use its login, and it resolves the names', async () => {
+  it.each([
+    ['secret', 'secret'],
+    ['p%40ss', 'p@ss'],
+    ['100%', '100%'],
+  ])('requests use its login with the password %s, and it resolves the names', async (written, password) => {
     const asked: string[] = [];
     const upstream = createServer();
     upstream.on('connect', ({ url = '', headers }: IncomingMessage, client: Socket) => {
@@ -274,13 +278,13 @@ describe('behind an upstream proxy', () => {
       client.on('error', () => there.destroy());
     });
     await once(upstream.listen(0, '127.0.0.1'), 'listening');
-    const proxyUrl = `http://me:secret@127.0.0.1:${(upstream.address() as AddressInfo).port}`;
+    const proxyUrl = `http://me:${written}@127.0.0.1:${(upstream.address() as AddressInfo).port}`;
     vi.stubEnv('HTTPS_PROXY', proxyUrl);
     vi.stubEnv('HTTP_PROXY', proxyUrl);
     await allow(['service.test'], () => Promise.reject(new Error('nobody is to be asked')));
     expect(await tunnel('service.test:443')).toContain('reached');
     expect(await plain('http://service.test/x')).toMatchObject({ status: 200, body: 'reached' });
-    const login = `Basic ${Buffer.from('me:secret').toString('base64')}`;
+    const login = `Basic ${Buffer.from(`me:${password}`).toString('base64')}`;
     expect(asked).toEqual([`service.test:443 ${login}`, `service.test:80 ${login}`]);
     expect(await tunnel('elsewhere.test:443')).toBe(403);
     upstream.close();

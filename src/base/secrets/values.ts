@@ -1,4 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { unescape as percentDecode } from 'node:querystring';
 import { escapeXml } from '../console-text.ts';
 
 /** Minimum length of a secret. A shorter value is too likely to appear in ordinary text. */
@@ -65,7 +66,7 @@ function secretsInUrl(text: string): readonly string[] {
   );
   const randomSegments = text.split(/[/?&=#:@]+/).filter(looksRandom);
   return dropShortAndDuplicateParts([
-    ...[password, ...parameters].flatMap((part) => (isOrdinaryText(part) ? [] : [part, tryDecodeUri(part)])),
+    ...[password, ...parameters].flatMap((part) => (isOrdinaryText(part) ? [] : [part, percentDecode(part)])),
     ...randomSegments,
   ]);
 }
@@ -73,14 +74,6 @@ function secretsInUrl(text: string): readonly string[] {
 const dropShortAndDuplicateParts = (parts: readonly string[]): readonly string[] => [
   ...new Set(parts.filter((part) => part.length >= minSecretLength)),
 ];
-
-function tryDecodeUri(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
 
 /** Returns the text and its common encodings: JSON, URL, XML, and base64 at each of the three byte alignments. */
 export function encodingsOf(text: string): readonly string[] {

@@ -1,3 +1,4 @@
+import { unescape as percentDecode } from 'node:querystring';
 import { escapeXml } from '../../base/console-text.ts';
 import { lastLine, oneLine } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
@@ -90,17 +91,9 @@ function basicAuthHeaders(address: string): Readonly<Record<string, string>> {
   const { username, password } = new URL(address);
   // Send the header even if the username is empty: some services take a token as the password.
   if (username === '' && password === '') return {};
-  const credentials = [username, password].map(decodeLeniently).join(':');
+  // Users often leave a `%` unescaped, which `decodeURIComponent` would refuse.
+  const credentials = percentDecode(`${username}:${password}`);
   return { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` };
-}
-
-/** Percent-decodes the text. Returns it unchanged if that fails, because users often leave a `%` unescaped. */
-function decodeLeniently(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 function describeFailure({ failed, timedOut, reason, stderr }: RunResult): string | null {

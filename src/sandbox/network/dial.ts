@@ -2,6 +2,7 @@ import dns from 'node:dns/promises';
 import http from 'node:http';
 import https from 'node:https';
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
+import { unescape as percentDecode } from 'node:querystring';
 import ipaddr from 'ipaddr.js';
 import { getProxyForUrl } from 'proxy-from-env';
 import { type AllowList, defaultPorts, type NetworkTarget } from './allow-list.ts';
@@ -83,7 +84,8 @@ function connectTo({ host, port }: NetworkTarget, addresses: readonly ResolvedAd
 
 function connectViaProxy(proxy: URL, target: NetworkTarget): Promise<Socket> {
   const { username, password, hostname, port, protocol } = proxy;
-  const credentials = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString('base64');
+  // Users often leave a `%` unescaped, which `decodeURIComponent` would refuse.
+  const credentials = Buffer.from(percentDecode(`${username}:${password}`)).toString('base64');
   const request = (protocol === 'https:' ? https : http).request({
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port,
