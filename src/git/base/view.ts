@@ -16,11 +16,11 @@ import {
   withWorkTree,
 } from '../commit/staging/index-files.ts';
 import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts';
-import { type ClonedSubmodules, cloneSubmodules } from '../commit/submodules.ts';
 import { attemptPaths, removeFolder } from '../folders.ts';
 import { type GitRemote, git } from '../git.ts';
 import { fetchById, gitOutput, isAncestor } from '../git-queries.ts';
 import type { Mirrors } from '../mirror.ts';
+import { type ClonedSubmodules, cloneSubmodules } from '../submodules.ts';
 import type { BaseState, SaveRequest } from './base.ts';
 import type { BaseLease } from './bases.ts';
 

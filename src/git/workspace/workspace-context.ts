@@ -5,10 +5,10 @@ import type { PackedCheckpoint } from '../bundle.ts';
 import type { CommitChecks, GitIdentity } from '../commit/commit.ts';
 import type { CommitConventions } from '../commit/sign-off.ts';
 import type { GitFileEntry } from '../commit/staging/index-files.ts';
-import type { ClonedSubmodules } from '../commit/submodules.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import type { GitRemote } from '../git.ts';
 import type { Mirror } from '../mirror.ts';
+import type { ClonedSubmodules } from '../submodules.ts';
 import type { PristineClone, ViewTarget } from './baseline.ts';
 import type { StartPoint } from './start-point.ts';
 

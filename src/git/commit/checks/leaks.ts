@@ -6,7 +6,7 @@ import { minSecretLength } from '../../../base/secrets/values.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
 import { gitBytes } from '../../git-queries.ts';
-import { ObjectReader } from '../object-reader.ts';
+import { ObjectReader } from './object-reader.ts';
 
 /** A secret that a commit would expose. */
 export interface Leak {

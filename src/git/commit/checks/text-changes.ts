@@ -1,8 +1,8 @@
 import { git } from '../../git.ts';
 import { publishGitOptions, type ReadWorkRequest } from '../import.ts';
-import { ObjectReader } from '../object-reader.ts';
 import { blobIdOf, filterByAttribute, type TreeDiffEntry } from '../staging/index-files.ts';
 import type { Work } from '../work.ts';
+import { ObjectReader } from './object-reader.ts';
 
 const traitPatterns = Object.entries({
   /** As in git, a lone carriage return makes a file binary. */
