@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { spawnJob } from '../../base/supervisor.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { FreeSpaceReader } from '../disk-space.ts';
-import { gitSucceeds } from '../git-queries.ts';
+import { isAncestor } from '../git-queries.ts';
 import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
 
 /**
@@ -133,7 +133,7 @@ export class Bases {
 
 /** Asks the mirror, because another attempt may have moved the branch and the base beyond the key's tip. */
 const isOnBranch = (commit: CommitId, { branch, mirrorDir: gitDir }: BaseKey, signal: AbortSignal): Promise<boolean> =>
-  gitSucceeds(['merge-base', '--is-ancestor', commit, `refs/heads/${branch}`], { gitDir, signal }).catch(() => false);
+  isAncestor(commit, `refs/heads/${branch}`, { gitDir, signal }).catch(() => false);
 
 const idOf = ({ mirrorDir, branch }: BaseKey): string => hashOf(`${mirrorDir}\n${branch}`).slice(0, 12);
 

@@ -1,5 +1,6 @@
 import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { exists } from '../../base/files/inspect.ts';
 import { copyRegularFile } from '../../base/files/regular-file.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { checkOutBranch, cloneGitOptions, cloneMirror } from '../clone.ts';
@@ -151,7 +152,7 @@ async function checkOutOverBase(request: ViewRequest, base: BaseState) {
       base.commit === commit ? request.files : await listTreeFiles(base.commit, { gitDir: mirrorDir, signal });
     if (await hasBackdatedChange(clone, builtFiles, files)) throw new Error('a build would miss a change');
     for (const name of gitSettings) {
-      if ((await lstat(join(baseGitDir, name)).catch(() => null)) === null) continue;
+      if (!(await exists(join(baseGitDir, name)))) continue;
       await rm(join(options.gitDir, name), { recursive: true, force: true });
       await rename(join(baseGitDir, name), join(options.gitDir, name));
     }

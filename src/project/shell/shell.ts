@@ -15,7 +15,6 @@ import {
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
-import type { OutputStream } from '../../sandbox/processes/supervised.ts';
 import { suspend } from '../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
 import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
@@ -59,7 +58,7 @@ export interface CommandResult {
 
 export type ShellEvent = { readonly stage: CommandStage; readonly command: ProjectCommand } & (
   | { readonly type: 'started' }
-  | { readonly type: 'output'; readonly line: string; readonly stream: OutputStream }
+  | { readonly type: 'output'; readonly line: string }
   | {
       readonly type: 'ended';
       readonly durationMs: number;
@@ -178,7 +177,7 @@ export class Shell {
     const testCounter = new TestCounter();
     const unroutableDials = await sandbox.countUnroutableDials?.();
     let hasEnded = false;
-    const exit = await runWithTimeLimits(confinedCommand, limits, signal, (line, stream) => {
+    const exit = await runWithTimeLimits(confinedCommand, limits, signal, (line) => {
       if (hasEnded) return;
       // Strip the clone's path so that outputs are comparable. Without a sandbox, the base commit is tested in another
       // folder.
@@ -187,7 +186,7 @@ export class Shell {
       for (const collector of [failureCollector, testCounter])
         collector.push(oneLine(text, 500).replaceAll(/ +/g, ' '));
       tail.push(line);
-      onEvent({ type: 'output', stage, command, line, stream });
+      onEvent({ type: 'output', stage, command, line });
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
