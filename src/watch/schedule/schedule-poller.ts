@@ -7,6 +7,7 @@ import {
   type BrokenSchedule,
   findDueSlot,
   formatNextSlot,
+  hasSlotBetween,
   type KnownRun,
   parseSchedule,
   type Schedule,
@@ -15,7 +16,7 @@ import {
 const folder = '.peer/schedules';
 /** Reading one costs three requests, after each push to the base. */
 const maxSchedules = 20;
-/** Polls happen at the start of each interval, so that a slot at 9:00 starts at once. */
+/** How often to look for changed schedules, and for slots that had to wait. */
 const pollIntervalMs = 5 * 60_000;
 
 export interface ScheduleMesh {
@@ -37,18 +38,19 @@ export class SchedulePoller {
   readonly #forge: Pick<ForgeRepository, 'host' | 'reviews'>;
   readonly #mesh: ScheduleMesh;
   #cache: { readonly version: string; readonly schedules: readonly (Schedule | BrokenSchedule)[] } | null = null;
-  #lastInterval: number | null = null;
+  #polledAt = 0;
 
   constructor(forge: Pick<ForgeRepository, 'host' | 'reviews'>, mesh: ScheduleMesh) {
     this.#forge = forge;
     this.#mesh = mesh;
   }
 
-  /** Submits the slots that are due. Call it often: it sends requests only once in each interval. */
+  /** Submits the slots that are due. Call it often: it sends requests only once in each interval, and for a new slot. */
   async poll(watch: Watch, now: number): Promise<void> {
-    const interval = Math.floor(now / pollIntervalMs);
-    if (interval === this.#lastInterval || watch.id === undefined) return;
-    this.#lastInterval = interval;
+    const isNewInterval = Math.floor(now / pollIntervalMs) !== Math.floor(this.#polledAt / pollIntervalMs);
+    const hasNewSlot = this.#cache?.schedules.some((one) => 'cron' in one && hasSlotBetween(one, this.#polledAt, now));
+    if (!(isNewInterval || hasNewSlot) || watch.id === undefined) return;
+    this.#polledAt = now;
     for (const schedule of await this.#read(watch)) {
       if ('mistake' in schedule) continue;
       const { name, prompt } = schedule;

@@ -39,10 +39,11 @@ const hourMs = 3_600_000;
 const minPauseMs = 55 * 60_000;
 
 const example = 'such as `cron: 0 9 * * 1`';
+const timezoneAdvice = 'timezone: give a name, such as Europe/Berlin';
 const fieldsSchema = z.strictObject(
   {
     cron: z.string(`cron: give five fields, ${example}`),
-    timezone: z.string('timezone: give a name, such as Europe/Berlin').default('UTC'),
+    timezone: z.string(timezoneAdvice).refine(isTimeZone, timezoneAdvice).default('UTC'),
   },
   'only cron and timezone may stand in the front matter',
 );
@@ -58,7 +59,6 @@ export function parseSchedule(name: string, bytes: Uint8Array, since: number): S
     if (data === undefined) throw new Error(error.issues[0]?.message);
     const prompt = frontMatter.body.trim();
     if (prompt === '') throw new Error('say what to do below the front matter');
-    toClockTime(since, data.timezone);
     return { name, cron: parseCron(data.cron), timezone: data.timezone, prompt, since };
   } catch (error) {
     return { name, mistake: messageOf(error).replace(/^CronPattern/, 'cron') };
@@ -80,6 +80,14 @@ function parseCron(text: string): Cron {
 const toClockTime = (at: number, timeZone: string): Date =>
   new Date(`${new Date(at).toLocaleString('sv-SE', { timeZone }).replace(' ', 'T')}Z`);
 
+function isTimeZone(name: string): boolean {
+  try {
+    return Boolean(toClockTime(0, name));
+  } catch {
+    return false;
+  }
+}
+
 const toSlot = (clockTime: Date): string => clockTime.toISOString().slice(0, 16).replaceAll(/\D/g, '');
 
 /** Returns the newest slot that has come, unless it has run, or is older than the schedule. */
@@ -92,6 +100,9 @@ function findMissedSlot({ cron, timezone, since }: Schedule, runs: readonly Know
   );
   return hasRun ? null : newest;
 }
+
+export const hasSlotBetween = ({ cron, timezone }: Schedule, from: number, to: number): boolean =>
+  Number(cron.nextRun(toClockTime(from, timezone)) ?? Infinity) <= Number(toClockTime(to, timezone));
 
 /** Returns the slot to start now, or null. */
 export function findDueSlot(schedule: Schedule, runs: readonly KnownRun[], now: number): string | null {

@@ -1,4 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import type { ForgeRepository } from '../../../src/forge/server.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { SchedulePoller } from '../../../src/watch/schedule/schedule-poller.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { WatchedWorld } from '../intake/watched-world.ts';
@@ -21,4 +23,34 @@ it('spends no quota in an idle hour', async () => {
   await pollFor(3_000);
   expect(github.requests.length - requestCount).toBe(20);
   expect(server.quota?.latestRateLimit).toMatchObject({ remaining });
+});
+
+it('starts a slot at its minute, also between two polls', async () => {
+  const start = Date.UTC(2026, 5, 1, 9, 25);
+  const content = { bytes: Buffer.from('---\ncron: 26 * * * *\n---\nUpdate.'), changedAt: start };
+  const forge = {
+    host: {
+      fetchInfo: async () => ({ id: 1, defaultBranch: 'main' }),
+      findBranch: async () => ({ name: 'main', commit: 'a' }),
+      listFolder: async () => [{ name: 'deps.md', read: async () => content }],
+    },
+    reviews: { listOpenPulls: async () => [], listPullsFrom: async () => [] },
+  } as unknown as ForgeRepository;
+  const submitRun = vi.fn();
+  const poller = new SchedulePoller(forge, { listRuns: () => [], submitRun });
+  const watch = {
+    owner: 'acme',
+    name: 'widgets',
+    id: 1,
+    label: 'peer',
+    since: wallMs(start),
+    bots: [],
+    budgetUsd: null,
+  };
+  const counts: number[] = [];
+  for (const seconds of [0, 50, 60, 70]) {
+    await poller.poll(watch, start + seconds * 1_000);
+    counts.push(submitRun.mock.calls.length);
+  }
+  expect(counts).toEqual([0, 0, 1, 1]);
 });

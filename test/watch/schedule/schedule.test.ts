@@ -37,7 +37,7 @@ describe('a file', () => {
     [file('cron: 0,59 0 * * *'), 'at most once an hour'],
     [file('cron: * 9 * * 1'), 'at most once an hour'],
     [file('cron: 0 9 30 2 *'), 'never comes'],
-    [file('cron: 0 9 * * 1\ntimezone: Berlin'), 'time zone'],
+    [file('cron: 0 9 * * 1\ntimezone: Berlin'), 'such as Europe/Berlin'],
     [file('cron: 0 9 * * 1\ntime-zone: Europe/Berlin'), 'only cron and timezone'],
   ])('%j has a mistake: %s', (text, mistake) => {
     expect(parse(text)).toEqual({ name: 'deps', mistake: expect.stringContaining(mistake) });
