@@ -28,8 +28,8 @@ export function useAction() {
 }
 
 /** What a person has typed. It outlives a visit to another task, and a reload. */
-function useDraft(name: string) {
-  const [value, setValue] = useState(sessionStorage.getItem(name) ?? '');
+function useDraft(name: string, initial = '') {
+  const [value, setValue] = useState(sessionStorage.getItem(name) ?? initial);
   const set = (text: string): void => {
     sessionStorage.setItem(name, text);
     setValue(text);
@@ -106,12 +106,12 @@ export function TaskActions({ task }: { task: TaskJson }) {
 
 export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) {
   const { run, outcome } = useAction();
-  const [repo, prompt, issue] = [useDraft('repo'), useDraft('prompt'), useDraft('issue')];
+  const [repo, prompt, issue] = [useDraft('repo', watches.length === 1 ? watches[0]?.repository : ''), useDraft('prompt'), useDraft('issue')];
   const [plan, setPlan] = useState(false);
   const repositories = new Set([...watches, ...tasks].map(({ repository }) => repository));
   const submit = run(async () => {
     if ((prompt.text === '') === (issue.text === ''))
-      throw new Error('Describe the task, or name an issue, but not both.');
+      throw new Error('Either describe the task, or name an issue.');
     const subject = issue.text === '' ? { prompt: prompt.text } : { issue: issue.text };
     follow(await call('submit', { body: { repo: repo.text, ...subject, ...(plan && { plan }) } }));
     for (const draft of [prompt, issue]) draft.clear();

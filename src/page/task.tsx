@@ -53,6 +53,11 @@ export function TaskPage({ task, nameOf }: { task: TaskJson; nameOf: PeerNameLoo
         </Fold>
       )}
       {canAct() && <TaskActions task={task} />}
+      {!canAct() && task.status === 'needs-answer' && (
+        <p class="quiet">
+          To answer here, sign in with a link from <code>peer status --link --write</code>.
+        </p>
+      )}
       {attempt > 0 && (
         <Fold title="Log" isOpen={!isEnded(task) || task.status === 'failed'}>
           <Log key={attempt} id={id} attempt={attempt} />
