@@ -40,9 +40,9 @@ export const environmentVariables: Readonly<Record<string, string>> = {
 };
 
 const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {
-  done: 'Done. With `--follow`, also if the tests fail and the result is a draft: `--json` then says `"verified": false`.',
+  done: 'Done. With `--follow`, also if a check fails and the result is a draft: `--json` then says `"verified": false`.',
   failed:
-    'The work failed, or the command could not do what you asked. If a submission or a cancel is pending, the peer keeps trying.',
+    'The work failed or waits for your answer, or the command could not do what you asked. If a submission or a cancel is pending, the peer keeps trying.',
   usage: 'Wrong usage or configuration. Nothing was changed.',
   cancelled: 'The task that you followed was cancelled.',
   noPeer: 'No peer is running on this PC, or none was found.',

@@ -7,6 +7,9 @@ import type { TaskHistoryEvent } from './summary.ts';
 
 export const planQuestion = 'Do you approve my plan?';
 
+/** Any other answer corrects the plan, even one that agrees with it. */
+export const isApproval = (answer: string): boolean => /^approve[.!]?$/i.test(answer);
+
 export const isPlanPart = ({ event }: TaskHistoryEvent): boolean => event === 'plan';
 
 /** 1,000 code points have a length of at most 2,000, which is the limit of an event's text. */

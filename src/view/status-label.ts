@@ -48,13 +48,13 @@ const shortWaitText = ({ waiting }: TaskJson): string | null => waiting && forma
 
 function userActionText(task: TaskJson): string {
   if (task.question !== null) return `asks: ${splitQuestion(task.question).questionText}`;
-  return task.status === 'failed' ? `failed: ${task.reason}` : (shortWaitText(task) ?? 'its tests fail');
+  return task.status === 'failed' ? `failed: ${task.reason}` : (shortWaitText(task) ?? 'its checks fail');
 }
 
 const pullRequestLabel = ({ result }: TaskJson): string | null =>
   result?.pullRequest == null ? null : `PR #${result.pullRequest.number}`;
 
-/** Summarizes a result that awaits review, such as `PR #12 · approved, checks passed · reviewed by codex`. */
+/** Summarizes a result that awaits review, such as `PR #12 · approved, CI passed · reviewed by codex`. */
 function reviewText(task: TaskJson): string {
   const pull = task.result?.pullRequest;
   if (pull == null) return `branch ${task.result?.branch}`;
@@ -62,7 +62,7 @@ function reviewText(task: TaskJson): string {
   const agentReviewText =
     agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`);
   const testsText =
-    task.result?.verified === false && `its tests fail${task.result.testProblem ? ' without it too' : ''}`;
+    task.result?.verified === false && `its checks fail${task.result.testProblem ? ' without it too' : ''}`;
   return [pullRequestLabel(task), testsText, nextRoundText(task), pullStateOrUnknownText(pull), agentReviewText]
     .filter(Boolean)
     .join(' · ');

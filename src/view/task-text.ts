@@ -155,8 +155,8 @@ export function resultText({ id, repository, result, attempts }: TaskJson): stri
   if (result.nothingToDo) return 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
-  const testsFailText = `not ready: its tests fail (\`peer logs ${id.slice(0, 8)}\`)`;
-  const notPassedText = verified === null ? 'not tested' : testsFailText;
+  const checksFailText = `not ready: its checks fail (\`peer logs ${id.slice(0, 8)}\`)`;
+  const notPassedText = verified === null ? 'not tested' : checksFailText;
   const testsSuffix =
     verified === true ? '' : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}` : notPassedText}`;
   const reviewSuffix = secondLook === undefined ? '' : `, ${agentReviewText(secondLook)}`;
@@ -206,14 +206,14 @@ type PullRequest = NonNullable<NonNullable<TaskJson['result']>['pullRequest']>;
 const reviewTexts = { approved: 'approved', 'changes-requested': 'changes requested' } as const;
 
 /**
- * Describes a pull request's state, such as `merged` or `waits for a review by @acme/web, checks passed`. Empty if
+ * Describes a pull request's state, such as `merged` or `waits for a review by @acme/web, CI passed`. Empty if
  * there is nothing to report.
  */
 export function pullStateText({ state, checks, review, waitsFor }: PullRequest): string {
   if (state !== 'open') return state;
   const waitsForText = waitsFor === undefined ? null : `waits for ${sanitizeLine(waitsFor)}`;
   // Put `waitsFor` first: it is the only part that asks the user to act, and callers may truncate the end.
-  return [waitsForText, review && reviewTexts[review], checks && `checks ${checks}`].filter(Boolean).join(', ');
+  return [waitsForText, review && reviewTexts[review], checks && `CI ${checks}`].filter(Boolean).join(', ');
 }
 
 /** Like `pullStateText`, but reports a stale state as unknown, because the pull request may have been merged since. */

@@ -184,8 +184,8 @@ it('what an agent said before its question stands beside it', () => {
 describe('a result', () => {
   it.each([
     [true, /^result {5}branch peer\/x; see it with `git -C \/repos\/greeting show peer\/x`$/m],
-    [false, /^result {5}branch peer\/x, not ready: its tests fail \(`peer logs [0-9a-f]{8}`\); see it /m],
-  ])('says if its tests fail (verified: %s)', (verified, line) => {
+    [false, /^result {5}branch peer\/x, not ready: its checks fail \(`peer logs [0-9a-f]{8}`\); see it /m],
+  ])('says if its checks fail (verified: %s)', (verified, line) => {
     const result = { branch: 'peer/x', commit: 'a'.repeat(40) as CommitId, pullRequest: null, verified };
     const task = taskJson(makeView('Fix it', { state: endedAs({ type: 'done', result }) }));
     expect(describeTask(task, nameOf)).toMatch(line);
@@ -276,7 +276,7 @@ it('a pull request that no PC has seen for a while is not said to wait for a rev
   const unknown = `PR #4 · state not known since ${formatLocalTime(longAgo)}`;
   expect(shown(longAgo, null)).toContain(unknown);
   expect(shown(longAgo - 3_600_000, longAgo)).toContain(unknown);
-  expect(shown(longAgo, now)).toMatch(/PR #4 · checks passed$/m);
+  expect(shown(longAgo, now)).toMatch(/PR #4 · CI passed$/m);
   expect(shown(now, null)).toMatch(/PR #4$/m);
 });
 

@@ -64,7 +64,7 @@ describe('the list of tasks', () => {
 
   it.each([
     [true, / done +desktop/],
-    [false, / draft: tests fail +desktop/],
+    [false, / draft: checks fail +desktop/],
     [undefined, / done, not tested +desktop/],
   ])('says whether a result was tested (%s)', (verified, line) => {
     expect(listed(null, done(verified))[1]).toMatch(line);

@@ -16,6 +16,7 @@ it.each([
   ['--status waiting', ['Waits']],
   ['--status failed,needs-answer', ['Fails', 'Asks']],
   ['--status failed --status waiting', ['Waits', 'Fails']],
+  ['--status asks', ['Asks']],
   ['--status merged', []],
 ])('`peer tasks %s` lists only those tasks', async (flags, titles) => {
   await world.run(['tasks', '--json', ...flags.split(' ')]);
@@ -28,6 +29,6 @@ it('it says so if no task has the status', async () => {
 });
 
 it('it names the statuses after an unknown one', async () => {
-  await world.run(['tasks', '--status', 'done']);
+  await world.run(['tasks', '--status', 'finished']);
   expect(world.stderr.join()).toContain('expected one of waiting, working, needs-answer');
 });

@@ -108,5 +108,5 @@ it('what still fails after two rounds of fixes is a draft pull request that says
   );
   expect(scene.github.violations()).toEqual([]);
   const { stdout } = await scene.peer('alpha').cli(['task', id]);
-  expect(stdout).toContain('not ready: its tests fail');
+  expect(stdout).toContain('not ready: its checks fail');
 });

@@ -67,7 +67,7 @@ it('presents whole plans until one is approved, and publishes nothing from befor
   await scene.peer('alpha').end('SIGTERM');
   await scene.peer('alpha').start();
   expect((await taskOf('alpha', second.id)).plan).toBe(second.plan);
-  await run('alpha', 'answer', '7', '--approve');
+  await run('alpha', 'answer', '7', 'approve');
   const commit = (await whenStatus('alpha', 7, 3, 'in-review')).result?.commit ?? '';
   expect(scene.filesAt(commit)).toEqual(['greeting.txt', 'prompt.txt', 'runs.txt']);
   expect(scene.fileAt(commit, 'runs.txt')).toBe('3\n');

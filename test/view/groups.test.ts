@@ -109,11 +109,9 @@ it.each([
   });
 });
 
-it('the line of a draft says that its tests fail', () => {
+it('the line of a draft says that its checks fail', () => {
   const draft = pulled('old draft', 1, 8, { checks: 'passed' }, false);
-  expect(notesIn({ ...draft, createdAt: '2026-02-01T00:00:00.000Z' })).toEqual([
-    'PR #8 · its tests fail · checks passed',
-  ]);
+  expect(notesIn({ ...draft, createdAt: '2026-02-01T00:00:00.000Z' })).toEqual(['PR #8 · its checks fail · CI passed']);
 });
 
 it('a pull request has one line, named by its issue, however many follow-ups it had', () => {
@@ -151,10 +149,8 @@ it('what waits is in the order in which it starts', () => {
 });
 
 it('says what happened to a pull request on GitHub', () => {
-  expect(notesIn(pulled('a', 1, 7, { checks: 'passed', review: 'approved' }))).toEqual([
-    'PR #7 · approved, checks passed',
-  ]);
-  expect(notesIn(pulled('a', 1, 7, { checks: 'running' }))).toEqual(['PR #7 · checks running']);
+  expect(notesIn(pulled('a', 1, 7, { checks: 'passed', review: 'approved' }))).toEqual(['PR #7 · approved, CI passed']);
+  expect(notesIn(pulled('a', 1, 7, { checks: 'running' }))).toEqual(['PR #7 · CI running']);
   expect(notesIn(pulled('a', 1, 7))).toEqual(['PR #7']);
 });
 

@@ -68,7 +68,9 @@ async function showLink(context: Context, write: boolean, json?: boolean): Promi
   }
   context.printUnredacted(json === true ? JSON.stringify({ url } satisfies JsonOutput['status --link']) : url);
   context.err('This link opens the page on one device, within 10 minutes.');
-  const remoteFix = `start the peer with --http 0.0.0.0:8080${write ? ' and run Tailscale on both, or set "pageUrl"' : ''}`;
+  const remoteFix = write
+    ? 'run Tailscale on both and the peer with --http 0.0.0.0:8080, or set "pageUrl" to a TLS proxy'
+    : 'start the peer with --http 0.0.0.0:8080';
   if (isLocal) context.err(`Only this PC can open it: to use a phone, ${remoteFix}.`);
   if (write) context.err('That device can run agents on your PCs, until `peer status --sign-out`.');
   else if (!isLocal && url.startsWith('http:'))

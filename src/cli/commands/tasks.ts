@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import { failedError } from '../../base/exit.ts';
 import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
 import { joinWords } from '../../view/cause-text.ts';
-import { type Status, Statuses } from '../../view/statuses.ts';
-import { createNameLookup, latestWebUrlOf } from '../../view/task-text.ts';
+import { Statuses } from '../../view/statuses.ts';
+import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
@@ -11,11 +11,10 @@ import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 
+/** The table's own words for a status work too. */
+const parseStatus = createChoiceParser([...Statuses, 'asks', 'answered', 'done', 'publishing', 'stalled']);
 const parseStatuses = Object.assign(
-  (text: string, previous: readonly Status[] = []) => [
-    ...previous,
-    ...text.split(',').map(createChoiceParser(Statuses)),
-  ],
+  (text: string, previous: readonly string[] = []) => [...previous, ...text.split(',').map(parseStatus)],
   { words: Statuses },
 );
 
@@ -26,10 +25,12 @@ export function addTasksCommand(program: Command, context: Context): void {
     .option('--status <list>', `only tasks with one of these statuses: ${Statuses.join(', ')}`, parseStatuses)
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer tasks\n  peer tasks --status needs-answer,failed --json')
-    .action(async ({ json, status: wanted }: { json?: boolean; status?: readonly Status[] }) => {
+    .action(async ({ json, status: wanted }: { json?: boolean; status?: readonly string[] }) => {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const status = await connection.client.status();
-      const tasks = status.tasks.filter((task) => wanted?.includes(task.status) ?? true);
+      const tasks = status.tasks.filter(
+        (task) => wanted?.some((word) => [task.status, statusWord(task)].includes(word)) ?? true,
+      );
       if (json === true) return context.out(JSON.stringify(tasks));
       if (wanted !== undefined && tasks.length === 0) return context.out(`no task is ${joinWords(wanted, 'or')}`);
       context.out(describeTasks(tasks, createNameLookup(status), Date.now(), context.columns));

@@ -61,7 +61,7 @@ function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   const { verified, secondLook } = task.result;
   if (verified === null) return 'done, not tested';
-  return verified ? (secondLook?.remarks === null ? 'done, not reviewed' : 'done') : 'draft: tests fail';
+  return verified ? (secondLook?.remarks === null ? 'done, not reviewed' : 'done') : 'draft: checks fail';
 }
 
 function formatResultCell(task: TaskJson): string {

@@ -127,7 +127,7 @@ const highlightSelected = (
 
 /**
  * Fraction of a task line that the title takes. An 80-column terminal then has room for a status such as `PR #101 ·
- * approved, checks passed`.
+ * approved, CI passed`.
  */
 const titleWidthRatio = 0.55;
 

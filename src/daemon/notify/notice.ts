@@ -93,7 +93,7 @@ function describeEvent(event: NoticeEvent, task: TaskJson): { readonly title: st
     case 'finished': {
       const isDraft = result?.verified === false;
       const subject = pull === null ? 'A branch' : isDraft ? 'A draft' : 'A pull request';
-      return { title: `${subject} is ready${isDraft ? ', but its tests fail' : ''}`, detail };
+      return { title: `${subject} is ready${isDraft ? ', but its checks fail' : ''}`, detail };
     }
     case 'closed':
     case 'merged':

@@ -10,6 +10,7 @@ import { visibleText } from '../../forge/text/issue-text.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { isApproval } from '../../protocol/plan.ts';
 import {
   type Draft,
   draftOf as draftOfTask,
@@ -175,7 +176,7 @@ export class WatchedIssues implements WatcherMesh {
     const answer = stripPeerCommand(text);
     if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined || answer === '')
       return null;
-    const response = isPlanning(latest.task.body) && /^approve[.!]?$/i.test(answer) ? { approve: true } : { answer };
+    const response = isPlanning(latest.task.body) && isApproval(answer) ? { approve: true } : { answer };
     const reply = await this.#service.sendCommand({ type: 'retry', task: latest.task.id, ...response });
     // If the question was already answered, return null. The caller then submits the comment as a new round.
     return 'task' in reply ? { task: reply.task } : null;

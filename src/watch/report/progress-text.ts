@@ -71,7 +71,7 @@ function formatState({ task, pull }: ReportedTask, nameOf: WorkerNameLookup): st
         : `branch \`${task.result?.branch}\``;
       const continueHint = 'To continue it, put the label on again or comment `/peer`.';
       const stoppedNotice = pull?.isStopped === true ? `\n\nThe work on ${resultRef} was stopped. ${continueHint}` : '';
-      return `is done${task.result?.verified === false ? ', but its tests fail' : ''}: ${resultRef}${stoppedNotice}`;
+      return `is done${task.result?.verified === false ? ', but its checks fail' : ''}: ${resultRef}${stoppedNotice}`;
     }
     case 'failed':
       if (task.plan !== undefined && task.question !== null)

@@ -22,7 +22,12 @@ const what = '"Fix the greeting" (acme/widgets#7)';
 
 it.each([
   ['a pull request', json({ name: 'done', result: result(true) }), 'A pull request is ready', `${what}: ${url}`],
-  ['a draft', json({ name: 'done', result: result(false) }), 'A draft is ready, but its tests fail', `${what}: ${url}`],
+  [
+    'a draft',
+    json({ name: 'done', result: result(false) }),
+    'A draft is ready, but its checks fail',
+    `${what}: ${url}`,
+  ],
   [
     'a branch',
     json({ name: 'done', result: { ...result(true), pullRequest: null } }),

@@ -47,7 +47,7 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   ],
   [{ name: 'publishing', attempt: 2, worker }, null, 'is publishing the result.', 'is publishing the result on desk.'],
   [{ name: 'done', result: result() }, null, 'is done: #12'],
-  [{ name: 'done', result: result(false) }, null, 'is done, but its tests fail: #12'],
+  [{ name: 'done', result: result(false) }, null, 'is done, but its checks fail: #12'],
   [
     { name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' },
     null,

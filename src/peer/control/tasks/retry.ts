@@ -1,5 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { z } from 'zod';
+import { isApproval, planLengthOf } from '../../../protocol/plan.ts';
 import { type ContinuedBranch, type Draft, draftOf, handoverOf, withEarlierWork } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
 import { shortTaskId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
@@ -31,9 +32,10 @@ export interface RetryResult {
  * - Published work gets a round on the same branch. Only a retry of work that is no draft repeats it on a new branch.
  */
 export async function retryTask(service: PeerService, found: TaskView, request: RetryRequest): Promise<RetryResult> {
-  // An approval is for the plan that the user has read, not for a newer one.
-  if (request.approve) return { reply: await service.sendCommand({ type: 'retry', task: found.task.id, ...request }) };
   const { answer, words, allowWorkflows, model, budgetUsd, timeoutMs } = request;
+  const approve = request.approve || (isApproval(answer ?? '') && planLengthOf(found.state) !== null);
+  // An approval is for the plan that the user has read, not for a newer one.
+  if (approve) return { reply: await service.sendCommand({ type: 'retry', task: found.task.id, ...request, approve }) };
   const text = words ?? answer;
   const lineage = findLineage(service.view(), found);
   const { newest, openBranch } = lineage;
