@@ -35,12 +35,18 @@ export async function testedTasks(rounds: number, scale: number, only = ''): Pro
 
 /**
  * Measures tasks whose agent changes one file and ends at once, in turn with the same job by hand in a warm checkout.
- * Before each round, somebody pushes one commit. The first round, which installs and builds, is not counted.
+ * Before each round, somebody pushes one commit. The first round, which installs and builds, is not counted. `flags` go
+ * to `peer submit`: with `--verify`, a repository that has a CI runs the same test command as by hand.
  */
-export async function compareWithHand(project: BenchProject, source: string, rounds: number, config: object = {}) {
+export async function compareWithHand(
+  project: BenchProject,
+  source: string,
+  rounds: number,
+  flags: readonly string[] = [],
+) {
   const { name, install, test, movedFile, editedFile } = project;
   const args = ['--no-mdns', '--no-notify', '--command', edit(editedFile)];
-  await using mesh = await Mesh.start([{ name: 'solo', args, config }]);
+  await using mesh = await Mesh.start([{ name: 'solo', args }]);
   const peer = mesh.peer('solo');
   const bare = join(mesh.folder, 'project.git');
   await shell(mesh.folder, `git clone --quiet --bare '${source}' project.git`);
@@ -51,7 +57,7 @@ export async function compareWithHand(project: BenchProject, source: string, rou
   for (let round = 0; round <= rounds; round += 1) {
     await shell(join(mesh.folder, 'other'), `${edit(movedFile)} && ${commit} && git push --quiet`);
     const [byMesh, meshCpu] = await measure(readCpu, async () => {
-      const { id } = await peer.json<{ id: string }>(['submit', '--prompt', `Note ${round}`, '--repo', bare]);
+      const { id } = await peer.json<{ id: string }>(['submit', '--prompt', `Note ${round}`, '--repo', bare, ...flags]);
       const { result } = await peer.done(id);
       if (result?.verified !== true) throw new Error(`the task is not verified: ${JSON.stringify(result)}`);
     });
