@@ -79,7 +79,7 @@ export async function compareWithHand(
     figure(`${name}: by hand`, median('byHand'), 's'),
     figure(`${name}: submit to done`, median('byMesh'), 's', Math.round((1.2 * median('byHand') + 2) * 10) / 10),
     figure(`${name}: CPU by hand`, median('handCpu'), 's'),
-    figure(`${name}: CPU until done`, median('meshCpu'), 's'),
+    figure(`${name}: CPU outside the sandbox`, median('meshCpu'), 's'),
     figure(`${name}: CPU afterwards`, median('afterwards'), 's', 3),
   ];
 }
