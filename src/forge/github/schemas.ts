@@ -143,7 +143,7 @@ export const apiPullSchema = z.object({
   html_url: urlSchema,
   user: actorSchema,
   state: z.enum(['open', 'closed']),
-  created_at: timeSchema,
+  created_at: timeSchema.default(wallMs(0)),
   closed_at: timeSchema.nullable(),
   merged_at: z.string().nullable(),
   merged_by: z.object({ login: z.string().max(100) }).nullish(),
