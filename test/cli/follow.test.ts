@@ -148,6 +148,13 @@ describe('following a task', () => {
     expect([world.code, world.stdout.at(-1)]).toEqual([code, line]);
   });
 
+  it('says that the result is verified, although no line of progress has said so', async () => {
+    const state = endAttempt(assigned.state, { type: 'done', result: { ...result, verified: true } }, wallMs(2));
+    service.change({ ...view, state });
+    await follow(world.context(), client, view.task.id, false);
+    expect(world.stdout.slice(-2)).toEqual(['verified: its checks pass', expect.stringMatching(/^done: /)]);
+  });
+
   it('continues with the original of a duplicate task, once that is known here', async () => {
     const winner = { ...makeView('the winner'), state: done.state };
     service.change({ ...view, state: cancel(initialState, 'duplicate', winner.task.id, wallMs(2)) });

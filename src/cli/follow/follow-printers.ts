@@ -115,6 +115,8 @@ function formatResultLines(task: TaskJson, nameOf: PeerNameLookup): readonly str
   const { introLines: agentMessageLines } = splitQuestion(task.question ?? '');
   return [
     ...agentMessageLines.map((line) => `said: ${line}`),
+    // The next line of progress often replaces the verdict before it is sent.
+    ...(task.result?.verified === true ? ['verified: its checks pass'] : []),
     `${statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
     ...(nextStepHint === null ? [] : [nextStepHint]),
   ];
