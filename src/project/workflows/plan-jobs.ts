@@ -93,7 +93,8 @@ async function planMatrix(job: Job, label: Label, outer: Scope): Promise<readonl
       if (planned.steps.length === 0) continue;
       for (const check of newChecks) checks.add(`${planned.id} ${check}`);
       if (count === 0 || (newChecks.length > 0 && count < maxEntriesPerJob)) kept.push({ entry, job: planned });
-      else leftOut.push(entry);
+      // An entry with checks of its own is named as a whole, because each of its values may also be in a kept one.
+      else leftOut.push(newChecks.length === 0 ? entry : { entry: describeEntry(entry) });
     }
   }
   const jobs = kept.map(({ entry, job }) => {

@@ -289,6 +289,10 @@ describe('a matrix', () => {
     const run = [{ run: $('matrix.run') }];
     expect(await brief(planMatrix({ run: ['test 1/2', 'test 2/2'] }, run))).toEqual(['test 2/2', 'test 1/2']);
     expect(await brief(planMatrix({ run: [...'hgfedcba'] }, run))).toEqual([...'hgfedc', 'other-system: b; a']);
+    const pairs = planMatrix({ tool: [...'ba'], run: [...'zyxw'] }, [
+      { run: `${$('matrix.tool')} ${$('matrix.run')}` },
+    ]);
+    expect((await brief(pairs)).at(-1)).toBe('other-system: a, x; a, w');
   });
 
   it('that another job computes leaves only the steps that read it to CI', async () => {
