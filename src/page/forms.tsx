@@ -106,12 +106,15 @@ export function TaskActions({ task }: { task: TaskJson }) {
 
 export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) {
   const { run, outcome } = useAction();
-  const [repo, prompt, issue] = [useDraft('repo', watches.length === 1 ? watches[0]?.repository : ''), useDraft('prompt'), useDraft('issue')];
+  const [repo, prompt, issue] = [
+    useDraft('repo', watches.length === 1 ? watches[0]?.repository : ''),
+    useDraft('prompt'),
+    useDraft('issue'),
+  ];
   const [plan, setPlan] = useState(false);
   const repositories = new Set([...watches, ...tasks].map(({ repository }) => repository));
   const submit = run(async () => {
-    if ((prompt.text === '') === (issue.text === ''))
-      throw new Error('Either describe the task, or name an issue.');
+    if ((prompt.text === '') === (issue.text === '')) throw new Error('Either describe the task, or name an issue.');
     const subject = issue.text === '' ? { prompt: prompt.text } : { issue: issue.text };
     follow(await call('submit', { body: { repo: repo.text, ...subject, ...(plan && { plan }) } }));
     for (const draft of [prompt, issue]) draft.clear();
