@@ -277,11 +277,10 @@ describe('the install', () => {
     expect((await installs(files, 'api')).map(named)).toEqual(['npm ci', 'api: pip install', 'go mod download']);
   });
 
-  test('builds Go for the race detector only if the repository uses it', async () => {
-    const lineWith = async (run: string) =>
-      (await installs({ 'go.mod': '', '.github/workflows/ci.yml': `run: ${run}` }))[0]?.line;
-    expect(await lineWith('go test -race ./...')).toContain('-export -test -race');
-    expect(await lineWith('go test ./data-race')).not.toContain('-race');
+  test('downloads nothing for a Go module that has its dependencies in `vendor/`', async () => {
+    const [install] = await installs({ 'go.mod': '', 'vendor/modules.txt': '' });
+    expect(install?.line).toContain('go list');
+    expect(install?.line).not.toContain('download');
   });
 
   const pyproject = `[project]\nname = "a"\noptional-dependencies = { tests = ["b"], docs = ["c"] }

@@ -46,12 +46,16 @@ const go: Ecosystem = {
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
   findInstallCommand: async (project) => {
-    // The race detector needs its own build of every package, also of the standard library.
-    const scripts = project.root.pathsMatching(/^(?:\.\w+\/workflows\/|Makefile$)/);
-    const flags = (await project.root.anyContentMatches(scripts, /\s-race\b/)) ? ['', ' -race'] : [''];
     // `go list -export` fills the build cache, and links nothing. The tests report its errors.
-    const builds = flags.map((flag) => `{ go list -e -export -test${flag} ./... > /dev/null 2>&1 || true; }`);
-    return compiling(createCommand(project, 'go mod download', ['go mod download', ...builds].join(' && ')));
+    const build = '{ go list -e -export -test ./... > /dev/null 2>&1 || true; }';
+    // `go mod download` ignores `vendor/`, and would fail for a private module that is only there.
+    const isVendored =
+      project.has('vendor/modules.txt') || (project.root.has('go.work') && project.root.has('vendor/modules.txt'));
+    return compiling(
+      isVendored
+        ? createCommand(project, 'go list -export ./...', build)
+        : createCommand(project, 'go mod download', `go mod download && ${build}`),
+    );
   },
   // Run `go test` even without test files, because it still compiles the code.
   findSuites: async (project) => [
