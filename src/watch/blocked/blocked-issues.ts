@@ -1,4 +1,4 @@
-import { nullOn } from '../../forge/errors.ts';
+import { nullIfNotFound, nullOn } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, type RepositoryName, referenceTo } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../../forge/text/marker.ts';
@@ -86,12 +86,15 @@ export class BlockedIssues {
     this.#blockedIssues?.delete(issue);
   }
 
-  /** Rechecks all blocked issues, and returns those that are no longer blocked. Forgets those with an open task. */
+  /** Returns the issues that are no longer blocked. Forgets those that have an open task, or were deleted or moved. */
   async recheckAll(): Promise<readonly number[]> {
     const unblocked: number[] = [];
     for (const issue of this.#blockedIssues ?? []) {
-      if (this.#hasOpenTask(issue)) this.#blockedIssues?.delete(issue);
-      else if ((await this.reportBlockers(issue)).length === 0) unblocked.push(issue);
+      const blockers = this.#hasOpenTask(issue) ? null : await nullIfNotFound(this.reportBlockers(issue));
+      if (blockers !== null && blockers.length > 0) continue;
+      const found = blockers && (await nullIfNotFound(this.#forge.tracker.fetchIssue(issue)));
+      if (found !== null && isSameRepository(found.repository, this.#forge.name)) unblocked.push(issue);
+      else this.#blockedIssues?.delete(issue);
     }
     return unblocked;
   }

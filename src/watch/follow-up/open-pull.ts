@@ -35,7 +35,7 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
   readonly reviewDecision: 'approved' | 'changes-requested' | null;
 }
 
-/** A status that stays pending for this long is assumed to wait for a user, for example to sign a CLA. */
+/** After this time, a pending status no longer holds up the fix of other checks. That of a CLA may never end. */
 const pendingTimeoutMs = 10 * 60_000;
 
 /**

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { name, Setup } from '../../forge/github/setup.ts';
+import { WatchedWorld } from '../intake/watched-world.ts';
 import { reportBlocked } from './report-blocked.ts';
 
 test.each([
@@ -19,3 +20,21 @@ test.each([
     expect(setup.github.comments(1).map(({ body }) => body)).toEqual([expect.stringContaining(text)]);
   },
 );
+
+test.each([
+  ['deleted', undefined],
+  ['moved', 'acme/tools'],
+])('a blocked issue that is %s is dropped, and the next one starts', async (_, to) => {
+  const issues = [1, 2, 3].map((number) => ({ number, title: 'Part', blockedBy: number === 3 ? [] : [3] }));
+  await using world = await WatchedWorld.start({ issues });
+  const watcher = world.watcher('alpha');
+  await world.clock.pass(60_000);
+  for (const issue of [1, 2]) world.github.label(issue, 'peer', 'anna');
+  await world.clock.pass(60_000);
+  expect(world.started).toEqual({});
+  world.github.removeIssue(1, 'acme/widgets', to);
+  world.github.change('closed', 3, 'anna');
+  await world.clock.pass(60_000);
+  watcher.close();
+  expect([world.started, world.told.filter((line) => line.startsWith('alpha:'))]).toEqual([{ '#2': 1 }, []]);
+});

@@ -6,21 +6,27 @@ const passed = { ...failed, conclusion: 'success' } as const;
 
 describe('a required check', () => {
   test.each([
-    ['a ruleset', { requiredChecks: ['license/cla'] }],
-    ['the protection of the branch, without rules', { protectedChecks: ['license/cla'], lacksRules: true }],
+    ['a ruleset', { requiredChecks: ['DCO'] }],
+    ['the protection of the branch, without rules', { protectedChecks: ['DCO'], lacksRules: true }],
   ])('that waits for a person is named once, if %s requires it', async (_, repository) => {
     await using followed = await Followed.start(repository);
-    const cla = { state: 'pending', description: 'Please sign: @anna <b>' } as const;
-    followed.github.discussion().status(followed.head(), { ...cla, context: 'license/cla' });
-    followed.github.discussion().status(followed.head(), { ...cla, context: 'optional' });
+    const cla = { state: 'failure', description: 'Please sign: @anna <b>' } as const;
+    followed.github.discussion().status(followed.head(), { ...cla, context: 'DCO' });
+    followed.github.discussion().status(followed.head(), { ...cla, context: 'optional sign-off' });
     await followed.look();
-    expect(followed.said()).toEqual([]);
-    await followed.look(11 * minute);
     await followed.look();
     expect(followed.said()).toEqual([
-      '`license/cla` is required, and waits for a person. It says:\n\nPlease sign: @\u200Banna',
+      '`DCO` is required, and waits for a person. It says:\n\nPlease sign: @\u200Banna',
     ]);
-    expect([followed.tasks, followed.told]).toMatchObject([[], { waitsFor: 'license/cla' }]);
+    expect([followed.tasks, followed.told]).toMatchObject([[], { waitsFor: 'DCO' }]);
+  });
+
+  test('that is pending stays pending, however long it takes', async () => {
+    await using followed = await Followed.start({ requiredChecks: ['ci'] });
+    followed.github.discussion().status(followed.head(), { context: 'ci', state: 'pending', description: 'Running' });
+    await followed.look();
+    await followed.look(11 * minute);
+    expect([followed.said(), followed.told?.waitsFor, followed.told?.checks]).toEqual([[], undefined, 'running']);
   });
 
   test('that nothing reports is named after a while', async () => {

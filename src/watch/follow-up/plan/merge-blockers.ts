@@ -59,7 +59,7 @@ export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
   const openCount = countBlockingThreads(input);
   const threadCountText = openCount === 1 ? 'a conversation' : `${openCount} conversations`;
   const waitingChecks = pull.checks.filter(
-    ({ name, state }) => mergeRules.requiredChecks.has(name) && needsUserAction(state),
+    (check) => mergeRules.requiredChecks.has(check.name) && needsUserAction(check),
   );
   const mayStillReport = isHeadNew(input) || pull.checks.some(({ state }) => state === 'running');
   const missingChecks = mayStillReport || !pull.areChecksComplete ? [] : findMissingChecks(pull.checks, input);
@@ -92,7 +92,9 @@ export const isHeadNew = ({ cache, now }: PlanInput): boolean =>
 export const findMissingChecks = (checks: readonly PullCheck[], { mergeRules }: PlanInput): readonly string[] =>
   [...mergeRules.requiredChecks].filter((name) => !checks.some((check) => check.name === name));
 
-const needsUserAction = (state: PullCheck['state']): boolean => state === 'waiting' || state === 'stopped';
+/** A pending status may still be at work, however old it is. */
+const needsUserAction = ({ state, pendingSince }: PullCheck): boolean =>
+  state === 'stopped' || (state === 'waiting' && pendingSince === undefined);
 
 const waitingCheckText = ({ name, outputText }: PullCheck): string =>
   `${formatCodeSpans([name])} is required, and waits for a person.${outputText === '' ? '' : ` It says:\n\n${sanitizeSummary(clip(outputText, 500))}`}`;
