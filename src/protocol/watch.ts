@@ -104,8 +104,10 @@ export const pullStatusSchema = extensible({
   review: z.enum(['approved', 'changes-requested']).nullable().catch(null),
   /** Whether a user has stopped the work on the pull request. */
   isStopped: z.boolean(),
-  /** The head commit. Absent if the pull request is closed, or if the polling peer runs an older issue-mesh version. */
+  /** The head commit. Absent if it is not known. */
   head: commitIdSchema.optional(),
+  /** Whether a person has asked for a change, and no task works on it yet. */
+  hasRequest: z.boolean().optional().catch(undefined),
   /**
    * What must happen before the pull request can merge, such as `a review by @acme/web` or the name of a check. Absent
    * if nothing is known to block the merge.

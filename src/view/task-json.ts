@@ -78,6 +78,26 @@ const stallJsonSchema = z.discriminatedUnion('type', [
 
 const namedPeerSchema = z.object({ peer: peerIdSchema, name: z.string(), reachable: z.boolean() });
 
+const pullJsonSchema = z.object({
+  number: z.int(),
+  url: z.string(),
+  state: z.enum(['open', 'closed', 'merged']),
+  /** The CI status at the last poll. Null if there are no checks, or before the first poll. */
+  checks: z.enum(['running', 'passed', 'failed']).nullable(),
+  review: z.enum(['approved', 'changes-requested']).nullable(),
+  /** A user action that is required before the merge. Absent if none is known. */
+  waitsFor: z.string().exactOptional(),
+  /** When a PC last polled the pull request. Present only if that poll is so old that `state` may be stale. */
+  unknownSince: timestampSchema.exactOptional(),
+  /** The head commit at the last poll. Absent if no PC has polled the pull request since this task pushed. */
+  head: commitIdSchema.exactOptional(),
+  /** Set if a person has asked for a change, and no task works on it yet. */
+  requestWaiting: z.literal(true).exactOptional(),
+  /** Set if a person has stopped the follow-ups. */
+  stopped: z.literal(true).exactOptional(),
+});
+export type PullJson = z.infer<typeof pullJsonSchema>;
+
 /** A task as it appears in the API and in `--json` output. */
 export const taskJsonSchema = z.object({
   id: taskIdSchema,
@@ -106,6 +126,8 @@ export const taskJsonSchema = z.object({
   repository: z.string(),
   /** The URL of the task's issue or pull request. Null for a free-text task. */
   issueUrl: z.string().nullable(),
+  /** The branch that the task adds to, and the number of its pull request. Absent if the task makes a new branch. */
+  continues: z.object({ branch: z.string(), pullRequest: z.int().nullable() }).exactOptional(),
   requires: z.array(z.string()),
   /** Why the task needs these specialties. */
   requiresReason: z.string(),
@@ -141,20 +163,7 @@ export const taskJsonSchema = z.object({
        * there is a pull request.
        */
       branchState: z.enum(['merged', 'deleted']).exactOptional(),
-      pullRequest: z
-        .object({
-          number: z.int(),
-          url: z.string(),
-          state: z.enum(['open', 'closed', 'merged']),
-          /** The CI status at the last poll. Null if there are no checks, or before the first poll. */
-          checks: z.enum(['running', 'passed', 'failed']).nullable(),
-          review: z.enum(['approved', 'changes-requested']).nullable(),
-          /** A user action that is required before the merge. Absent if none is known. */
-          waitsFor: z.string().exactOptional(),
-          /** When a PC last polled the pull request. Present only if that poll is so old that `state` may be stale. */
-          unknownSince: timestampSchema.exactOptional(),
-        })
-        .nullable(),
+      pullRequest: pullJsonSchema.nullable(),
       /** Set if a schedule had nothing to do. The branch then does not exist, and the status is `dismissed`. */
       nothingToDo: z.literal(true).exactOptional(),
       /** Whether the repository's checks passed, or null if they prove nothing. */

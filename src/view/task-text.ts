@@ -8,7 +8,7 @@ import {
 } from '../base/console-text.ts';
 import { majorityOf } from '../election/majority.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import type { TaskJson } from './task-json.ts';
+import type { PullJson, TaskJson } from './task-json.ts';
 import { testProblemText } from './test-problem-text.ts';
 
 export type PeerNameLookup = (peer: string | null) => string;
@@ -201,15 +201,13 @@ const gitShowCommand = (repository: string, branch: string): string =>
 
 const toShellArgument = (text: string): string => (/^[\w./:@+-]+$/.test(text) ? text : shellQuote(sanitizeLine(text)));
 
-type PullRequest = NonNullable<NonNullable<TaskJson['result']>['pullRequest']>;
-
 const reviewTexts = { approved: 'approved', 'changes-requested': 'changes requested' } as const;
 
 /**
  * Describes a pull request's state, such as `merged` or `waits for a review by @acme/web, CI passed`. Empty if
  * there is nothing to report.
  */
-export function pullStateText({ state, checks, review, waitsFor }: PullRequest): string {
+export function pullStateText({ state, checks, review, waitsFor }: PullJson): string {
   if (state !== 'open') return state;
   const waitsForText = waitsFor === undefined ? null : `waits for ${sanitizeLine(waitsFor)}`;
   // Put `waitsFor` first: it is the only part that asks the user to act, and callers may truncate the end.
@@ -217,7 +215,7 @@ export function pullStateText({ state, checks, review, waitsFor }: PullRequest):
 }
 
 /** Like `pullStateText`, but reports a stale state as unknown, because the pull request may have been merged since. */
-export const pullStateOrUnknownText = (pull: PullRequest): string =>
+export const pullStateOrUnknownText = (pull: PullJson): string =>
   pull.unknownSince === undefined ? pullStateText(pull) : `state not known since ${formatLocalTime(pull.unknownSince)}`;
 
 type Attempt = TaskJson['attempts'][number];

@@ -2,7 +2,7 @@ import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { unpackCheck } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { findPlan, isPlanPart } from '../../protocol/plan.ts';
-import { formatRepository, type TaskSource } from '../../protocol/record.ts';
+import { existingBranchOf, formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
   type AttemptRecord,
   activePhase,
@@ -22,7 +22,7 @@ import type { PullRequestStatus } from '../../protocol/watch.ts';
 import { causeText, historyEventText, stallText, toIsoTime } from '../../view/cause-text.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { withStatus } from '../../view/status.ts';
-import type { BidJson, TaskJson } from '../../view/task-json.ts';
+import type { BidJson, PullJson, TaskJson } from '../../view/task-json.ts';
 import type { PeerView, SpendView, Stall, TaskView } from '../core/step/io.ts';
 import { findRoundLinks, noRoundLinks, type RoundLinks } from '../core/tasks/rounds.ts';
 import type { View } from '../core/view.ts';
@@ -49,6 +49,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
   const liveCostUsd = activePhase(view.state) === null ? null : (view.progress?.costUsd ?? null);
   const question = (phase.name === 'failed' && phase.question) || null;
   const plan = findPlan(view);
+  const existing = existingBranchOf(body);
   const { resolution } = view;
   const isDismissed = resolution?.state === 'dismissed' || resolution?.state === 'taken';
   return withStatus({
@@ -64,6 +65,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     priority: knownOrNewer(body.priority, Priorities),
     repository: formatRepository(body.repository),
     issueUrl: body.source.type === 'prompt' ? null : body.source.url,
+    ...(existing && { continues: { branch: existing.branch, pullRequest: existing.pull?.number ?? null } }),
     requires: body.requires.specialties,
     requiresReason: body.requires.reason,
     requiresExplicit: body.requires.explicit,
@@ -343,15 +345,7 @@ const resultJson = (
 ): NonNullable<TaskJson['result']> => ({
   branch,
   commit,
-  pullRequest: pullRequest && {
-    number: pullRequest.number,
-    url: pullRequest.url,
-    state: pull?.state ?? pullRequest.state,
-    checks: pull?.checks ?? null,
-    review: pull?.review ?? null,
-    ...(pull?.waitsFor !== undefined && { waitsFor: pull.waitsFor }),
-    ...stalenessJson(pull?.state ?? pullRequest.state, pull?.at ?? endedAt),
-  },
+  pullRequest: pullRequest && pullJson(pullRequest, pull, commit, endedAt),
   ...(nothingToDo && { nothingToDo }),
   verified: verified ?? null,
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
@@ -366,12 +360,33 @@ function branchStateJson({ task, resolution }: TaskView): { readonly branchState
   return { branchState: resolution.state === 'merged' ? 'merged' : 'deleted' };
 }
 
-/**
- * Returns `unknownSince` if an open pull request's state is stale. `seenAt` is when a peer last saw the pull request on
- * GitHub. If no poll result is known, the caller passes the task's end time instead.
- */
-const stalenessJson = (state: PullRequestStatus['state'], seenAt: WallMs | null): { readonly unknownSince?: string } =>
-  state === 'open' && seenAt !== null && Date.now() - seenAt > pullStaleAfterMs ? { unknownSince: toIso(seenAt) } : {};
+/** Adds the last poll to the pull request of a result. The task pushed `commit`, and ended at `endedAt`. */
+function pullJson(
+  { number, url, state: stateAtEnd }: NonNullable<TaskResult['pullRequest']>,
+  poll: PullRequestStatus | null,
+  commit: TaskResult['commit'],
+  endedAt: WallMs | null,
+): PullJson {
+  const state = poll?.state ?? stateAtEnd;
+  const seenAt = poll?.at ?? endedAt;
+  // A poll from before the push is about another commit.
+  const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
+  const { checks = null, head, hasRequest } = (!isBeforePush && poll) || {};
+  return {
+    number,
+    url,
+    state,
+    checks,
+    review: poll?.review ?? null,
+    ...(poll?.waitsFor !== undefined && { waitsFor: poll.waitsFor }),
+    ...(state === 'open' &&
+      seenAt !== null &&
+      Date.now() - seenAt > pullStaleAfterMs && { unknownSince: toIso(seenAt) }),
+    ...(head !== undefined && { head }),
+    ...(hasRequest && { requestWaiting: true }),
+    ...(poll?.isStopped && { stopped: true }),
+  };
+}
 
 const toIso = (at: WallMs): string => new Date(at).toISOString();
 const toIsoOrNull = (at: WallMs | null): string | null => (at === null ? null : toIso(at));

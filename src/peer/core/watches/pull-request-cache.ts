@@ -63,7 +63,9 @@ export class PullRequestCache {
 
 const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boolean =>
   b === undefined ||
-  (['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt'] as const).some((field) => a[field] !== b[field]);
+  (['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt', 'head', 'hasRequest'] as const).some(
+    (field) => a[field] !== b[field],
+  );
 
 function pullRefOf({
   task,

@@ -1,0 +1,185 @@
+/**
+ * An issue with its questions, retries, pull request and follow-ups is one piece of work, and tasks are its steps.
+ * `piecesOfWork` is the only code that decides which task speaks for the work. Every PC computes the same result.
+ */
+import { type CommitId, compareStrings } from '../protocol/values/ids.ts';
+import { addUsd } from '../protocol/values/money.ts';
+import { parsePullKey } from '../protocol/values/task-key.ts';
+import type { Status } from './statuses.ts';
+import type { PullJson, TaskJson } from './task-json.ts';
+import { isEnded } from './task-text.ts';
+import { isWaitingForUser } from './wait-reason.ts';
+
+/**
+ * What must happen next.
+ *
+ * - A person gives an `answer`, the `approval` of a plan, a `retry` after a failure, or `help` to PCs that cannot take
+ *   the task. A head that fails its checks or CI needs a `fix`, and any other head a `review`.
+ * - The mesh looks for a `pc`, runs an `agent`, or has yet to start on a `request`.
+ */
+type Need = 'answer' | 'approval' | 'retry' | 'help' | 'fix' | 'review' | 'pc' | 'agent' | 'request';
+
+/** The newest commit of the published branch. */
+export interface Head {
+  readonly commit: CommitId | null;
+  /** `unverified`: the checks prove nothing. `unchecked`: the mesh ran none on it, as after a person's push. */
+  readonly verdict: 'passed' | 'failed' | 'unverified' | 'unchecked';
+  /** The step whose result has the checks of this commit. Null if it is `unchecked`. */
+  readonly checkedBy: TaskJson | null;
+}
+
+export interface Work {
+  /** The step that names the work: its title, key and trigger are those of the work. */
+  readonly origin: TaskJson;
+  /** The step that `status` is about, and that a person's answer, retry or cancellation goes to. */
+  readonly current: TaskJson;
+  /** Oldest first, without duplicates. */
+  readonly steps: readonly TaskJson[];
+  readonly status: Status;
+  /** Null once the work has ended. */
+  readonly waitsFor: Need | null;
+  /** The newest step that has published, with the branch in its result. */
+  readonly published: TaskJson | null;
+  readonly pull: PullJson | null;
+  /** Null if nothing is published, or if the pull request has ended and its last head is not known. */
+  readonly head: Head | null;
+  /** The failed steps and open questions that still need a person, oldest first. */
+  readonly failures: readonly TaskJson[];
+  /** The cost of all steps. Null if none has reported a cost. */
+  readonly costUsd: number | null;
+  readonly changedAt: string;
+}
+
+/**
+ * Returns the pieces of work. A task carries what is known of its pull request. An issue is several pieces only if it
+ * was repeated while its pull request was open or merged. The later piece then comes later in the result.
+ */
+export function piecesOfWork(tasks: Iterable<TaskJson>): readonly Work[] {
+  const all = [...tasks].sort(byAge);
+  const ids = new Set<string | null>(all.map(({ id }) => id));
+  const steps = all.filter(({ duplicateOf }) => !ids.has(duplicateOf));
+  const duplicates = Map.groupBy(all, ({ duplicateOf }) => duplicateOf);
+  const rounds = Map.groupBy(steps, ({ key }) => key);
+  // A round that has published nothing belongs to the next one that has.
+  const groups = Map.groupBy(steps, (task) => {
+    const later = rounds.get(task.key)?.find((other) => other.round >= task.round && placeOf(other) !== null);
+    return placeOf(task) ?? (later && placeOf(later)) ?? task.key;
+  });
+  const pieces = new Set<Work>();
+  const latestByKey = new Map<string | undefined, Work>();
+  for (const group of groups.values()) {
+    // Work that was given up and started afresh is history of the new work.
+    const previous = latestByKey.get(group[0]?.key);
+    const isGivenUp = previous?.status === 'closed' || previous?.status === 'continued';
+    if (isGivenUp) pieces.delete(previous);
+    const allSteps = isGivenUp ? [...previous.steps, ...group] : group;
+    const costs = allSteps.flatMap((step) => [step, ...(duplicates.get(step.id) ?? [])]).flatMap(costOf);
+    const work = {
+      ...stateOf(group),
+      steps: allSteps,
+      costUsd: costs.length === 0 ? null : costs.reduce((sum, usd) => addUsd(sum, usd)),
+    };
+    pieces.add(work);
+    latestByKey.set(work.origin.key, work);
+  }
+  return [...pieces];
+}
+
+const costOf = ({ costUsd }: TaskJson): readonly number[] => (costUsd === null ? [] : [costUsd]);
+
+/** Whether the task adds to a branch that existed before it. A peer of an older version sets no `continues`. */
+const addsToBranch = ({ continues, key }: TaskJson): boolean => continues !== undefined || parsePullKey(key) !== null;
+
+/** The clocks of the PCs may differ, so a time decides only what the tasks themselves do not say. */
+const byAge = (a: TaskJson, b: TaskJson): number =>
+  Number(addsToBranch(a)) - Number(addsToBranch(b)) ||
+  (a.key === b.key ? a.round - b.round : 0) ||
+  compareStrings(a.createdAt, b.createdAt) ||
+  compareStrings(a.id, b.id);
+
+/** Identifies the pull request, or else the branch, that a task has published or adds to. Null if there is none. */
+export function placeOf({ key, repository, result, continues }: TaskJson): string | null {
+  const pull = parsePullKey(key)?.number ?? continues?.pullRequest ?? result?.pullRequest?.number;
+  const branch = continues?.branch ?? result?.branch;
+  if (pull !== undefined) return `${repository.toLowerCase()}!${pull}`;
+  return branch === undefined ? null : `${repository}:${branch}`;
+}
+
+/** Returns the time of the task's last change: its resolution, the end of its last attempt, or its submission. */
+export const lastChangeTimeOf = ({ resolution, attempts, createdAt }: TaskJson): string =>
+  resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
+
+/** `steps` share one place, and there is at least one. */
+function stateOf(steps: readonly TaskJson[]): Omit<Work, 'steps' | 'costUsd'> {
+  const last = steps.at(-1) as TaskJson;
+  const origin = steps.findLast((step) => !addsToBranch(step)) ?? steps[0] ?? last;
+  const published = steps.findLast(({ result }) => result !== null) ?? null;
+  const pull = published?.result?.pullRequest ?? null;
+  const head = published && headOf(steps, published);
+  const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
+  const facts = { origin, published, pull, head, changedAt, failures: [] };
+  const end = steps.find(({ status }) => status === 'merged') ?? steps.find(({ status }) => status === 'closed');
+  if (end !== undefined) return { ...facts, current: end, status: end.status, waitsFor: null };
+
+  const failures = pull?.stopped ? [] : steps.filter((step, index) => stillFails(step, steps.slice(index + 1), pull));
+  const openStep = steps.findLast((step) => !isEnded(step));
+  if (openStep === undefined && published !== null && pull?.requestWaiting)
+    return { ...facts, failures, current: published, status: 'waiting', waitsFor: 'request' };
+  const current = openStep ?? failures.at(-1) ?? published ?? last;
+  // A later round on the same branch does not replace the branch.
+  const isStillPublished =
+    current === published && current.status === 'continued' && steps.some(({ id }) => id === current.retriedAs);
+  const status = isStillPublished ? 'in-review' : current.status;
+  const headFails = head?.verdict === 'failed' || pull?.checks === 'failed';
+  return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
+}
+
+function needOf(status: Status, current: TaskJson, headFails: boolean): Need | null {
+  switch (status) {
+    case 'waiting':
+      return isWaitingForUser(current) ? 'help' : current.state === 'open' ? 'pc' : 'agent';
+    case 'working':
+    case 'newer':
+      return 'agent';
+    case 'needs-answer':
+      return current.plan === undefined ? 'answer' : 'approval';
+    case 'failed':
+      return 'retry';
+    case 'in-review':
+      return headFails ? 'fix' : 'review';
+    default:
+      return null;
+  }
+}
+
+function headOf(steps: readonly TaskJson[], { result }: TaskJson): Head | null {
+  const pull = result?.pullRequest;
+  if (result?.nothingToDo || (pull && pull.state !== 'open' && pull.head === undefined)) return null;
+  const commit = pull?.head ?? result?.commit ?? null;
+  const checkedBy = steps.findLast((step) => step.result?.commit === commit && hasRunChecks(step)) ?? null;
+  if (checkedBy === null) return { commit, verdict: 'unchecked', checkedBy };
+  const verified = checkedBy.result?.verified;
+  return { commit, verdict: verified ? 'passed' : verified === false ? 'failed' : 'unverified', checkedBy };
+}
+
+/** A follow-up that only replies names the head as its commit too, but says nothing about it. */
+const hasRunChecks = (step: TaskJson): boolean =>
+  !addsToBranch(step) || (step.result?.verified ?? step.result?.checks ?? step.result?.testProblem) !== undefined;
+
+/** Whether a person asked for the task. The mesh itself starts the follow-ups for failed checks and conflicts. */
+export const isRequested = ({ key }: TaskJson): boolean => (parsePullKey(key)?.event.kind ?? 'review') === 'review';
+
+/**
+ * A person's request stays failed until they ask again. Failed checks and conflicts belong to one commit: they are
+ * history when the head moves, and the forge reports them anew if they remain.
+ */
+function stillFails(step: TaskJson, laterSteps: readonly TaskJson[], pull: PullJson | null): boolean {
+  if (step.status !== 'failed' && step.status !== 'needs-answer') return false;
+  const later = laterSteps.filter(({ state }) => state !== 'cancelled');
+  if (isRequested(step)) return !later.some(isRequested);
+  const event = parsePullKey(step.key)?.event;
+  if (later.some(({ key, result }) => key === step.key || (result !== null && result.commit !== event?.id)))
+    return false;
+  if (pull?.head === undefined) return true;
+  return event?.id === pull.head && !(event?.kind === 'checks' && pull.checks === 'passed');
+}
