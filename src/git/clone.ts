@@ -1,4 +1,4 @@
-import { realpath, stat } from 'node:fs/promises';
+import { mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, join, relative, sep } from 'node:path';
 import { awaitAll } from '../base/await-all.ts';
 import { formatRepository, type Repository } from '../protocol/record.ts';
@@ -45,6 +45,8 @@ export async function cloneMirror(
   await git(['clone', '--quiet', '--shared', '--no-checkout', '--template=', ...options, '--', mirrorDir, clone], {
     signal,
   });
+  // git's template would have made this folder, and install scripts copy hooks into it.
+  await mkdir(join(clone, '.git', 'hooks'));
 }
 
 /** Checks out a commit on a new branch. */
