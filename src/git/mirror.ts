@@ -246,7 +246,10 @@ export class Mirrors {
 }
 
 export interface RemoteBranches {
+  /** In a person's clone, this is the branch that is checked out. */
   readonly defaultBranch: string | undefined;
+  /** If the remote is itself a clone: the default branch of its origin. */
+  readonly originDefaultBranch: string | undefined;
   readonly tips: ReadonlyMap<string, CommitId>;
 }
 
@@ -260,6 +263,7 @@ export async function readRemoteBranches(
   const lines = [...stdout.matchAll(/^(\w+)\trefs\/heads\/(.+)$/gm)];
   return {
     defaultBranch: /^ref: refs\/heads\/(.+)\tHEAD$/m.exec(stdout)?.[1],
+    originDefaultBranch: /^ref: refs\/remotes\/origin\/(.+)\trefs\/remotes\/origin\/HEAD$/m.exec(stdout)?.[1],
     tips: new Map(lines.map(([, commit, branch = '']) => [branch, commitIdSchema.parse(commit)])),
   };
 }

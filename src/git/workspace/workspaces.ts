@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/record.ts';
@@ -18,7 +18,7 @@ import { freeBytesOf } from '../disk-space.ts';
 import { attemptPaths, removeFolder, removeFolderInBackground, tryRemoveFolder } from '../folders.ts';
 import { GitError, type GitRemote } from '../git.ts';
 import { findMergeBase, isAncestor } from '../git-queries.ts';
-import { fetchCommit, type Mirror, type Mirrors, readDefaultBase } from '../mirror.ts';
+import { fetchCommit, type Mirror, type Mirrors, readRemoteBranches } from '../mirror.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { type Baseline, withPristineClone } from './baseline.ts';
 import { packRetainedWork } from './pack-retained.ts';
@@ -352,18 +352,26 @@ export class Workspaces {
 
 /** Names the base that the task uses. Returns null if it needs none, or if no branch can be trusted. */
 async function findTrustedBranch(
-  { dir, base, branches }: Mirror,
+  mirror: Mirror,
   files: readonly GitFileEntry[],
-  { basePolicy, task, remote, signal }: OpenWorkspaceRequest,
+  request: OpenWorkspaceRequest,
 ): Promise<BaseKey | null> {
+  const { basePolicy, remote } = request;
   if (!basePolicy?.isNeededFor(files)) return null;
-  const findDefaultBranch = async () =>
-    startBranchOf(task.body) === null ? base : readDefaultBase(remote, signal).catch(() => null);
-  const branch = basePolicy.watchedBranch ?? remote.defaultBranch ?? (await findDefaultBranch())?.branch ?? '';
-  const tip = branches.get(branch);
-  // The default branch of a folder is the one that is checked out there, and these names hold an agent's work.
+  const branch = basePolicy.watchedBranch ?? remote.defaultBranch ?? (await findDefaultBranch(mirror, request)) ?? '';
+  const tip = mirror.branches.get(branch);
+  // These names hold an agent's work.
   if (tip === undefined || /^(?:peer|task)\//.test(branch)) return null;
-  return { mirrorDir: dir, branch, tip, fingerprint: basePolicy.fingerprint };
+  return { mirrorDir: mirror.dir, branch, tip, fingerprint: basePolicy.fingerprint };
+}
+
+/** A person's folder may have a contributor's branch checked out, so its `HEAD` is the last resort. */
+async function findDefaultBranch({ base, branches }: Mirror, { task, remote, signal }: OpenWorkspaceRequest) {
+  const isCheckout = isAbsolute(remote.url) && (await exists(join(remote.url, '.git')));
+  if (!isCheckout && startBranchOf(task.body) === null) return base.branch;
+  const found = await readRemoteBranches(remote, signal).catch(() => null);
+  if (found === null || !isCheckout) return found?.defaultBranch;
+  return found.originDefaultBranch ?? ['main', 'master'].find((name) => branches.has(name)) ?? found.defaultBranch;
 }
 
 /** Restores the session of earlier, published work. Returns the files that changed on the branch since then. */

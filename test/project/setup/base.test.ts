@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { PathForge } from '../../agents/path-forge.ts';
 import { person, savedWork } from '../../agents/support.ts';
 import { damages, describes, installs } from '../../git/base/damage.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
@@ -26,7 +27,7 @@ describe.for(['a sandbox', 'no sandbox'])('with %s', (kind) => {
   test('the next task gets the files, git settings and path of the setup, whatever the agent did', async ({ skip }) => {
     skip(kind === 'a sandbox' && reason !== null);
     pc.personPushes(locked);
-    const hook = 'mkdir .git/hooks; echo clean > .git/hooks/mark; git config mark.is clean';
+    const hook = 'echo clean > .git/hooks/mark; git config mark.is clean';
     has('npm', `echo "npm $*"; ${installs}; ${hook}; echo made > made.txt; echo changed >> a.txt; pwd -P > build/path`);
     const options = kind === 'a sandbox' ? { sandboxes: await sandboxesFor(pc.home) } : {};
     const look = `{ ${describes}; cat .git/hooks/* made.txt a.txt; git config mark.is; git branch | wc -l; pwd -P; } > seen.txt`;
@@ -36,6 +37,7 @@ describe.for(['a sandbox', 'no sandbox'])('with %s', (kind) => {
     pc.personPushes({ 'new.txt': '' });
     const second = await work(look, options);
     expect([first.said('npm'), second.said('npm')]).toEqual([['ci'], []]);
+    expect(first.seen).toContain('\nclean\nmade\n');
     expect(second.seen).toBe(first.seen);
     expect(second.files).toEqual(['.gitignore', 'a.txt', 'new.txt', 'package-lock.json', 'package.json', 'seen.txt']);
   });
@@ -67,6 +69,29 @@ describe('the base', () => {
     pc.personPushes(locked, 'task/3f9a01c2');
     person(pc.origin, 'symbolic-ref', 'HEAD', 'refs/heads/task/3f9a01c2');
     expect([(await work(look)).said('npm'), (await work(look)).said('npm')]).toEqual([['ci'], ['ci']]);
+  });
+
+  test.each([
+    ['that its origin names', 'trunk', true],
+    ['with the usual name, if its origin names none', 'main', false],
+  ])("of a person's folder is built from the branch %s, whatever is checked out", async (_, branch, hasOriginHead) => {
+    has('npm', copying);
+    pc.personPushes({ ...locked, 'package-lock.json': 'default' }, branch);
+    pc.personPushes({ 'package-lock.json': 'theirs' }, 'contribution');
+    const mine = join(pc.folder, 'mine');
+    person(pc.origin, 'symbolic-ref', 'HEAD', `refs/heads/${branch}`);
+    person(pc.folder, 'clone', '--quiet', pc.origin, mine);
+    if (!hasOriginHead) person(mine, 'remote', 'set-head', 'origin', '--delete');
+    person(mine, 'switch', '--quiet', 'contribution');
+    pc.forge = new PathForge(mine);
+    const attempt = start({});
+    await attempt.published();
+    await attempt.agents.close();
+    const downloads = join(pc.home, 'downloads');
+    const built = readdirSync(downloads).map((id) =>
+      readFileSync(join(downloads, id, 'clone/node_modules/lock'), 'utf8'),
+    );
+    expect(built).toEqual(['default']);
   });
 
   test('is made again after a force push', async () => {
