@@ -11,7 +11,7 @@ import { readLogin } from '../daemon/requests/forge.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
 import { forgeAddress } from '../forge/address.ts';
-import { freeBytesOf, requireWritableDisk } from '../git/disk-space.ts';
+import { freeBytesOf, minFreeGibToKeepWarm, requireWritableDisk } from '../git/disk-space.ts';
 import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained.ts';
@@ -154,8 +154,11 @@ async function checkDiskSpace(home: Home): Promise<Finding> {
   // `files` is the total inode count, and `ffree` the free count. Both are 0 on a file system without an inode limit.
   if (files > 0 && ffree < minFreeInodes)
     return badFinding(`${freeSpaceText}, but only ${ffree} more files fit: remove some (see \`df -i\`)`);
-  return freeBytes < minFreeBytes
-    ? badFinding(`${freeSpaceText}: free some space for clones`)
+  if (freeBytes < minFreeBytes) return badFinding(`${freeSpaceText}: free some space for clones`);
+  return freeBytes < minFreeGibToKeepWarm * 1024 ** 3
+    ? warningFinding(
+        `${freeSpaceText}: below ${minFreeGibToKeepWarm} GiB, every task installs and builds from the start`,
+      )
     : goodFinding(freeSpaceText);
 }
 

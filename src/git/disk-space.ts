@@ -26,6 +26,8 @@ const minFreeBytesToStart = gib;
  * and the peer would exit.
  */
 const minFreeBytesToRun = gib / 2;
+/** Free space that must remain beside a warm checkout. */
+export const minFreeGibToKeepWarm = 5;
 /** Bounds of the interval between two checks of the free space. */
 const pollIntervalMs = { max: 2_000, min: 100 } as const;
 /** Assumed worst-case write speed: 4 GiB/s. */

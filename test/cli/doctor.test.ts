@@ -13,8 +13,8 @@ import { git, makeBareRepository } from '../support/repository.ts';
 import { World } from './world.ts';
 
 /** Only root may mount a disk. */
-const mounts = (folder: string): boolean =>
-  spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'none', folder]).status === 0;
+const mounts = (folder: string, size = '64k'): boolean =>
+  spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'none', folder]).status === 0;
 
 describe('peer doctor', () => {
   it('finds no error in a new state folder, and warns of what is missing', async () => {
@@ -82,6 +82,18 @@ describe('peer doctor', () => {
     try {
       expect(await world.run(['doctor'])).toBe(1);
       expect(world.stdout.join('\n')).toMatch(/^BAD +state folder +.*home cannot be written \(.+\): check the disk$/m);
+    } finally {
+      spawnSync('umount', [world.home]);
+    }
+  });
+
+  it('warns of a disk that has room for clones, but not for a warm checkout', async (test) => {
+    using world = new World();
+    mkdirSync(world.home);
+    test.skip(!mounts(world.home, '3g'), 'only root can mount a disk');
+    try {
+      await world.run(['doctor']);
+      expect(world.stdout.join('\n')).toMatch(/^! +disk +3\.0 GiB free: below 5 GiB, every task installs and builds/m);
     } finally {
       spawnSync('umount', [world.home]);
     }

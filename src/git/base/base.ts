@@ -12,7 +12,7 @@ import { SecretMatcher } from '../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { minSecretLength } from '../../base/secrets/values.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import type { FreeSpaceReader } from '../disk-space.ts';
+import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
 import { attemptPaths, removeFolderInBackground } from '../folders.ts';
 import { isCacheEntry } from './cache-folders.ts';
 import { bytesOf, type FolderRecord, restoreFolder, scanFolder, storeFolder, Walk } from './file-sync.ts';
@@ -20,8 +20,6 @@ import { bytesOf, type FolderRecord, restoreFolder, scanFolder, storeFolder, Wal
 const gib = 1024 ** 3;
 const maxSearchedBytes = 64 * 1024 ** 2;
 const maxBaseBytes = 4 * gib;
-/** Free disk space that must remain after a copy. */
-const minFreeBytes = 5 * gib;
 
 /** The content of `base.json`. The file is absent while the base changes, so a killed peer leaves no partial base. */
 const stateSchema = z.object({
@@ -75,6 +73,8 @@ type ViewRecord = Readonly<Record<Part, FolderRecord>> & { readonly version: str
 export class BaseFolder {
   /** The numbers of the views that attempts have. */
   readonly leasedViews = new Set<number>();
+  /** Whether the disk was too full for the last copy. */
+  lacksRoom = false;
   readonly #dir: string;
   readonly #trashDir: string;
   readonly #readFreeBytes: FreeSpaceReader;
@@ -246,7 +246,8 @@ export class BaseFolder {
 
   async #hasRoomFor(bytes: number): Promise<boolean> {
     await mkdir(dirname(this.#dir), { recursive: true, mode: 0o700 });
-    return (await this.#readFreeBytes(dirname(this.#dir))) >= minFreeBytes + bytes;
+    this.lacksRoom = (await this.#readFreeBytes(dirname(this.#dir))) < minFreeGibToKeepWarm * gib + bytes;
+    return !this.lacksRoom;
   }
 
   async #remove(folder: string): Promise<void> {

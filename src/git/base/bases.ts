@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { spawnJob } from '../../base/supervisor.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { FreeSpaceReader } from '../disk-space.ts';
+import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
 import { isAncestor } from '../git-queries.ts';
 import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
 
@@ -88,9 +88,14 @@ export class Bases {
   /** Resets or copies a view in the background. The default is the view of the next lease. */
   prepare(key: BaseKey, view = this.#findFreeView(key)): void {
     const { signal } = this.#abortController;
-    spawnJob('resetting a checkout', async () => {
-      await this.#folderFor(key, view).prepare(view, signal);
+    const folder = this.#folderFor(key, view);
+    spawnJob('keeping a warm checkout', async () => {
+      await folder.prepare(view, signal);
       if (!signal.aborted) await this.prune();
+      if (!folder.lacksRoom) return;
+      throw new Error(
+        `less than ${minFreeGibToKeepWarm} GiB of disk would be left, so every task installs and builds from the start`,
+      );
     });
   }
 

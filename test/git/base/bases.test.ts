@@ -1,7 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { messageOf } from '../../../src/base/exit.ts';
+import { onFailure } from '../../../src/base/supervisor.ts';
 import type { SaveRequest } from '../../../src/git/base/base.ts';
 import { type BaseKey, Bases } from '../../../src/git/base/bases.ts';
 import { attemptPaths, removeFolder } from '../../../src/git/folders.ts';
@@ -9,6 +11,7 @@ import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { useFolder } from '../../agents/support.ts';
 import { writeTree } from '../../project/support.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
+import { waitFor } from '../../support/wait.ts';
 import { runAgent, signal } from '../support.ts';
 import { damages, describes, installs } from './damage.ts';
 
@@ -196,9 +199,12 @@ describe('a base', () => {
     expect(readFileSync(join(next.home, '.cache/x'), 'utf8')).toBe('x');
   });
 
-  test('is not kept if the disk is nearly full', async () => {
+  test('is not kept if the disk is nearly full, and the log says so', async () => {
+    const failures: string[] = [];
+    onTestFinished(onFailure(({ error }) => failures.push(messageOf(error))));
     await restart(gib);
     await build();
+    await waitFor('the failure', () => failures.some((text) => text.includes('less than 5 GiB')));
     expect(readdirSync(downloads())).toEqual([]);
   });
 
