@@ -41,6 +41,7 @@ export const CheckReasons = [
   'publishes',
   'other-system',
   'unreadable',
+  'too-slow',
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 
@@ -61,8 +62,29 @@ export const packCheck = (command: string, result: CheckResult, reason?: CheckRe
     ? [command, CheckResults.indexOf(result)]
     : [command, CheckResults.indexOf(result), CheckReasons.indexOf(reason)];
 
-export const unpackCheck = ([command, result, reason]: PackedChecks[number]) => ({
+/** One row of a result: the project's tests, another of its commands, or a job of its CI. */
+export interface CheckRow {
+  /** The command, or the name of the job. */
+  readonly command: string;
+  /** One of `CheckResults`, or `newer`. */
+  readonly result: string;
+  /** One of `CheckReasons`, or `newer`. A job that has passed has one if some of its steps are left to CI. */
+  readonly reason: string | null;
+  /** How many tests have passed, if the output says so. */
+  readonly tests?: number;
+}
+
+export const unpackCheck = ([command, result, reason]: PackedChecks[number]): CheckRow => ({
   command,
   result: CheckResults[result] ?? 'newer',
   reason: reason === undefined ? null : (CheckReasons[reason] ?? 'newer'),
 });
+
+export const unpackChecks = (result: {
+  readonly checks?: PackedChecks | undefined;
+  readonly testCounts?: readonly number[] | undefined;
+}): CheckRow[] =>
+  (result.checks ?? []).map((packed, index) => {
+    const tests = result.testCounts?.[index] ?? 0;
+    return { ...unpackCheck(packed), ...(tests > 0 && { tests }) };
+  });

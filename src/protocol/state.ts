@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { causeSchema, testProblemSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
-import { packedChecksSchema } from './checks.ts';
+import { maxPackedChecks, packedChecksSchema } from './checks.ts';
 import { type Generation, generationSchema } from './generation.ts';
 import type { TaskBody } from './record.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
@@ -42,6 +42,8 @@ export const resultSchema = extensible({
   /** The checks, those that did not pass first. `omittedChecks` counts those that have no room. */
   checks: packedChecksSchema.optional(),
   omittedChecks: z.int().positive().optional(),
+  /** How many tests have passed in each of the first `checks`. 0 if that is not known. */
+  testCounts: z.array(z.int().nonnegative()).max(maxPackedChecks).optional(),
   /**
    * The code review by a second agent before publishing. `by` is that agent, and `remarks` is the number of its
    * comments, or null if the review failed. Absent if no review was requested.

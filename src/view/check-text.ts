@@ -1,8 +1,9 @@
-import type { CheckReason, CheckResult } from '../protocol/checks.ts';
+import { inlineCode } from '../base/lines.ts';
+import type { CheckReason, CheckResult, CheckRow } from '../protocol/checks.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {
   failed: 'fails',
-  removed: 'the change takes part of it away',
+  removed: 'runs fewer tests than without the change',
   'not-comparable': 'fails without the change too, and cannot be compared',
   'fails-on-base': 'fails without the change too',
   'not-run': 'not run',
@@ -23,19 +24,65 @@ const reasonTexts: Readonly<Record<string, string>> = {
   'ci-variable': 'CI provides a variable',
   'ci-step': 'CI runs another step first',
   'fails-on-base': 'it does not work without the change either',
-  'no-sandbox': 'steps of a workflow need a sandbox',
+  'no-sandbox': 'jobs of CI need a sandbox',
   secret: 'it needs a secret',
   sudo: 'it needs sudo',
   expression: 'it needs a value that only CI knows',
   action: 'it is an action',
   publishes: 'it publishes',
-  'other-system': 'it needs another system or version',
-  unreadable: 'the workflow cannot be read',
+  'other-system': 'it needs another system',
+  unreadable: 'the peer does not understand it',
+  'too-slow': 'it takes too long',
 } satisfies Record<CheckReason, string>;
 
 /** Says how a check ended, in the same words wherever it is shown. */
-export function checkResultText(result: string, reason: string | null): string {
+export function checkResultText(result: string, reason: string | null, tests?: number): string {
   const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
+  if (result === 'passed') {
+    const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
+    return reason === null ? passes : `${passes}, and some steps are left to CI`;
+  }
   const reasonText = reasonTexts[reason ?? ''];
   return reasonText === undefined ? text : `${text}: ${reasonText}`;
+}
+
+const maxShownRows = 9;
+
+/**
+ * Splits the checks of a result into the rows that people see at once, and those behind one folded line. `summary` is
+ * the text of that line, or null if there is none. Together they are ten rows at most.
+ */
+export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
+  const isLeftToCi = ({ result }: CheckRow): boolean => ['not-run', 'ci-only', 'untouched'].includes(result);
+  const ran = checks.filter((check) => !isLeftToCi(check));
+  const shown = ran
+    .toSorted((a, b) => Number(a.result === 'passed') - Number(b.result === 'passed'))
+    .slice(0, maxShownRows);
+  const folded = checks.filter((check) => !shown.includes(check));
+  const count = folded.length + omittedCount;
+  // A result that is too large loses what is left to CI first.
+  const isAllLeftToCi = ran.length === shown.length && (omittedCount === 0 || folded.length > 0);
+  return { shown, folded, summary: count === 0 ? null : `${count} ${isAllLeftToCi ? 'left to CI' : 'more'}` };
+}
+
+/** Formats the checks of a result as Markdown for a forge. Returns an empty string if there are none. */
+export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0): string {
+  const { shown, folded, summary } = foldChecks(checks, omittedCount);
+  // A pipe ends a cell even inside a code span. A backslash before it would undo its escape.
+  const toRow = (...cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll(/\\*\|/g, '\\|')).join(' | ')} |`;
+  const rows = shown.map(({ command, result, reason, tests }) => {
+    const text = checkResultText(result, reason, tests);
+    return toRow(inlineCode(command), result === 'failed' ? `**${text}**` : text);
+  });
+  const items = [
+    ...folded.map(
+      ({ command, result, reason, tests }) => `- ${inlineCode(command)}: ${checkResultText(result, reason, tests)}`,
+    ),
+    ...(omittedCount > 0 ? [`- ${omittedCount} more in the task's log`] : []),
+  ];
+  return [
+    ...(rows.length === 0 ? [] : [[toRow('check', 'result'), toRow('---', '---'), ...rows].join('\n')]),
+    ...(summary === null ? [] : [`<details><summary>${summary}</summary>\n\n${items.join('\n')}\n\n</details>`]),
+  ].join('\n\n');
 }
