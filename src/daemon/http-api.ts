@@ -33,7 +33,7 @@ export const pageHandlers = (http: HttpApi | null, home: Pick<Home, 'signInSalt'
       const fix = 'stop it, then start it with --http 8080, or with --http 0.0.0.0:8080 for your phone';
       throw new ControlError('conflict', `the peer serves no page: ${fix}`);
     }
-    const url = pageAddress(http, write ? tailscaleAddresses() : lanAddresses());
+    const url = pageAddress(http, write);
     if (write && http.pageUrl === null && !isPrivateHost(url.hostname)) {
       const fix = 'start the peer with --http 0.0.0.0:8080, or with its Tailscale address';
       throw new ControlError(
@@ -53,17 +53,15 @@ export const pageHandlers = (http: HttpApi | null, home: Pick<Home, 'signInSalt'
 });
 
 /** The address at which a notification opens a task. */
-export const taskPageUrl = (http: HttpApi, id: string): string =>
-  `${pageAddress(http, [...tailscaleAddresses(), ...lanAddresses()]).origin}/#/tasks/${id}`;
+export const taskPageUrl = (http: HttpApi, id: string): string => `${pageAddress(http, false).origin}/#/tasks/${id}`;
 
-/** The page's address. If the peer listens on all addresses, chooses one of `candidates`. */
-function pageAddress({ url, pageUrl }: HttpApi, candidates: readonly string[]): URL {
+/** A browser keeps a sign-in for one address, so links and notifications prefer the same one. */
+function pageAddress({ url, pageUrl }: HttpApi, mustBeEncrypted: boolean): URL {
+  const candidates = [...tailscaleAddresses(), ...(mustBeEncrypted ? [] : lanSourceAddresses(externalInterfaces()))];
   const address = new URL(pageUrl ?? url);
   if (['0.0.0.0', '[::]'].includes(address.hostname)) address.hostname = candidates.find(isIPv4) ?? '127.0.0.1';
   return address;
 }
-
-const lanAddresses = (): readonly string[] => lanSourceAddresses(externalInterfaces());
 
 /**
  * Returns the network interfaces, except the host-only networks of containers and VMs. Docker names its bridges like

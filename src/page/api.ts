@@ -18,12 +18,13 @@ const requests: { [Name in PageRoute]: `${Routes[Name]['method']} ${Routes[Name]
 
 export class SignedOutError extends Error {}
 
-export const canAct = (): boolean => localStorage.getItem('key') !== null;
+export const canAct = (): boolean => localStorage.getItem('key') !== null && localStorage.getItem('access') !== 'read';
 
 export async function signIn(code: string): Promise<void> {
-  const response = await send('/sign-in', { method: 'POST', body: new URLSearchParams({ code }) });
-  const { key }: { key: string | null } = await response.json();
-  if (key !== null) localStorage.setItem('key', key);
+  const response = await send('/sign-in', { method: 'POST', body: new URLSearchParams({ code, cookie: 'no' }) });
+  const { key, access }: { key: string; access: string } = await response.json();
+  localStorage.setItem('key', key);
+  localStorage.setItem('access', access);
 }
 
 type Options<Name extends PageRoute> = RouteInput<Name> & { readonly signal?: AbortSignal };
@@ -32,11 +33,9 @@ export async function request<Name extends PageRoute>(name: Name, options: Optio
   const { id = '', query = {}, body, signal = null } = options;
   const [method = '', path = ''] = requests[name].split(' ');
   const url = `${path.replace('{id}', id)}?${new URLSearchParams(query as Record<string, string>)}`;
-  const headers = method === 'POST' ? { authorization: `Bearer ${localStorage.getItem('key')}` } : {};
-  return send(url, { method, headers, signal, body: body ? JSON.stringify(body) : null }).catch((error) => {
-    if (error instanceof SignedOutError) localStorage.removeItem('key');
-    throw error;
-  });
+  const key = localStorage.getItem('key');
+  const headers = key === null ? {} : { authorization: `Bearer ${key}` };
+  return send(url, { method, headers, signal, body: body ? JSON.stringify(body) : null });
 }
 
 export const call = async <Name extends PageRoute>(name: Name, options: Options<Name>): Promise<RouteReply<Name>> =>

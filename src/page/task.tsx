@@ -148,24 +148,28 @@ function FileDiff({ file: { from, to, additions, deletions, chunks } }: { file: 
 
 /** The end of the log. A phone lays out this much without a pause. */
 const maxLogLength = 100_000;
+/** No log is this long, so `nextOffset` tells its size. A PC with an older version repeats the offset instead. */
+const pastTheEnd = 2 ** 30;
 
 function Log({ id, attempt }: { id: string; attempt: number }) {
   const [{ text, note }, setState] = useState({ text: '', note: '' });
   useEffect(() => {
     const closed = new AbortController();
     const read = async (): Promise<void> => {
-      for (let offset = 0; !closed.signal.aborted; ) {
+      for (let offset = pastTheEnd; !closed.signal.aborted; ) {
+        const isProbe = offset === pastTheEnd;
         const signal = AbortSignal.any([closed.signal, AbortSignal.timeout(20_000)]);
         const chunk = await call('log', { id, query: { attempt, offset }, signal }).catch((error) => ({
           unavailable: messageOf(error),
         }));
         if ('unavailable' in chunk) setState((old) => ({ ...old, note: chunk.unavailable }));
+        else if (isProbe) offset = Math.max(0, (chunk.nextOffset % pastTheEnd) - maxLogLength);
         else {
           setState((old) => ({ text: (old.text + visible(chunk.text)).slice(-maxLogLength), note: '' }));
           if (chunk.end) return;
           offset = chunk.nextOffset;
         }
-        await pause('text' in chunk && chunk.text !== '' ? 200 : 1_500);
+        if (!isProbe || 'unavailable' in chunk) await pause('text' in chunk && chunk.text !== '' ? 200 : 1_500);
       }
     };
     read().catch(reportError);

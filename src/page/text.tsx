@@ -23,9 +23,13 @@ function toElements(tokens: Token[]): ComponentChildren[] {
   return elements;
 }
 
-export const Prose = ({ text }: { text: string }) => (
-  <div class="prose">{toElements(markdown.parse(visible(text), {}))}</div>
-);
+/** The parser drops lists below 20 levels, and thousands of nested elements overflow the stack. */
+const isTooDeep = ({ level, children }: Token): boolean => level > 16 || (children?.some(isTooDeep) ?? false);
+
+export function Prose({ text }: { text: string }) {
+  const tokens = markdown.parse(visible(text), {});
+  return <div class="prose">{tokens.some(isTooDeep) ? <p>{visible(text)}</p> : toElements(tokens)}</div>;
+}
 
 /** A sentence that may quote `code`. */
 export const Line = ({ text }: { text: string }) => (

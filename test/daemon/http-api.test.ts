@@ -51,6 +51,7 @@ it.each<[string, Networks, string]>([
   ['', { lo: '127.0.0.1', 'br-lan': '192.168.1.10' }, '192.168.1.10'],
   ['', { virbr0: '10.0.3.1', ...lan }, '192.168.1.10'],
   ['', { lo: '127.0.0.1' }, '127.0.0.1'],
+  ['', withTailscale, '100.101.1.2'],
   ['--write', lan, '127.0.0.1'],
   ['--write', withTailscale, '100.101.1.2'],
   ['--write', { ...lan, utun4: '100.101.1.2 fd7a:115c:a1e0::1' }, '100.101.1.2'],
@@ -62,6 +63,9 @@ it.each<[string, Networks, string]>([
   await world.run(`status --link ${flag}`.trim().split(' '));
   const link = new URL(world.stdout.join());
   expect(link.origin).toBe(`http://${host}:8080`);
+  // A browser keeps a sign-in for one address, so notifications must lead there too.
+  if (!flag) expect(taskPageUrl(api, 'abc')).toBe(`${link.origin}/#/tasks/abc`);
+  expect(world.stderr.join().includes('it has no TLS')).toBe(host === '192.168.1.10');
   expect(api.authenticator.redeemCode(link.searchParams.get('code') ?? '', Date.now())).toBe(flag ? 'write' : 'read');
 });
 
@@ -102,7 +106,7 @@ it.each([
   expect(isEncrypted(origin, localAddress)).toBe(expected);
 });
 
-it('`peer status --sign-out` lasts over a restart, and so do later sign-ins', async () => {
+it.each(['running', 'stopped'])('`peer status --sign-out` with a %s peer lasts over its next start', async (state) => {
   mkdirSync(world.home, { recursive: true });
   const start = async (): Promise<HttpApi> => {
     const api = await startHttpApiIfEnabled({ http: { host: '127.0.0.1', port: 0 }, pageUrl: null }, home(), {});
@@ -110,10 +114,13 @@ it('`peer status --sign-out` lasts over a restart, and so do later sign-ins', as
     return api as HttpApi;
   };
   const first = await start();
-  const before = first.authenticator.sessionCookie;
-  await serve(first);
+  const before = first.authenticator.createKey('read', 0);
+  if (state === 'running') await serve(first);
   await world.run(['status', '--sign-out']);
+  expect(world.stdout.join()).toContain('signed out');
   const { authenticator } = await start();
-  expect([first.authenticator.isSignedIn(before), authenticator.isSignedIn(before)]).toEqual([false, false]);
-  expect(authenticator.isSignedIn(first.authenticator.sessionCookie)).toBe(true);
+  expect(authenticator.accessOf(before, 0)).toBeNull();
+  if (state === 'stopped') return;
+  expect(first.authenticator.accessOf(before, 0)).toBeNull();
+  expect(authenticator.accessOf(first.authenticator.createKey('read', 0), 0)).toBe('read');
 });

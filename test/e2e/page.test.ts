@@ -25,6 +25,8 @@ const agent = `prompt=$(cat)
 case "$prompt" in
   *'Use Hello'*|*'plan is approved'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js ;;
   *'by name'*) echo '${plan}' ;;
+  *'Nest deeply'*) cat "$0.plan" ;;
+  *'Print much'*) yes "$(printf '%0999d' 0)" | head -n 5000; echo 'The last line'; sleep 300 ;;
   *'Fix the build'*) echo 'Which compiler?'; test -e "$0.retried" && exit 10; exit 1 ;;
   *'Fix the greeting'*) echo 'Should it say Hello or Hi? ${hostile}'; exit 10 ;;
   *) for step in $(seq 600); do echo "reading file $step"; sleep 0.5; done ;;
@@ -53,7 +55,7 @@ async function start(): Promise<void> {
 const linkOf = async (...flags: readonly string[]): Promise<string> =>
   (await peer.json<{ url: string }>(['status', '--link', ...flags])).url;
 
-const submit = async (prompt: string): Promise<string> =>
+const submit = async (prompt: string, ...flags: readonly string[]): Promise<string> =>
   (
     await peer.json<{ id: string }>([
       'submit',
@@ -63,6 +65,7 @@ const submit = async (prompt: string): Promise<string> =>
       repo,
       '--verify',
       'grep -q Hello greet.js',
+      ...flags,
     ])
   ).id;
 
@@ -225,9 +228,11 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await page.getByRole('link', { name: /greeting, too.*Should it say/ }).click();
     await page.getByRole('heading', { name: 'The agent asks' }).waitFor();
     expect(await page.locator('button, textarea, [href="#/new"]').count()).toBe(0);
-    expect(await page.evaluate(`fetch('/api/tasks/${id}/dismiss', { method: 'POST' }).then((r) => r.status)`)).toBe(
-      403,
-    );
+    const headers = `{ authorization: 'Bearer ' + localStorage.getItem('key') }`;
+    const dismiss = `fetch('/api/tasks/${id}/dismiss', { method: 'POST', headers: ${headers} })`;
+    expect(await page.evaluate(`${dismiss}.then(({ status }) => status)`)).toBe(403);
+    // The browser would send a cookie to every other port too.
+    expect(await context.cookies()).toEqual([]);
 
     await using other = await browser.newContext();
     const late = await other.newPage();
@@ -238,6 +243,35 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await peer.json(['status', '--sign-out']);
     await peer.json(['dismiss', id]);
     await page.getByText('peer status --link').waitFor();
+  });
+
+  it.each([
+    ['emphasis', `${'*a **b '.repeat(1_100)}WALRUS${' b** a*'.repeat(1_100)}`],
+    ['lists', `${'- '.repeat(30)}WALRUS`],
+  ])('shows all of a plan with deeply nested %s', async (kind, text) => {
+    await using context = await browser.newContext();
+    writeFileSync(`${mesh.folder}/agent.sh.plan`, text);
+    const [link, id] = await Promise.all([linkOf(), submit(`Nest deeply: ${kind}`, '--plan')]);
+    const page = await signIn(context, link);
+    await page.goto(new URL(`/#/tasks/${id}`, link).href);
+    await page.locator('.prose', { hasText: 'WALRUS' }).waitFor();
+  });
+
+  it('reads only the end of a long log', async () => {
+    await using context = await browser.newContext();
+    const [link, id] = await Promise.all([linkOf(), submit('Print much')]);
+    const page = await signIn(context, link);
+    const openLog = async (): Promise<void> => {
+      await page.goto(new URL(`/#/tasks/${id}`, link).href);
+      await page.getByRole('region', { name: 'Log' }).getByText('The last line').waitFor();
+    };
+    await openLog();
+    await page.goto('about:blank');
+    const offsets: number[] = [];
+    page.on('request', (request) => offsets.push(Number(/offset=(\d+)/.exec(request.url())?.[1] ?? Infinity)));
+    await openLog();
+    expect(Math.min(...offsets)).toBeGreaterThan(4_800_000);
+    await peer.json(['cancel', id]);
   });
 
   it('shows the mesh as it is now on a phone that has slept', async () => {

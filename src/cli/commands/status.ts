@@ -1,8 +1,13 @@
+import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { sanitizeName } from '../../base/console-text.ts';
 import { failedError } from '../../base/exit.ts';
 import { outdatedPeerError, rethrowAsOutdatedPeer } from '../../peer/control/client.ts';
+import { ControlError } from '../../peer/control/errors.ts';
+import { isPrivateHost } from '../../peer/control/http/encryption.ts';
 import { isLoopback } from '../../peer/home/address.ts';
+import { writeAtomically } from '../../peer/home/files.ts';
+import { locateHome } from '../../peer/home/home.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { describeStatus } from '../output/describe-status.ts';
@@ -29,15 +34,7 @@ export function addStatusCommand(program: Command, context: Context): void {
     .action(async ({ json, check, link, write = false, signOut }: Flags) => {
       if (check === true) return await checkPeer(context, json);
       if (link === true) return await showLink(context, write, json);
-      if (signOut === true) {
-        await clientOf(context).call('signOut').catch(rethrowAsOutdatedPeer);
-        return print<'status --sign-out'>(
-          context,
-          json,
-          { signedOut: true },
-          "all devices are signed out of this PC's page",
-        );
-      }
+      if (signOut === true) return await signOutAll(context, json);
       await using connection = await connectToMesh(context, { needsTasks: true });
       const status = await connection.client.status();
       if (json !== true && supportsLiveScreen(context)) {
@@ -54,6 +51,18 @@ interface Flags {
   readonly link?: boolean;
   readonly write?: boolean;
   readonly signOut?: boolean;
+}
+
+async function signOutAll(context: Context, json?: boolean): Promise<void> {
+  await clientOf(context)
+    .call('signOut')
+    .catch((error) =>
+      // A stopped peer reads the salt when it starts.
+      error instanceof ControlError && error.code === 'no-peer'
+        ? writeAtomically(locateHome(context.env).signInSalt, randomUUID())
+        : rethrowAsOutdatedPeer(error),
+    );
+  print<'status --sign-out'>(context, json, { signedOut: true }, "all devices are signed out of this PC's page");
 }
 
 async function showLink(context: Context, write: boolean, json?: boolean): Promise<void> {
@@ -73,7 +82,7 @@ async function showLink(context: Context, write: boolean, json?: boolean): Promi
     : 'start the peer with --http 0.0.0.0:8080';
   if (isLocal) context.err(`Only this PC can open it: to use a phone, ${remoteFix}.`);
   if (write) context.err('That device can run agents on your PCs, until `peer status --sign-out`.');
-  else if (!isLocal && url.startsWith('http:'))
+  else if (!isPrivateHost(new URL(url).hostname) && url.startsWith('http:'))
     context.err('Anyone on the way can read the page, because it has no TLS.');
 }
 

@@ -44,6 +44,7 @@ test('a log is read while it grows, and says when it has ended', async () => {
   const first = await read(0);
   expect(first).toMatchObject({ attempt: 1, text: 'one\n', nextOffset: 4, end: false });
   expect(await read(first.nextOffset)).toMatchObject({ text: '', nextOffset: 4, end: false });
+  expect(await read(2 ** 30)).toMatchObject({ text: '', nextOffset: 4, end: false });
   log.write('two');
   log.close();
   expect(await read(first.nextOffset)).toMatchObject({ attempt: 1, text: 'two\n', nextOffset: 8, end: true });

@@ -37,20 +37,21 @@ export class AttemptLogs {
     return new AttemptLog(path, this.#maxBytes, () => this.#openPaths.delete(path));
   }
 
-  /** Reads a chunk of a log without splitting a UTF-8 character. */
+  /** Reads a chunk of a log without splitting a UTF-8 character. Past the end, `nextOffset` is the log's size. */
   async read({ task, attempt, offset, limitBytes }: LogQuery): Promise<LogChunk | LogUnavailable> {
     const path = this.#path(task, attempt);
     const isOpen = this.#openPaths.has(path);
     const chunk = await readChunk(path, offset, Math.min(Math.max(limitBytes, 4), maxChunkBytes));
     if (chunk === null) return { unavailable: 'this PC has no log of that attempt' };
-    const { data, isAtEnd } = chunk;
+    const { data, size } = chunk;
+    const isAtEnd = offset + data.length >= size;
     // While the attempt runs, the file may end in the middle of a character.
     const completeBytes = isAtEnd && !isOpen ? data : data.subarray(0, lengthOfCompleteUtf8(data));
     const times = await readTimestamps(path, offset, completeBytes);
     return {
       attempt,
       text: completeBytes.toString('utf8'),
-      nextOffset: offset + completeBytes.length,
+      nextOffset: Math.min(offset + completeBytes.length, size),
       end: isAtEnd && !isOpen,
       ...(times.length > 0 && { times }),
     };
@@ -160,12 +161,12 @@ async function readChunk(
   path: string,
   offset: number,
   limitBytes: number,
-): Promise<{ readonly data: Buffer; readonly isAtEnd: boolean } | null> {
+): Promise<{ readonly data: Buffer; readonly size: number } | null> {
   await using file = await open(path, 'r').catch(() => null);
   if (file === null) return null;
   const buffer = Buffer.alloc(limitBytes);
   const { bytesRead } = await file.read({ buffer, position: offset });
-  return { data: buffer.subarray(0, bytesRead), isAtEnd: offset + bytesRead >= (await file.stat()).size };
+  return { data: buffer.subarray(0, bytesRead), size: (await file.stat()).size };
 }
 
 /** Returns the length of `bytes` without a trailing incomplete UTF-8 character. */

@@ -79,8 +79,8 @@ export const createAccessCheck =
   (c) => {
     const bearer = /^bearer +(\S+)$/i.exec(c.req.header('authorization') ?? '')?.[1] ?? '';
     if (isSameToken(bearer, token)) return 'token';
-    if (!authenticator.isSignedIn(getCookie(c, cookieName))) return 'public';
-    return authenticator.isWriteKey(bearer, Date.now()) && isEncryptedRequest(c) ? 'write' : 'read';
+    const access = authenticator.accessOf(bearer || (getCookie(c, cookieName) ?? ''), Date.now()) ?? 'public';
+    return access === 'write' && !isEncryptedRequest(c) ? 'read' : access;
   };
 
 export const limitRate =

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Hono, MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
-import { setCookie } from 'hono/cookie';
+import { deleteCookie, getCookie, setCookie } from 'hono/cookie';
 import { errorResponse } from '../errors.ts';
 import { cookieName, isEncryptedRequest, notEncryptedMessage } from './guard.ts';
 import { type PageAuthenticator, signInTtlMs } from './sign-in.ts';
@@ -32,13 +32,18 @@ const policy = [
   "require-trusted-types-for 'script'",
 ].join('; ');
 
-export const setSecurityHeaders: MiddlewareHandler = async (c, next) => {
+export const setHeaders: MiddlewareHandler = async (c, next) => {
   await next();
   c.header('content-security-policy', policy);
   c.header('x-content-type-options', 'nosniff');
   // With `no-referrer`, browsers may also hide the origin of a POST, which the guard needs.
   c.header('referrer-policy', 'same-origin');
   c.header('cache-control', 'no-store');
+  // nginx would hold back the stream of events.
+  c.header('x-accel-buffering', 'no');
+  // A page that reads with its key needs no cookie from an older release, which other ports would get too.
+  if (c.req.method === 'GET' && c.req.header('authorization')?.startsWith('Bearer') && getCookie(c, cookieName))
+    deleteCookie(c, cookieName);
 };
 
 /** Serves the page and its sign-in. The page gets its data from the API. */
@@ -50,12 +55,14 @@ export async function addPageRoutes(app: Hono, authenticator: PageAuthenticator)
     app.get(path, (c) => c.body(text, 200, { 'content-type': `${type}; charset=utf-8` }));
   }
   app.post('/sign-in', limitSignIn, async (c) => {
-    const access = authenticator.redeemCode(new URLSearchParams(await c.req.text()).get('code') ?? '', Date.now());
+    const form = new URLSearchParams(await c.req.text());
+    const access = authenticator.redeemCode(form.get('code') ?? '', Date.now());
     if (access === null) return errorResponse(c, 'unauthorized', 'this link was used before, or has expired');
     if (access === 'write' && !isEncryptedRequest(c)) return errorResponse(c, 'forbidden', notEncryptedMessage);
     const secure = c.req.header('origin')?.startsWith('https:') === true;
-    const maxAge = signInTtlMs / 1_000;
-    setCookie(c, cookieName, authenticator.sessionCookie, { httpOnly: true, sameSite: 'Strict', secure, maxAge });
-    return c.json({ key: access === 'write' ? authenticator.createWriteKey(Date.now()) : null });
+    const options = { httpOnly: true, sameSite: 'Strict', secure, maxAge: signInTtlMs / 1_000 } as const;
+    // Programs that were written for older releases read with a cookie. The page declines it.
+    if (form.get('cookie') !== 'no') setCookie(c, cookieName, authenticator.createKey('read', Date.now()), options);
+    return c.json({ key: authenticator.createKey(access, Date.now()), access });
   });
 }

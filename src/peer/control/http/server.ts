@@ -13,7 +13,7 @@ import {
   requireAccess,
 } from './guard.ts';
 import { type HttpListener, listenOn } from './listen.ts';
-import { addPageRoutes, setSecurityHeaders } from './page.ts';
+import { addPageRoutes, setHeaders } from './page.ts';
 import { PageAuthenticator } from './sign-in.ts';
 
 export interface HttpOptions {
@@ -61,7 +61,7 @@ export async function openHttpApi(options: HttpOptions): Promise<HttpApi> {
   };
 
   const app = new Hono();
-  app.use(setSecurityHeaders, rejectCrossOrigin(address.host, pageUrl), limitRate(accessOf, rateLimiters));
+  app.use(setHeaders, rejectCrossOrigin(address.host, pageUrl), limitRate(accessOf, rateLimiters));
   await addPageRoutes(app, authenticator);
   for (const route of httpRoutes)
     app.on(route.method, patternOf(route), requireAccess(accessOf, route.access), limitBody, (c) => forward(c, route));

@@ -9,12 +9,14 @@ export const signInTtlMs = 90 * 24 * 3_600_000;
 
 export type PageAccess = 'read' | 'write';
 
+/** The cookie of older releases has no date. It ends some 90 days after the last release that issued it. */
+const undatedCookieEndsAtMs = Date.parse('2027-04-01');
+
 /**
- * Sign-ins to the page. A link contains a one-time code, which the browser exchanges for a cookie. The cookie only
- * reads. To act, the page also sends a key from its local storage. A cookie would not do: browsers send it to every port
- * of a host, so a development server on `localhost` would get it.
+ * Sign-ins to the page. A link contains a one-time code, which the page exchanges for a dated key in its local storage.
+ * A cookie would not do: browsers send it to every port of a host, so a development server would get it.
  *
- * Both derive from the API token and a salt. Changing either ends all sign-ins.
+ * Keys derive from the API token and a salt. Changing either ends all sign-ins.
  */
 export class PageAuthenticator {
   readonly #apiToken: string;
@@ -24,10 +26,6 @@ export class PageAuthenticator {
   constructor(apiToken: string, salt = '') {
     this.#apiToken = apiToken;
     this.#salt = salt;
-  }
-
-  get sessionCookie(): string {
-    return this.#sign('issue-mesh page');
   }
 
   createCode(access: PageAccess, nowMs: number): string {
@@ -43,17 +41,15 @@ export class PageAuthenticator {
     return entry !== undefined && nowMs < entry.expiresAtMs ? entry.access : null;
   }
 
-  createWriteKey(issuedAtMs: number): string {
-    return `${issuedAtMs}.${this.#sign(`issue-mesh write ${issuedAtMs}`)}`;
+  createKey(access: PageAccess, issuedAtMs: number): string {
+    return `${issuedAtMs}.${this.#sign(`issue-mesh ${access} ${issuedAtMs}`)}`;
   }
 
-  isSignedIn(cookie = ''): boolean {
-    return isSameToken(cookie, this.sessionCookie);
-  }
-
-  isWriteKey(key: string, nowMs: number): boolean {
+  accessOf(key: string, nowMs: number): PageAccess | null {
+    if (nowMs < undatedCookieEndsAtMs && isSameToken(key, this.#sign('issue-mesh page'))) return 'read';
     const issuedAtMs = Number.parseInt(key, 10);
-    return nowMs < issuedAtMs + signInTtlMs && isSameToken(key, this.createWriteKey(issuedAtMs));
+    const access = (['read', 'write'] as const).find((one) => isSameToken(key, this.createKey(one, issuedAtMs)));
+    return access !== undefined && nowMs < issuedAtMs + signInTtlMs ? access : null;
   }
 
   signOutAll(newSalt: string): void {

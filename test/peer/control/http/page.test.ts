@@ -15,21 +15,25 @@ it('a link signs in once, and only for ten minutes', () => {
   expect(signIns.redeemCode('', 0)).toBeNull();
 });
 
-it('what a signed-in device keeps does not reveal the token, and ends with it', () => {
-  const { sessionCookie } = new PageAuthenticator('a secret token');
-  expect(sessionCookie).not.toContain('secret');
-  expect(new PageAuthenticator('a secret token').isSignedIn(sessionCookie)).toBe(true);
-  expect(new PageAuthenticator('another token').isSignedIn(sessionCookie)).toBe(false);
-  expect(new PageAuthenticator('a secret token').isSignedIn(undefined)).toBe(false);
+it.each<PageAccess>(['read', 'write'])('a key to %s ends after 90 days or with the token, and is fixed', (access) => {
+  const signIns = new PageAuthenticator('a secret token');
+  const key = signIns.createKey(access, 1);
+  expect(key).not.toContain('secret');
+  expect(new PageAuthenticator('a secret token').accessOf(key, signInTtlMs)).toBe(access);
+  expect(signIns.accessOf(key, signInTtlMs + 1)).toBeNull();
+  expect(signIns.accessOf(`9${key}`, 1)).toBeNull();
+  expect(signIns.accessOf('', 1)).toBeNull();
+  expect(new PageAuthenticator('another token').accessOf(key, 1)).toBeNull();
 });
 
-it('the key to act expires, and its date cannot be changed', () => {
-  const signIns = new PageAuthenticator('a secret token');
-  const key = signIns.createWriteKey(1);
-  expect(signIns.isWriteKey(key, signInTtlMs)).toBe(true);
-  expect(signIns.isWriteKey(key, signInTtlMs + 1)).toBe(false);
-  expect(signIns.isWriteKey(`9${key}`, 1)).toBe(false);
-  expect(signIns.isWriteKey(signIns.sessionCookie, 1)).toBe(false);
+it('the sign-ins of older releases last, but not for ever', () => {
+  const sign = (purpose: string) => createHmac('sha256', token).update(`${purpose}\n`).digest('base64url');
+  const atMs = Date.parse('2026-12-26');
+  const keys = [sign('issue-mesh page'), `${atMs}.${sign(`issue-mesh write ${atMs}`)}`];
+  const after = (days: number) =>
+    keys.map((key) => new PageAuthenticator(token).accessOf(key, atMs + days * 86_400_000));
+  expect(after(89)).toEqual(['read', 'write']);
+  expect(after(100)).toEqual([null, null]);
 });
 
 describe('over HTTP', () => {
@@ -51,14 +55,14 @@ describe('over HTTP', () => {
   });
   afterEach(() => served[Symbol.asyncDispose]());
 
-  const redeem = (code: string, origin = served.url): Promise<Response> =>
-    served.ask('/sign-in', { method: 'POST', headers: { authorization: '', origin }, body: `code=${code}` });
+  const redeem = (code: string, origin = served.url, more = '&cookie=no'): Promise<Response> =>
+    served.ask('/sign-in', { method: 'POST', headers: { authorization: '', origin }, body: `code=${code}${more}` });
 
   /** The headers that the page sends afterwards. */
   async function signIn(access: PageAccess, origin = served.url) {
     const response = await redeem(served.signInCode(access), origin);
-    const [cookie = ''] = response.headers.get('set-cookie')?.split(';') ?? [];
-    return { cookie, origin, authorization: `Bearer ${((await response.json()) as { key: string }).key}` };
+    expect(response.headers.get('set-cookie')).toBeNull();
+    return { origin, authorization: `Bearer ${((await response.json()) as { key: string }).key}` };
   }
 
   /** The names of all routes that the guard lets through. */
@@ -78,11 +82,26 @@ describe('over HTTP', () => {
     expect(service.commands).toEqual([]);
   });
 
-  it('a phone that the released version has signed in still reads, and only that', async () => {
-    const cookie = `issue-mesh=${createHmac('sha256', token).update('issue-mesh page\n').digest('base64url')}`;
+  it('a program that signs in as with older releases gets a cookie, which only reads', async () => {
+    const { headers } = await redeem(served.signInCode('write'), pageUrl.origin, '');
+    expect(headers.get('set-cookie')).toMatch(/; HttpOnly; Secure; SameSite=Strict$/);
+    const [cookie = ''] = headers.get('set-cookie')?.split(';') ?? [];
     expect(await reachableWith({ cookie, origin: served.url, authorization: '' })).toEqual(reading);
-    // Its open page reloads on this status.
+    // An open page of an older release reloads on this status.
     expect((await served.ask('/page/events', { headers: { cookie, authorization: '' } })).status).toBe(401);
+  });
+
+  it('a browser that has a key loses the cookie of an older release', async () => {
+    const { headers } = await served.ask('/api/peers', {
+      headers: { ...(await signIn('read')), cookie: 'issue-mesh=a' },
+    });
+    expect(headers.get('set-cookie')).toMatch(/^issue-mesh=; Max-Age=0; Path=\//);
+  });
+
+  it('nginx is told not to buffer the events', async () => {
+    const { headers, body } = await served.ask('/api/events');
+    await body?.cancel();
+    expect(headers.get('x-accel-buffering')).toBe('no');
   });
 
   it('a sign-in that may act reaches only what the page needs', async () => {
@@ -101,8 +120,7 @@ describe('over HTTP', () => {
   });
 
   it.each([
-    ['its key', { authorization: '' }, 403],
-    ['its cookie', { cookie: '' }, 401],
+    ['its key', { authorization: '' }, 401],
     ['its origin', { origin: 'null' }, 403],
     ['coming from the page', { 'sec-fetch-site': 'same-site' }, 403],
   ])('it cannot act without %s', async (_, change, status) => {
@@ -119,9 +137,7 @@ describe('over HTTP', () => {
     expect((await served.ask('/sign-in', { method: 'POST', body })).status).toBe(403);
   });
 
-  it('no script and no other site gets the cookie, and nothing may frame the page', async () => {
-    const { headers } = await redeem(served.signInCode('read'), pageUrl.origin);
-    expect(headers.get('set-cookie')).toMatch(/; HttpOnly; Secure; SameSite=Strict$/);
+  it('the page loads nothing foreign, and nothing may frame it', async () => {
     const policy = (await fetch(served.url)).headers.get('content-security-policy');
     expect(policy).toMatch(/^default-src 'none'; script-src 'self';.* frame-ancestors 'none'/);
   });
@@ -134,8 +150,7 @@ describe('over HTTP', () => {
     expect(await stream.text()).not.toContain('peer-up');
     expect(await reachableWith(headers)).toEqual(['health']);
     expect((await redeem(unused)).status).toBe(401);
-    const { cookie } = await signIn('read');
-    expect(await reachableWith({ ...headers, cookie })).toEqual(reading);
+    expect(await reachableWith(await signIn('read'))).toEqual(reading);
   });
 
   it.each([
