@@ -1,7 +1,7 @@
 import type { Environment } from '../base/process-context.ts';
 import type { Draft } from '../protocol/record.ts';
 import { giteaAddress } from './gitea/address.ts';
-import { gitHubAddress } from './github/api/settings.ts';
+import { gitHubAddress } from './github/settings.ts';
 import type { ForgeAddress } from './server.ts';
 
 /** Says which forge this PC uses. Unlike `open.ts`, this module is quick to load. */

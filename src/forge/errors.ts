@@ -9,7 +9,9 @@ export type ForgeErrorCode =
   | 'rate-limited'
   | 'network'
   /** The server rejects the request itself, regardless of credentials. */
-  | 'invalid';
+  | 'invalid'
+  /** The answer lacks a field that the mesh reads, or has another type there. */
+  | 'malformed';
 
 /** A failed request to a forge. The message has the form `<problem>: <fix>`. */
 export class ForgeError extends CodedError<ForgeErrorCode> {

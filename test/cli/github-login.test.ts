@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { forgeHandlers } from '../../src/daemon/requests/forge.ts';
-import { gitHubSettings } from '../../src/forge/github/api/settings.ts';
+import { gitHubSettings } from '../../src/forge/github/settings.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';

@@ -99,7 +99,8 @@ export function remedyFor(error: unknown): Remedy | null {
   const code = codeOf(error);
   const rules = code === 'rejected' ? pushRules : code === 'invalid' || code === 'forbidden' ? apiRules : [];
   const [, remedy] = rules.find(([pattern]) => pattern.test(messageOf(error))) ?? [];
-  return remedy ?? (code === 'rejected' || code === 'invalid' ? { by: 'person', fix: 'remove the cause' } : null);
+  const needsPerson = code === 'rejected' || code === 'invalid' || code === 'malformed';
+  return remedy ?? (needsPerson ? { by: 'person', fix: 'remove the cause' } : null);
 }
 
 /** Returns the peer's workaround for this error, or null if there is none. */

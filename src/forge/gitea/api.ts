@@ -1,40 +1,34 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { z } from 'zod';
-import { messageOf } from '../../base/exit.ts';
-import { oneLine } from '../../base/lines.ts';
-import { parseJson } from '../../base/parse-json.ts';
+import type { z } from 'zod';
 import type { Environment } from '../../base/process-context.ts';
-import { secrets } from '../../base/secrets/secrets.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { type Answer, type ApiRequest, ForgeApi, type Query } from '../api.ts';
 import { ForgeError } from '../errors.ts';
 import { createProxyAwareFetch, type Fetch } from '../http.ts';
 import type { ForgeOptions } from '../server.ts';
 
-const requestTimeoutMs = 30_000;
 /** Gitea's largest page, unless its administrator has set another size. */
-const pageSize = 50;
+export const pageSize = 50;
 
-type Query = Readonly<Record<string, string | number>>;
+const addressFix = 'check the network and GITEA_SERVER_URL';
+export const tokenFix = 'set GITEA_TOKEN to a token with the scopes write:repository, write:issue and read:user';
 
 /** The environments whose token Gitea rejected at the last request. */
 const rejectedLogins = new WeakSet<Environment>();
 
-/** Sends requests to the API of Gitea or Forgejo. A path is below `/api/v1`. All methods throw ForgeError. */
-export class GiteaApi {
+/** Sends requests to the API of Gitea or Forgejo. A path is below `/api/v1`. */
+export class GiteaApi extends ForgeApi {
   readonly url: string;
   readonly fetch: Fetch;
-  readonly now: () => number;
   /** The server's time at its last answer, in whole seconds. */
   answeredAt: WallMs = wallMs(0);
   readonly #env: Environment;
-  readonly #options: ForgeOptions;
 
   constructor(url: string, env: Environment, options: ForgeOptions) {
+    const fetch = createProxyAwareFetch(env);
+    super({ name: 'Gitea', apiUrl: `${url}/api/v1`, fetch, timeoutMs: 30_000, addressFix }, options);
     this.url = url;
-    this.fetch = createProxyAwareFetch(env);
-    this.now = options.now ?? Date.now;
+    this.fetch = fetch;
     this.#env = env;
-    this.#options = options;
   }
 
   get token(): string | null {
@@ -50,109 +44,57 @@ export class GiteaApi {
     return wallMs(Math.max(0, this.answeredAt - 2_000));
   }
 
+  /** Gitea refuses a token that lacks a scope, even for what it shows to everybody. */
+  withoutToken(): GiteaApi {
+    return new GiteaApi(this.url, { ...this.#env, GITEA_TOKEN: '' }, this.options);
+  }
+
   async get<T>(schema: z.ZodType<T>, path: string, query: Query = {}): Promise<T> {
-    return parse(schema, (await this.read(path, query)).text);
+    return this.parse(schema, await this.send({ method: 'GET', path, query }));
   }
 
   /** Reads a list page by page. */
   async list<T>(schema: z.ZodType<readonly T[]>, path: string, query: Query = {}, maxPages = 200): Promise<T[]> {
     const items: T[] = [];
     for (let page = 1; page <= maxPages; page += 1) {
-      const { text, total } = await this.read(path, { ...query, page, limit: pageSize });
-      const pageItems = parse(schema, text);
+      const answer = await this.send({ method: 'GET', path, query: { ...query, page, limit: pageSize } });
+      const pageItems = this.parse(schema, answer);
       items.push(...pageItems);
-      if (pageItems.length === 0 || items.length >= total) break;
+      if (pageItems.length === 0 || items.length >= Number(answer.headers.get('x-total-count') ?? Infinity)) break;
     }
     return items;
   }
 
-  async read(path: string, query: Query = {}): Promise<{ readonly text: string; readonly total: number }> {
-    const search = new URLSearchParams(
-      Object.entries(query).map(([name, value]): [string, string] => [name, `${value}`]),
-    );
-    const send = () => this.#send('GET', path, search.size === 0 ? '' : `?${search}`);
-    for (const delayMs of this.#options.retryDelaysMs ?? [300, 1_500]) {
-      try {
-        return await send();
-      } catch (error) {
-        if (!(error instanceof ForgeError && error.code === 'network') || this.#options.signal?.aborted) throw error;
-        await sleep(delayMs);
-      }
-    }
-    return send();
+  async readFile(path: string): Promise<string> {
+    return String((await this.send({ method: 'GET', path, isFile: true })).data);
   }
 
-  /** Never retries, because Gitea may have applied a write that seems to have failed. */
-  async write(method: string, path: string, body: object = {}): Promise<string> {
-    return (await this.#send(method, path, '', JSON.stringify(secrets.redactDeep(body)))).text;
+  write(method: ApiRequest['method'], path: string, body: object = {}): Promise<Answer> {
+    return this.send({ method, path, body });
   }
 
   async post<T>(schema: z.ZodType<T>, path: string, body: object): Promise<T> {
-    return parse(schema, await this.write('POST', path, body));
+    return this.parse(schema, await this.write('POST', path, body));
   }
 
-  async #send(method: string, path: string, search: string, body: string | null = null) {
-    const { response, text } = await this.#exchange(`${this.url}/api/v1${path}${search}`, method, body);
-    this.answeredAt = wallMs(Date.parse(response.headers.get('date') ?? '') || Date.now());
-    if (response.status === 401) rejectedLogins.add(this.#env);
-    if (!response.ok) throw toForgeError(response.status, text, path.replace(/^\/repos\//, ''));
-    rejectedLogins.delete(this.#env);
-    return { text, total: Number(response.headers.get('x-total-count') ?? Number.POSITIVE_INFINITY) };
-  }
-
-  /** Follows the redirect to a repository's new name by itself: `fetch` would turn a write into a read. */
-  async #exchange(url: string, method: string, body: string | null, redirectsLeft = 3): Promise<Exchange> {
+  protected async attempt(request: ApiRequest): Promise<Answer> {
     const { token } = this;
     if (token !== null && !/^[\w.-]+$/.test(token))
       throw new ForgeError('unauthorized', 'GITEA_TOKEN contains characters that no token has', tokenFix, null);
-    const headers = { 'content-type': 'application/json', ...(token && { authorization: `token ${token}` }) };
-    const signal = AbortSignal.any([AbortSignal.timeout(requestTimeoutMs), this.#options.signal ?? []].flat());
-    const exchange = await this.fetch(url, { method, headers, body, signal, redirect: 'manual' })
-      .then(async (response) => ({ response, text: await response.text() }))
-      .catch((cause: unknown) => {
-        const problem = `Gitea cannot be reached at ${this.url} (${messageOf(cause)})`;
-        throw new ForgeError('network', problem, addressFix, null, { cause });
-      });
-    const { status, headers: answerHeaders } = exchange.response;
-    const location = answerHeaders.get('location');
-    if (status < 300 || location === null) return exchange;
-    const target = URL.parse(location, url);
-    if (redirectsLeft > 0 && target?.href.startsWith(`${this.url}/api/v1/`))
-      return this.#exchange(target.href, method, body, redirectsLeft - 1);
-    throw new ForgeError('network', `${this.url} redirects to ${target?.origin}`, addressFix, null);
+    const answer = await this.exchange(request, token === null ? {} : { authorization: `token ${token}` });
+    this.answeredAt = wallMs(Date.parse(answer.headers.get('date') ?? '') || Date.now());
+    if (answer.status === 401) rejectedLogins.add(this.#env);
+    if (answer.status < 300) rejectedLogins.delete(this.#env);
+    return answer;
   }
-}
 
-interface Exchange {
-  readonly response: Response;
-  readonly text: string;
-}
-
-const addressFix = 'check the network and GITEA_SERVER_URL';
-export const tokenFix = 'set GITEA_TOKEN to a token with the scopes write:repository, write:issue and read:user';
-
-function parse<T>(schema: z.ZodType<T>, text: string): T {
-  const json = parseJson(text);
-  const { success, data, error: cause } = schema.safeParse(json);
-  if (success && json !== undefined) return data;
-  throw new ForgeError('network', 'something else answers in place of Gitea', addressFix, null, { cause });
-}
-
-function toForgeError(status: number, text: string, target: string): ForgeError {
-  const said = oneLine(z.object({ message: z.string() }).safeParse(parseJson(text)).data?.message ?? `${status}`, 300);
-  if (status === 401) return new ForgeError('unauthorized', 'Gitea refused the token (401)', tokenFix, status);
-  if (status === 403) {
-    const fix = 'check the rights of the login, and the scopes of GITEA_TOKEN';
-    return new ForgeError('forbidden', `Gitea forbids ${target} (${said})`, fix, status);
+  protected advise(code: 'unauthorized' | 'forbidden' | 'not-found'): string {
+    return {
+      unauthorized: tokenFix,
+      forbidden: 'check the rights of the login, and the scopes of GITEA_TOKEN',
+      'not-found': 'check its name, and that GITEA_TOKEN may read it',
+    }[code];
   }
-  if (status === 404) {
-    const fix = 'check its name, and that GITEA_TOKEN may read it';
-    return new ForgeError('not-found', `Gitea shows no ${target} (404)`, fix, status);
-  }
-  // Gitea has no rate limit, but a proxy in front of it may have one.
-  if (status === 429 || status >= 500)
-    return new ForgeError('network', `Gitea failed (${status})`, 'try again later', status);
-  return new ForgeError('invalid', `Gitea refused the request about ${target} (${status})`, said, status);
 }
 
 /** Encodes each part of a file's path or a branch's name. */

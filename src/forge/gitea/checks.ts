@@ -75,7 +75,7 @@ async function fetchLog(api: GiteaApi, path: string, runPage: string, jobPage: s
     `${path}/actions/runs/${run.id}/jobs`,
   );
   const job = jobs.find(({ html_url }) => html_url.endsWith(jobPage));
-  return job === undefined ? null : (await api.read(`${path}/actions/jobs/${job.id}/logs`)).text;
+  return job === undefined ? null : api.readFile(`${path}/actions/jobs/${job.id}/logs`);
 }
 
 /** Anybody may download a log of a public repository from its page. Pages take no token. */

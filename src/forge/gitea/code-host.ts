@@ -111,9 +111,9 @@ export class GiteaCodeHost implements CodeHost {
 
   async findPullTemplate(): Promise<string | null> {
     const files = await Promise.all(
-      templatePaths.map((path) => nullIfNotFound(this.#api.read(`${this.#path}/raw/${path}`))),
+      templatePaths.map((path) => nullIfNotFound(this.#api.readFile(`${this.#path}/raw/${path}`))),
     );
-    return files.find((file) => file?.text.trim())?.text ?? null;
+    return files.find((text) => text?.trim()) ?? null;
   }
 
   async downloadImage(_issue: number, id: string): Promise<Uint8Array | null> {

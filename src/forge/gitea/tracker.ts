@@ -138,7 +138,8 @@ export class GiteaTracker implements Tracker {
   }
 
   async postComment(issue: number, body: string): Promise<number> {
-    return (await this.#api.post(commentSchema, `${this.#path}/issues/${issue}/comments`, { body })).id;
+    return (await this.#api.post(commentSchema.pick({ id: true }), `${this.#path}/issues/${issue}/comments`, { body }))
+      .id;
   }
 
   async editComment(id: number, body: string): Promise<void> {

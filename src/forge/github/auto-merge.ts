@@ -5,7 +5,7 @@ import type { Checks } from './checks.ts';
 import type { RepositoryClient } from './client.ts';
 import { autoMergeMutation, lastRemovalQuery, mergeMutation } from './queries.ts';
 import { chooseMergeMethod, fetchMergeRules } from './rulesets.ts';
-import { type ApiEvent, apiPullSchema, eventSchema } from './schemas.ts';
+import { type ApiEvent, apiPullSchema, eventSchema, pullNodeSchema } from './schemas.ts';
 
 /** Matches the events that show that auto-merge or the merge queue was used on a pull request before. */
 const autoMergeEventPattern =
@@ -31,7 +31,7 @@ export async function enableAutoMerge(
   const lastEvent = await findLastEvent(client, number, autoMergeEventPattern);
   if (lastEvent !== undefined && !(hasFixedChecks && isRemovedByQueue(lastEvent))) return false;
   const fetchPull = () => client.get(apiPullSchema, `/pulls/${number}`);
-  const { node_id: id, base } = await fetchPull();
+  const { node_id: id, base } = await client.get(pullNodeSchema, `/pulls/${number}`);
   const variables = { id, how: (await chooseMergeMethod(client, base.ref)).toUpperCase(), head };
   try {
     await client.query(autoMergeMutation, variables);

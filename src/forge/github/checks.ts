@@ -4,7 +4,7 @@ import { nullIfInaccessible, nullOn } from '../errors.ts';
 import type { FailureDetails, PullCheck } from '../reviews.ts';
 import { visibleText } from '../text/issue-text.ts';
 import { extractStepLog } from '../text/step-log.ts';
-import { pageSize, type RepositoryClient } from './client.ts';
+import type { RepositoryClient } from './client.ts';
 import {
   annotationSchema,
   type CheckRun,
@@ -73,9 +73,13 @@ export class Checks {
 
   /** Lists check runs and statuses. Falls back to GitHub Actions jobs if the token may not read check runs. */
   async list(ref: string): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }> {
-    const runs = await this.#ifAllowed('runs', () => this.#client.list(checkRunSchema, `/commits/${ref}/check-runs`));
+    const runs = await this.#ifAllowed('runs', () =>
+      this.#client.list(checkRunSchema, `/commits/${ref}/check-runs`, {}, { key: 'check_runs' }),
+    );
     const runsOrJobs = runs ?? (await this.#ifAllowed('jobs', () => this.#listJobs(ref))) ?? [];
-    const statuses = await this.#ifAllowed('statuses', () => this.#listStatuses(ref));
+    const statuses = await this.#ifAllowed('statuses', () =>
+      this.#client.list(statusSchema.transform(fromStatus), `/commits/${ref}/status`, {}, { key: 'statuses' }),
+    );
     const checks = [...(await this.#keepLatest(ref, runsOrJobs)).map(fromCheckRun), ...(statuses ?? [])];
     return { checks, isComplete: runs !== null && statuses !== null };
   }
@@ -87,7 +91,7 @@ export class Checks {
     if (job.steps?.length === 0) return { step: null, log: null, annotations, hasNoSteps: true };
     const step = job.steps?.find(({ conclusion }) => conclusion === 'failure') ?? null;
     // The log may have expired.
-    const log = await nullIfInaccessible(this.#client.send('GET', `/actions/jobs/${jobId}/logs`));
+    const log = await nullIfInaccessible(this.#client.read(`/actions/jobs/${jobId}/logs`, { isFile: true }));
     return { step: step?.name ?? null, log: log && extractStepLog(String(log.data), step), annotations };
   }
 
@@ -95,7 +99,7 @@ export class Checks {
     const jobs = await Promise.all(checks.map(({ jobId }) => this.#findJob(jobId)));
     const runIds = new Set(jobs.flatMap((job) => (job?.run_attempt === 1 ? (job.run_id ?? []) : [])));
     const rerun = (id: number) =>
-      nullIfInaccessible(this.#client.send('POST', `/actions/runs/${id}/rerun-failed-jobs`));
+      nullIfInaccessible(this.#client.write('POST', `/actions/runs/${id}/rerun-failed-jobs`));
     return (await Promise.all([...runIds].map(rerun))).some((response) => response !== null);
   }
 
@@ -106,23 +110,13 @@ export class Checks {
     return response;
   }
 
-  /** Octokit's `paginate` does not support this response. */
-  async #listStatuses(ref: string, page = 1): Promise<readonly PullCheck[]> {
-    const schema = z.object({ statuses: z.array(statusSchema) });
-    const { statuses } = await this.#client.get(schema, `/commits/${ref}/status`, { per_page: pageSize, page });
-    return [
-      ...statuses.map(fromStatus),
-      ...(statuses.length < pageSize ? [] : await this.#listStatuses(ref, page + 1)),
-    ];
-  }
-
   #listWorkflowRuns(ref: string) {
-    return this.#client.list(workflowRunSchema, '/actions/runs', { head_sha: ref });
+    return this.#client.list(workflowRunSchema, '/actions/runs', { head_sha: ref }, { key: 'workflow_runs' });
   }
 
   async #listJobs(ref: string): Promise<readonly CheckRun[]> {
     const jobsOfRuns = (await this.#listWorkflowRuns(ref)).map(async ({ id, check_suite_id: suiteId }) => {
-      const jobs = await this.#client.list(checkRunSchema, `/actions/runs/${id}/jobs`);
+      const jobs = await this.#client.list(checkRunSchema, `/actions/runs/${id}/jobs`, {}, { key: 'jobs' });
       return jobs.map((job) => ({ ...job, check_suite: { id: suiteId } }));
     });
     return (await Promise.all(jobsOfRuns)).flat();

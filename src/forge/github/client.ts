@@ -1,101 +1,129 @@
-import type { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
+import type { Answer, ApiRequest, Query } from '../api.ts';
 import { ForgeError } from '../errors.ts';
 import type { RepositoryName } from '../names.ts';
-import { parseResponse } from './api/http.ts';
-import type { GitHubSettings } from './api/settings.ts';
+import { type GitHubApi, type GitHubSettings, graphqlPath } from './api/api.ts';
 import type { GraphqlQuery } from './queries.ts';
 
 export const pageSize = 100;
 
-type Params = Readonly<Record<string, unknown>>;
+/** `key` names the field that holds the items, if the answer is not itself the list. */
+type ListOptions = Pick<ApiRequest, 'headers'> & { readonly key?: string };
 
-/**
- * Sends the requests about one repository, and validates the answers. A `path` follows `/repos/OWNER/NAME`. Text goes
- * into it only through a placeholder such as `{branch}`, which Octokit escapes.
- */
+/** Sends the requests about one repository, and validates the answers. A `path` follows `/repos/OWNER/NAME`. */
 export class RepositoryClient {
-  readonly octokit: Octokit;
+  readonly api: GitHubApi;
   readonly settings: GitHubSettings;
   readonly repository: RepositoryName;
   readonly now: () => number;
+  /** What every `path` follows. */
+  readonly root: string;
   /** By path, the ETag of the first page that `listRecent` has read last. */
-  readonly etags = new Map<string, string | undefined>();
+  readonly etags = new Map<string, string | null>();
 
-  constructor(octokit: Octokit, settings: GitHubSettings, repository: RepositoryName, now: () => number) {
-    this.octokit = octokit;
-    this.settings = settings;
+  constructor(api: GitHubApi, repository: RepositoryName) {
+    this.api = api;
+    this.settings = api.settings;
     this.repository = repository;
-    this.now = now;
+    this.now = api.now;
+    this.root = `/repos/${encodeURIComponent(repository.owner)}/${encodeURIComponent(repository.name)}`;
   }
 
-  send(method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE', path: string, params: Params = {}) {
-    const { owner, name: repo } = this.repository;
-    return this.octokit.request(`${method} /repos/{owner}/{repo}${path}`, { owner, repo, ...params });
+  read(path: string, request: Pick<ApiRequest, 'query' | 'headers' | 'isFile'> = {}): Promise<Answer> {
+    return this.api.send({ ...request, method: 'GET', path: `${this.root}${path}`, about: this.repository });
   }
 
-  async get<T>(schema: z.ZodType<T>, path: string, params: Params = {}): Promise<T> {
-    return parseResponse(schema, (await this.send('GET', path, params)).data);
+  write(method: ApiRequest['method'], path: string, body?: object): Promise<Answer> {
+    return this.api.send({ method, path: `${this.root}${path}`, body, about: this.repository });
   }
 
-  async post<T>(schema: z.ZodType<T>, path: string, params: Params): Promise<T> {
-    return parseResponse(schema, (await this.send('POST', path, params)).data);
+  async get<T>(schema: z.ZodType<T>, path: string, query: Query = {}): Promise<T> {
+    return this.api.parse(schema, await this.read(path, { query }));
+  }
+
+  async post<T>(schema: z.ZodType<T>, path: string, body: object): Promise<T> {
+    return this.api.parse(schema, await this.write('POST', path, body));
   }
 
   /** Reads all pages of a list. */
-  async list<T>(schema: z.ZodType<T>, path: string, params: Params = {}): Promise<readonly T[]> {
-    const { owner, name: repo } = this.repository;
-    const route: string = `GET /repos/{owner}/{repo}${path}`;
-    return parseResponse(
-      z.array(schema),
-      await this.octokit.paginate(route, { owner, repo, per_page: pageSize, ...params }),
-    );
+  async list<T>(item: z.ZodType<T>, path: string, query: Query = {}, options: ListOptions = {}): Promise<readonly T[]> {
+    const items: T[] = [];
+    for await (const page of this.#pages(path, query, options)) items.push(...this.api.parse(z.array(item), page));
+    return items;
   }
 
   /** Reads a list that is sorted newest first, as far as its items are recent. Returns them oldest first. */
   async listRecent<T>(
     schema: z.ZodType<T>,
     path: string,
-    params: Params,
+    query: Query,
     isRecent: (item: T) => boolean,
     maxPages = Number.POSITIVE_INFINITY,
   ): Promise<readonly T[]> {
     const recent: T[] = [];
-    for (let page = 1; page <= maxPages; page += 1) {
-      const { data, headers } = await this.send('GET', path, { ...params, page, per_page: pageSize });
-      if (page === 1) this.etags.set(path, headers.etag);
-      // A malformed item must not hide the others.
-      const items = parseResponse(z.array(z.unknown()), data).flatMap((item) => schema.safeParse(item).data ?? []);
+    let pageCount = 0;
+    for await (const page of this.#pages(path, { ...query, page: 1 })) {
+      pageCount += 1;
+      if (pageCount === 1) this.etags.set(path, page.headers.get('etag'));
+      // A malformed item must not hide the others. But if none fits, the user must hear of it.
+      const items = page.data.flatMap((item) => schema.safeParse(item).data ?? []);
+      if (items.length === 0) this.api.parse(z.array(schema), page);
       recent.push(...items.filter(isRecent));
-      if (!headers.link?.includes('rel="next"') || !items.every(isRecent)) break;
+      if (pageCount >= maxPages || !items.every(isRecent)) break;
     }
     return recent.reverse();
   }
 
-  async query<T>(query: GraphqlQuery<T>, variables: Params = {}): Promise<T> {
-    const { owner, name } = this.repository;
-    const response = await this.octokit.graphql(query.text, { owner, name, ...variables }).catch((error) => {
-      if (query.isPartial && query.schema.safeParse(error?.data).success) return error.data;
-      throw toForgeError(error, query);
-    });
-    return parseResponse(query.schema, response);
+  async *#pages(path: string, firstQuery: Query, { key, ...request }: ListOptions = {}) {
+    const listSchema = z.array(z.unknown());
+    const schema = key === undefined ? listSchema : z.object({ [key]: listSchema }).transform((one) => one[key] ?? []);
+    let query: Query | null = { ...firstQuery, per_page: pageSize };
+    while (query !== null) {
+      const answer = await this.read(path, { ...request, query });
+      const data = this.api.parse(schema, answer);
+      yield { ...answer, data };
+      query = findNextQuery(query, answer, data.length);
+    }
+  }
+
+  async query<T>({ text, schema, ...query }: GraphqlQuery<T>, variables: object = {}): Promise<T> {
+    const about = this.repository;
+    const body = { query: text, variables: { ...about, ...variables } };
+    // Our mutations are idempotent.
+    const answer = await this.api.send({ method: 'POST', path: graphqlPath, body, about, isRepeatable: true });
+    const { data, errors } = this.api.parse(graphqlAnswerSchema, answer);
+    const [error] = errors ?? [];
+    if (error !== undefined && !(query.isPartial && schema.safeParse(data).success)) throw toForgeError(error, query);
+    return this.api.parse(schema, { ...answer, data });
   }
 }
 
-const graphqlErrorsSchema = z.object({
-  errors: z.array(z.object({ type: z.string().optional(), locations: z.unknown().optional(), message: z.string() })),
-});
+/** Takes only the query from the link, which may be a cursor. Returns null after the last page. */
+function findNextQuery(query: Query, { headers, isCached }: Answer, itemCount: number): Query | null {
+  const [, link = ''] = /<([^>]+)>; *rel="next"/.exec(headers.get('link') ?? '') ?? [];
+  const next = URL.parse(link);
+  if (next !== null) return Object.fromEntries(next.searchParams);
+  // The ETag covers only the body. It does not change when a full page gets a following one.
+  return isCached && itemCount === pageSize ? { ...query, page: Number(query.page ?? 1) + 1 } : null;
+}
 
-/** Converts GraphQL errors, which arrive with HTTP status 200, to a ForgeError. */
-function toForgeError(error: unknown, { problem, fix }: GraphqlQuery<unknown>): unknown {
-  const [firstError] = graphqlErrorsSchema.safeParse(error).data?.errors ?? [];
-  if (firstError === undefined) return error;
-  const message = `${problem} (${oneLine(firstError.message, 200)})`;
+const graphqlErrorSchema = z.object({
+  type: z.string().optional(),
+  locations: z.unknown().optional(),
+  message: z.string(),
+});
+const graphqlAnswerSchema = z.object({ data: z.unknown().optional(), errors: z.array(graphqlErrorSchema).nullish() });
+
+/** GraphQL errors arrive with HTTP status 200. */
+function toForgeError(
+  { type, locations, message: said }: z.infer<typeof graphqlErrorSchema>,
+  { problem, fix }: Pick<GraphqlQuery<unknown>, 'problem' | 'fix'>,
+): ForgeError {
+  const message = `${problem} (${oneLine(said, 200)})`;
   // An error with no type and no query location is an internal GitHub failure.
-  if (firstError.type === undefined && firstError.locations === undefined)
-    return new ForgeError('network', message, 'try again later', 200);
+  if (type === undefined && locations === undefined) return new ForgeError('network', message, 'try again later', 200);
   // The type is `RATE_LIMITED` or `RATE_LIMIT`.
-  if (firstError.type?.startsWith('RATE_LIMIT')) return new ForgeError('rate-limited', message, 'try again later', 200);
-  return new ForgeError(firstError.type === 'NOT_FOUND' ? 'not-found' : 'forbidden', message, fix, 200);
+  if (type?.startsWith('RATE_LIMIT')) return new ForgeError('rate-limited', message, 'try again later', 200);
+  return new ForgeError(type === 'NOT_FOUND' ? 'not-found' : 'forbidden', message, fix, 200);
 }

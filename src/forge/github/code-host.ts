@@ -4,7 +4,6 @@ import type { CodeHost, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound } from '../errors.ts';
 import { listFolder, mergesSchema } from '../folder.ts';
 import { download } from '../http.ts';
-import { parseResponse } from './api/http.ts';
 import type { RepositoryClient } from './client.ts';
 import { checkPermissions, findMissingPublishPermission, gitAuthorization } from './permissions.ts';
 import { templatesQuery } from './queries.ts';
@@ -30,16 +29,16 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     fetchCommitRules: (branch, base) => fetchCommitRules(client, branch, base),
     findAlternativeBranch: (issue) => findAlternativeBranch(client, issue),
     async findBranch(branch) {
-      const found = await nullIfNotFound(client.get(branchSchema, '/branches/{branch}', { branch }));
+      const found = await nullIfNotFound(client.get(branchSchema, `/branches/${encodeURIComponent(branch)}`));
       return found && { name: found.name, commit: found.commit.sha };
     },
     findEntryType: (path, ref) =>
-      nullIfNotFound(client.get(entryTypeSchema, '/contents/{path}', { path, ...(ref !== null && { ref }) })),
+      nullIfNotFound(client.get(entryTypeSchema, `/contents/${encodeURIComponent(path)}`, ref === null ? {} : { ref })),
     listFolder: (folder, ref) =>
       listFolder(folder, {
-        getContent: (schema, path) => client.get(schema, '/contents/{path}', { path, ref }),
+        getContent: (schema, path) => client.get(schema, `/contents/${encodeURIComponent(path)}`, { ref }),
         listCommits: (schema, path) => client.get(schema, '/commits', { path, sha: ref, per_page: 1 }),
-        listPulls: (commit) => client.get(mergesSchema, '/commits/{commit}/pulls', { commit }),
+        listPulls: (commit) => client.get(mergesSchema, `/commits/${commit}/pulls`),
       }),
     async findPullTemplate() {
       const { pullRequestTemplates: templates } = (await client.query(templatesQuery)).repository;
@@ -58,10 +57,9 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
 }
 
 async function fetchInfo(client: RepositoryClient, id?: number): Promise<RepositoryInfo> {
-  const { data, headers } = await (id === undefined
-    ? client.send('GET', '')
-    : client.octokit.request(`GET /repositories/${id}`, { request: { about: client.repository } }));
-  const repository = parseResponse(repositorySchema, data);
+  const path = id === undefined ? client.root : `/repositories/${id}`;
+  const answer = await client.api.send({ method: 'GET', path, about: client.repository });
+  const repository = client.api.parse(repositorySchema, answer);
   return {
     id: repository.id,
     owner: repository.owner.login,
@@ -75,7 +73,7 @@ async function fetchInfo(client: RepositoryClient, id?: number): Promise<Reposit
     // GitHub does not report an App's permissions here.
     mayPush: client.settings.login.type === 'app' || repository.permissions?.push !== false,
     parent: repository.parent?.full_name ?? null,
-    readAt: wallMs(Date.parse(headers.date ?? '') || Date.now()),
+    readAt: wallMs(Date.parse(answer.headers.get('date') ?? '') || Date.now()),
   };
 }
 
@@ -86,11 +84,11 @@ const htmlSchema = z.object({ body_html: z.string().nullish() }).transform(({ bo
  * private repository, the plain URL works only in a logged-in browser.
  */
 async function findSignedUrl(client: RepositoryClient, issue: number, id: string): Promise<string | null> {
-  const params = { mediaType: { format: 'full' } };
+  const options = { headers: { accept: 'application/vnd.github.full+json' } };
   const findIn = (html: string): string | null =>
     new RegExp(`src="([^"]*${id}[^"]*)"`, 'i').exec(html)?.[1]?.replaceAll('&amp;', '&') ?? null;
-  let url = findIn(await client.get(htmlSchema, `/issues/${issue}`, params));
+  let url = findIn(client.api.parse(htmlSchema, await client.read(`/issues/${issue}`, options)));
   for (const path of [`/issues/${issue}/comments`, `/pulls/${issue}/comments`, `/pulls/${issue}/reviews`])
-    url ??= findIn((await client.list(htmlSchema, path, params)).join('\n'));
+    url ??= findIn((await client.list(htmlSchema, path, {}, options)).join('\n'));
   return url;
 }

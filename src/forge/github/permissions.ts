@@ -2,7 +2,6 @@ import { z } from 'zod';
 import type { MissingPermission, PermissionReport } from '../code-host.ts';
 import { nullIfInaccessible, nullOn } from '../errors.ts';
 import { slugOf } from '../names.ts';
-import { parseResponse } from './api/http.ts';
 import type { RepositoryClient } from './client.ts';
 import { repositorySchema } from './schemas.ts';
 
@@ -37,9 +36,9 @@ export async function findMissingPublishPermission(client: RepositoryClient): Pr
 
 async function checkAppPermissions(client: RepositoryClient): Promise<PermissionReport> {
   // Authenticate as the App itself: this endpoint rejects installation tokens.
-  const headers = { authorization: `Bearer ${await client.settings.login.token(null)}` };
+  const answer = await client.api.send({ method: 'GET', path: `${client.root}/installation` });
   const schema = z.object({ permissions: z.record(z.string(), z.string()) });
-  const { permissions } = await client.get(schema, '/installation', { headers });
+  const { permissions } = client.api.parse(schema, answer);
   const isGranted = ({ permission, level }: Requirement): boolean =>
     [level, 'write'].includes(permissions[permission] ?? '');
   return {
@@ -53,8 +52,9 @@ async function checkAppPermissions(client: RepositoryClient): Promise<Permission
 const readProbePaths = { issues: '/issues', actions: '/actions/runs', statuses: '/commits/HEAD/status' };
 
 async function checkTokenPermissions(client: RepositoryClient): Promise<PermissionReport> {
-  const { data, headers } = await client.send('GET', '');
-  const { private: isPrivate, permissions, html_url: repositoryUrl } = parseResponse(repositorySchema, data);
+  const answer = await client.read('');
+  const schema = repositorySchema.extend({ html_url: z.string() });
+  const { private: isPrivate, permissions, html_url: repositoryUrl } = client.api.parse(schema, answer);
   const writeRequirements = requirements.filter(({ level }) => level === 'write');
   if (permissions?.push !== true) {
     return {
@@ -62,7 +62,7 @@ async function checkTokenPermissions(client: RepositoryClient): Promise<Permissi
       unknown: [],
     };
   }
-  const scopes = headers['x-oauth-scopes']?.split(/, */);
+  const scopes = answer.headers.get('x-oauth-scopes')?.split(/, */);
   if (scopes !== undefined) {
     const hasRepoScope = scopes.includes('repo') || (!isPrivate && scopes.includes('public_repo'));
     const missing = hasRepoScope ? [] : requirements.map(({ what }) => ({ what, permission: 'the scope repo' }));
@@ -70,7 +70,7 @@ async function checkTokenPermissions(client: RepositoryClient): Promise<Permissi
   }
   const missing: MissingPermission[] = [];
   for (const requirement of requirements.filter((one) => one.level === 'read')) {
-    const probe = nullIfInaccessible(client.send('GET', readProbePaths[requirement.permission], { per_page: 1 }));
+    const probe = nullIfInaccessible(client.read(readProbePaths[requirement.permission], { query: { per_page: 1 } }));
     // `invalid`: an empty repository has no commit to query.
     if (
       await nullOn(

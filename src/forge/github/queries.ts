@@ -14,11 +14,17 @@ export interface GraphqlQuery<T> {
   readonly isPartial?: boolean;
 }
 
+const listOf = <T>(node: z.ZodType<T>): z.ZodType<T[]> =>
+  z
+    .array(node.nullable())
+    .nullable()
+    .transform((items) => items?.filter((item) => item !== null) ?? []);
+
 const nodes = <T>(node: z.ZodType<T>): z.ZodType<readonly T[]> =>
   z
-    .object({ nodes: z.array(node.nullable()).nullable() })
+    .object({ nodes: listOf(node) })
     .nullish()
-    .transform((list) => list?.nodes?.filter((item) => item !== null) ?? []);
+    .transform((list) => list?.nodes ?? []);
 
 /** Builds a query for `fields` of the issue or pull request `$number`. `variables` declares the other variables. */
 function queryAbout<T>(
@@ -115,7 +121,7 @@ export const threadsQuery = queryAbout(
     baseRef: z.object({ refUpdateRule: z.object({ requiresConversationResolution: z.boolean() }).nullish() }).nullish(),
     reviewThreads: z.object({
       pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
-      nodes: z.array(
+      nodes: listOf(
         z.object({ isResolved: z.boolean(), comments: nodes(z.object({ fullDatabaseId: z.coerce.number() })) }),
       ),
     }),

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
+import { nullIfInaccessible, nullIfNotFound, nullIfRefused, nullOn } from '../errors.ts';
 import type { PullFingerprint, Reviews, ThreadStatus } from '../reviews.ts';
 import { quotasOf } from './api/quota.ts';
 import { createMergeQueue, enableAutoMerge } from './auto-merge.ts';
@@ -7,7 +7,7 @@ import { Checks } from './checks.ts';
 import type { RepositoryClient } from './client.ts';
 import { fingerprintsQuery, markReadyMutation, reviewersQuery, threadsQuery } from './queries.ts';
 import { fetchMergeRules } from './rulesets.ts';
-import { apiPullSchema, eventSchema, lineCommentSchema, pullSchema, reviewSchema } from './schemas.ts';
+import { apiPullSchema, eventSchema, lineCommentSchema, pullNodeSchema, pullSchema, reviewSchema } from './schemas.ts';
 
 /** So few pull requests need no fingerprints: a query counts against the rate limit, a conditional request does not. */
 const maxPullsWithoutFingerprints = 3;
@@ -49,19 +49,19 @@ export function createReviews(client: RepositoryClient): Reviews {
     createPull: ({ branch: head, isDraft: draft, ...pull }) =>
       client.post(pullSchema, '/pulls', { ...pull, head, draft }),
     async markReady(pull) {
-      const { node_id: id, draft } = await client.get(apiPullSchema, `/pulls/${pull}`);
+      const { node_id: id, draft } = await client.get(pullNodeSchema, `/pulls/${pull}`);
       if (!draft) return;
       const events = await client.list(eventSchema, `/issues/${pull}/events`);
       if (events.every(({ event }) => event !== 'convert_to_draft')) await client.query(markReadyMutation, { id });
     },
     async retitle(pull, title) {
-      await client.send('PATCH', `/pulls/${pull}`, { title });
+      await client.write('PATCH', `/pulls/${pull}`, { title });
     },
     async replyInThread(pull, thread, body) {
-      await client.send('POST', `/pulls/${pull}/comments/${thread}/replies`, { body });
+      await client.write('POST', `/pulls/${pull}/comments/${thread}/replies`, { body });
     },
     async updateBranch(pull, head) {
-      await client.send('PUT', `/pulls/${pull}/update-branch`, { expected_head_sha: head });
+      await client.write('PUT', `/pulls/${pull}/update-branch`, { expected_head_sha: head });
     },
     enableAutoMerge: (pull, head, hasFixedChecks) => enableAutoMerge(client, checks, pull, head, hasFixedChecks),
     listMissingCodeOwners: (pull) => listMissingCodeOwners(client, pull),
@@ -91,7 +91,7 @@ async function fetchFingerprints(client: RepositoryClient, numbers: readonly num
     return fingerprints;
   for (let offset = 0; offset < numbers.length; offset += pullsPerQuery) {
     const request = client.query(fingerprintsQuery(numbers.slice(offset, offset + pullsPerQuery)), { isMerging });
-    const response = await nullOn(['forbidden', 'not-found', 'invalid', 'rate-limited', 'unauthorized'], request);
+    const response = await nullOn(['rate-limited', 'malformed'], nullIfRefused(request));
     if (response === null) break;
     for (const [alias, fingerprint] of Object.entries(response.repository))
       if (fingerprint) fingerprints.set(Number(alias.slice(1)), fingerprint);

@@ -12,7 +12,7 @@ import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './s
  */
 const fetchBranchRules = async (client: RepositoryClient, branch: string): Promise<readonly BranchRule[]> =>
   (await nullIfInaccessible(
-    client.get(z.array(ruleSchema), '/rules/branches/{branch}', { branch, per_page: pageSize }),
+    client.get(z.array(ruleSchema), `/rules/branches/${encodeURIComponent(branch)}`, { per_page: pageSize }),
   )) ?? [];
 
 const parseRuleParameters = <T>(rules: readonly BranchRule[], type: string, schema: z.ZodType<T>): readonly T[] =>
@@ -28,7 +28,7 @@ const pullRuleSchema = z.object({
 export async function fetchMergeRules(client: RepositoryClient, branch: string): Promise<MergeRules> {
   const [rules, found] = await Promise.all([
     fetchBranchRules(client, branch),
-    nullIfInaccessible(client.get(branchSchema.pick({ protection: true }), '/branches/{branch}', { branch })),
+    nullIfInaccessible(client.get(branchSchema.pick({ protection: true }), `/branches/${encodeURIComponent(branch)}`)),
   ]);
   const rulesetChecks = parseRuleParameters(rules, 'required_status_checks', statusChecksRuleSchema).flatMap(
     ({ required_status_checks: checks }) => checks.map(({ context }) => context),

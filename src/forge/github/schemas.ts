@@ -15,9 +15,11 @@ const bodySchema = z
   .transform((body) => body ?? '');
 export const loginSchema = z.object({ login: z.string() });
 
-export const accountSchema = loginSchema
-  .extend({ id: z.int(), type: z.string() })
-  .transform(({ login, id, type }): Account => ({ login, id, isBot: type !== 'User' || login.endsWith('[bot]') }));
+export const userSchema = loginSchema.extend({ id: z.int(), type: z.string() });
+
+export const accountSchema = userSchema.transform(
+  ({ login, id, type }): Account => ({ login, id, isBot: type !== 'User' || login.endsWith('[bot]') }),
+);
 
 /** Null for a deleted account. */
 const actorSchema = accountSchema.nullable().catch(null);
@@ -25,7 +27,6 @@ const actorSchema = accountSchema.nullable().catch(null);
 export const repositoryNameSchema = z.object({ id: z.int(), name: z.string(), owner: loginSchema });
 
 export const repositorySchema = repositoryNameSchema.extend({
-  html_url: z.string(),
   default_branch: z.string(),
   private: z.boolean(),
   archived: z.boolean().default(false),
@@ -137,7 +138,6 @@ const sideSchema = z.object({
 /** Lists of pull requests lack the optional fields. */
 export const apiPullSchema = z.object({
   number: numberSchema,
-  node_id: z.string(),
   title: z.string(),
   body: bodySchema,
   html_url: urlSchema,
@@ -158,6 +158,9 @@ export const apiPullSchema = z.object({
   requested_reviewers: z.array(z.unknown()).nullish(),
   requested_teams: z.array(z.object({ slug: z.string() })).nullish(),
 });
+
+/** GraphQL knows a pull request by its `node_id`. */
+export const pullNodeSchema = apiPullSchema.pick({ draft: true, base: true }).extend({ node_id: z.string() });
 
 function forkOf({ head, base, maintainer_can_modify: isWritable }: z.infer<typeof apiPullSchema>): Pull['fork'] {
   if (head.repo == null) return 'deleted';

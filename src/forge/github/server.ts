@@ -1,41 +1,34 @@
 import { z } from 'zod';
 import type { Environment } from '../../base/process-context.ts';
 import type { ForgeOptions, ForgeServer } from '../server.ts';
-import { installEtagCache } from './api/etag-cache.ts';
-import { createOctokit, parseResponse } from './api/http.ts';
+import { GitHubApi } from './api/api.ts';
+import { findLoginProblem } from './api/login.ts';
 import { quotasOf } from './api/quota.ts';
-import { gitHubAddress, gitHubSettings } from './api/settings.ts';
 import { RepositoryClient } from './client.ts';
 import { createCodeHost } from './code-host.ts';
-import { findLoginProblem } from './logins/login.ts';
 import { createReviews } from './reviews.ts';
 import { loginSchema } from './schemas.ts';
+import { gitHubAddress, gitHubSettings } from './settings.ts';
 import { createTracker } from './tracker.ts';
 import { parseWebhook } from './webhooks.ts';
 
 export function openGitHub(env: Environment, options: ForgeOptions): ForgeServer {
-  const { now = Date.now, isPolling = false } = options;
-  const settings = gitHubSettings(env);
-  const { login } = settings;
-  const octokit = createOctokit(settings, options);
-  const quota = quotasOf(login).rest;
-  if (isPolling) {
-    octokit.hook.before('request', () => quota.require(now()));
-    installEtagCache(octokit);
-  }
+  const api = new GitHubApi(gitHubSettings(env), options);
+  const { login } = api.settings;
   const server: ForgeServer = {
     ...gitHubAddress(env),
-    quota,
+    quota: quotasOf(login).rest,
     parseWebhook,
     renewalAdvice: login.renewalHint,
     loginProblem: () => findLoginProblem(login),
     hasLogin: async () => login.type !== 'gh' || (await login.token(null)) !== null,
     async fetchLoginName() {
-      if (login.type !== 'app') return parseResponse(loginSchema, (await octokit.request('GET /user')).data).login;
-      return `${parseResponse(z.object({ slug: z.string() }), (await octokit.request('GET /app')).data).slug}[bot]`;
+      const answer = await api.send({ method: 'GET', path: login.type === 'app' ? '/app' : '/user' });
+      if (login.type !== 'app') return api.parse(loginSchema, answer).login;
+      return `${api.parse(z.object({ slug: z.string() }), answer).slug}[bot]`;
     },
     repository({ owner, name }) {
-      const client = new RepositoryClient(octokit, settings, { owner, name }, now);
+      const client = new RepositoryClient(api, { owner, name });
       const parts = { host: createCodeHost(client), tracker: createTracker(client), reviews: createReviews(client) };
       return { server, name: client.repository, ...parts };
     },

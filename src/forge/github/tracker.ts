@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import type { Comment, Tracker } from '../tracker.ts';
-import { parseResponse } from './api/http.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
 import { closerQuery, closingPullsQuery, editsQuery } from './queries.ts';
-import { accountSchema, commentSchema, eventSchema, issueSchema, toIssueEvents } from './schemas.ts';
+import { commentSchema, eventSchema, issueSchema, toIssueEvents, userSchema } from './schemas.ts';
 
 /** GitHub reports the maintain role as `write` and the triage role as `read`. Custom roles map to these values too. */
-const permissionSchema = z.object({ permission: z.enum(['admin', 'write', 'read', 'none']) });
+const permissionSchema = z.object({ permission: z.string() });
+const idSchema = z.object({ id: z.int() });
 
 export const createTracker = (client: RepositoryClient): Tracker => ({
   fetchIssue: (number) => client.get(issueSchema, `/issues/${number}`),
@@ -43,14 +43,15 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
   // GitHub answers only if our own token has write access.
   async hasWriteAccess(username) {
     const found = await nullIfNotFound(
-      client.get(permissionSchema, '/collaborators/{username}/permission', { username }),
+      client.get(permissionSchema, `/collaborators/${encodeURIComponent(username)}/permission`),
     );
     return found?.permission === 'admin' || found?.permission === 'write';
   },
   async findAccount(username) {
-    const params = { username, request: { about: client.repository } };
-    const response = await nullIfNotFound(client.octokit.request('GET /users/{username}', params));
-    return response && { ...parseResponse(accountSchema, response.data), isBot: response.data.type === 'Bot' };
+    const path = `/users/${encodeURIComponent(username)}`;
+    const answer = await nullIfNotFound(client.api.send({ method: 'GET', path, about: client.repository }));
+    const user = answer && client.api.parse(userSchema, answer);
+    return user && { login: user.login, id: user.id, isBot: user.type === 'Bot' };
   },
   // Older versions of GitHub Enterprise have neither list.
   listBlockers: async (issue) =>
@@ -63,22 +64,22 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     return issue?.closedByPullRequestsReferences.filter(({ state }) => state === 'OPEN') ?? [];
   },
   findCloser: async (number) => (await client.query(closerQuery, { number })).timelineItems.at(-1)?.closer ?? null,
-  postComment: async (issue, body) => (await client.post(commentSchema, `/issues/${issue}/comments`, { body })).id,
+  postComment: async (issue, body) => (await client.post(idSchema, `/issues/${issue}/comments`, { body })).id,
   async editComment(id, body) {
-    await client.send('PATCH', `/issues/comments/${id}`, { body });
+    await client.write('PATCH', `/issues/comments/${id}`, { body });
   },
   async deleteComment(id) {
-    await client.send('DELETE', `/issues/comments/${id}`);
+    await client.write('DELETE', `/issues/comments/${id}`);
   },
   async react(issue, comment, content) {
-    await client.send('POST', `/issues/${comment === null ? issue : `comments/${comment}`}/reactions`, { content });
+    await client.write('POST', `/issues/${comment === null ? issue : `comments/${comment}`}/reactions`, { content });
   },
   async createLabel(name, description, color) {
-    if ((await nullIfNotFound(client.send('GET', '/labels/{name}', { name }))) !== null) return false;
-    await client.send('POST', '/labels', { name, description, color });
+    if ((await nullIfNotFound(client.read(`/labels/${encodeURIComponent(name)}`))) !== null) return false;
+    await client.write('POST', '/labels', { name, description, color });
     return true;
   },
   async addLabels(issue, labels) {
-    await client.send('POST', `/issues/${issue}/labels`, { labels });
+    await client.write('POST', `/issues/${issue}/labels`, { labels });
   },
 });

@@ -1,12 +1,12 @@
-import { Octokit } from '@octokit/rest';
 import { expect, test } from 'vitest';
-import { ForgeError } from '../../../src/forge/errors.ts';
-import { gitHubSettings } from '../../../src/forge/github/api/settings.ts';
+import { GitHubApi } from '../../../src/forge/github/api/api.ts';
 import { Checks } from '../../../src/forge/github/checks.ts';
 import { RepositoryClient } from '../../../src/forge/github/client.ts';
+import { gitHubSettings } from '../../../src/forge/github/settings.ts';
+import type { Fetch } from '../../../src/forge/http.ts';
 
-const checksOf = (octokit: Octokit, now: () => number): Checks =>
-  new Checks(new RepositoryClient(octokit, gitHubSettings({}), { owner: 'acme', name: 'widgets' }, now));
+const checksOf = (fetch: Fetch, now = () => 0): Checks =>
+  new Checks(new RepositoryClient(new GitHubApi({ ...gitHubSettings({}), fetch }, { now }), { owner: 'a', name: 'b' }));
 
 test.each([
   ['neutral', 'passed'],
@@ -18,21 +18,14 @@ test.each([
 ])('a check that ended as %s has %s', async (conclusion, state) => {
   const run = { id: 1, name: 'ci', status: 'completed', conclusion };
   const answer = { total_count: 1, check_runs: [run], statuses: [] };
-  // Octokit reads the address of an answer to find the next page.
-  const fetch = async (url: string) => Object.defineProperty(Response.json(answer), 'url', { value: url });
-  const client = checksOf(new Octokit({ request: { fetch } }), () => 0);
+  const client = checksOf(async () => Response.json(answer));
   expect((await client.list('main')).checks).toMatchObject([{ name: 'ci', state }]);
 });
 
 test('checks count as readable again once the login has got the permission', async () => {
   let nowMs = 0;
-  const fetch = async (url: string) =>
-    Object.defineProperty(Response.json({ total_count: 0, check_runs: [], statuses: [] }), 'url', { value: url });
-  const octokit = new Octokit({ request: { fetch } });
-  octokit.hook.before('request', () => {
-    if (nowMs === 0) throw new ForgeError('forbidden', 'no access', 'grant it', 403);
-  });
-  const client = checksOf(octokit, () => nowMs);
+  const fetch = async () => Response.json({ check_runs: [], statuses: [] }, { status: nowMs === 0 ? 403 : 200 });
+  const client = checksOf(fetch, () => nowMs);
   expect((await client.list('main')).isComplete).toBe(false);
   nowMs = 3_600_000;
   expect((await client.list('main')).isComplete).toBe(true);
@@ -40,7 +33,7 @@ test('checks count as readable again once the login has got the permission', asy
 
 test('the lines of an annotation stay apart', async () => {
   const fetch = async () => Response.json([{ path: 'a.ts', start_line: 3, message: 'expected 1\nreceived 2' }]);
-  const client = checksOf(new Octokit({ request: { fetch } }), () => 0);
+  const client = checksOf(fetch);
   const check = { name: 'ci', url: null, state: 'failed', jobId: null, annotatedRunId: 1, outputText: '' } as const;
   expect((await client.fetchFailureDetails(check)).annotations).toEqual(['a.ts:3: expected 1 received 2']);
 });

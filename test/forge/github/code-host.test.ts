@@ -183,8 +183,10 @@ describe('a pull request', () => {
   test('is not opened if the PC has slept since the check for existing ones', async () => {
     await using setup = await Setup.start();
     const draft = await setup.pushed(setup.publisher.ours(task, 1));
-    vi.spyOn(Date, 'now').mockReturnValueOnce(Date.now() - 300_000);
-    await expect(setup.forge().openPullRequest(draft)).rejects.toMatchObject({ code: 'network' });
+    const beforeSleep = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 300_000);
+    const opening = setup.forge().openPullRequest(draft);
+    beforeSleep.mockRestore();
+    await expect(opening).rejects.toMatchObject({ code: 'network' });
     expect(setup.github.pulls()).toEqual([]);
   });
 

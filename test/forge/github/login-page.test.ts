@@ -8,7 +8,7 @@ it('a login page that answers in place of GitHub, as in a hotel, is named', asyn
     response.setHeader('content-type', 'text/html').end('<title>Welcome to Hotel Seeblick</title>');
   });
   const env = { GITHUB_TOKEN: 'ghp_test', GITHUB_API_URL: server.origin };
-  const octokit = openForge(env, { retryDelaysMs: [] });
-  const watched = prepareWatch(octokit, { owner: 'acme', name: 'widgets' }, null);
+  const forge = openForge(env, { retryDelaysMs: [] });
+  const watched = prepareWatch(forge, { owner: 'acme', name: 'widgets' }, null);
   await expect(watched).rejects.toThrow('something else answers in place of GitHub: check the network');
 });

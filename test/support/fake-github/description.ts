@@ -39,7 +39,7 @@ export interface Schema {
 }
 
 interface DescribedResponse {
-  readonly content?: unknown;
+  readonly content?: Readonly<Record<string, { readonly schema?: Schema }>>;
   readonly $ref?: string;
 }
 
@@ -91,6 +91,12 @@ export class Description {
     const { params, query } = this.#api.router.parseRequest(asked, operation);
     const { errors } = this.#api.validateRequest(asked, operation);
     return { operation: operation.operationId, params, query, faults: (errors ?? []).map(describe) };
+  }
+
+  /** The schema of an operation's successful answer, if that is JSON. */
+  answerSchemaOf(operation: string): Schema | undefined {
+    const [success] = Object.values(this.#api.getOperation(operation)?.responses ?? {}) as DescribedResponse[];
+    return success?.content?.['application/json']?.schema;
   }
 
   /** What is wrong with an answer. */

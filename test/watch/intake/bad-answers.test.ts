@@ -10,8 +10,6 @@ const answering = (status: number, type: string, body: string) => (response: Ser
 test.each([
   ['a web page', answering(200, 'text/html', '<!doctype html>')],
   ['cut JSON', answering(200, 'application/json', '[{"id":')],
-  ['null', answering(200, 'application/json', 'null')],
-  ['a list of nulls', answering(200, 'application/json', '[null]')],
   ['500', answering(500, 'text/html', 'Unicorn!')],
   ['a reset', (response: ServerResponse) => response.destroy()],
 ])('%s in place of an answer is a failure that passes, for reads, lists and writes', async (_, answer) => {

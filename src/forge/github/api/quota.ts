@@ -3,7 +3,7 @@ import { formatLocalTime } from '../../../base/console-text.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { ForgeError } from '../../errors.ts';
 import type { Quota, RateLimit } from '../../server.ts';
-import type { GitHubLogin } from '../logins/login.ts';
+import type { GitHubLogin } from './login.ts';
 
 /** The fraction of the GitHub rate limit that polling never uses. Polling pauses when only this fraction remains. */
 const reservedFraction = 0.4;

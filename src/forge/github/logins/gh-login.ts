@@ -2,7 +2,7 @@ import type { Environment } from '../../../base/process-context.ts';
 import { run } from '../../../base/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { spawnJob } from '../../../base/supervisor.ts';
-import type { GitHubLogin } from './login.ts';
+import type { GitHubLogin } from '../api/login.ts';
 
 /** How long the token is cached. The user may log in, log out or switch accounts while the peer runs. */
 const tokenTtlMs = 60_000;

@@ -1,26 +1,28 @@
 import { expect, test } from 'vitest';
-import { installEtagCache } from '../../../../src/forge/github/api/etag-cache.ts';
-import { createOctokit } from '../../../../src/forge/github/api/http.ts';
-import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
+import { z } from 'zod';
+import { GitHubApi } from '../../../../src/forge/github/api/api.ts';
+import { RepositoryClient } from '../../../../src/forge/github/client.ts';
+import { gitHubSettings } from '../../../../src/forge/github/settings.ts';
 import { listenLocally } from '../../../support/git-server.ts';
+
+function clientOf({ origin }: { readonly origin: string }): RepositoryClient {
+  const settings = gitHubSettings({ GITHUB_API_URL: origin, GITHUB_TOKEN: 't' });
+  return new RepositoryClient(new GitHubApi(settings, { isPolling: true, retryDelaysMs: [] }), {
+    owner: 'a',
+    name: 'b',
+  });
+}
 
 test('logs are not kept in memory, as they may have many megabytes', async () => {
   const asked: unknown[] = [];
   // Like the storage to which GitHub redirects whoever asks for a log.
-  await using server = await listenLocally(async ({ url = '', headers }, response) => {
-    asked.push([url, headers['if-none-match']]);
-    const type = url === '/logs' ? 'text/plain' : 'application/json';
-    response.writeHead(200, { 'content-type': type, etag: '"0x8D"' }).end('[]');
+  await using server = await listenLocally(async ({ headers }, response) => {
+    asked.push(headers['if-none-match']);
+    response.writeHead(200, { etag: '"0x8D"' }).end('[]');
   });
-  const octokit = createOctokit(gitHubSettings({ GITHUB_API_URL: server.origin, GITHUB_TOKEN: 't' }));
-  installEtagCache(octokit);
-  for (const path of ['/logs', '/logs', '/list', '/list']) await octokit.request(`GET ${path}`);
-  expect(asked).toEqual([
-    ['/logs', undefined],
-    ['/logs', undefined],
-    ['/list', undefined],
-    ['/list', '"0x8D"'],
-  ]);
+  const client = clientOf(server);
+  for (const path of ['/logs', '/logs', '/list', '/list']) await client.read(path, { isFile: path === '/logs' });
+  expect(asked).toEqual([undefined, undefined, undefined, '"0x8D"']);
 });
 
 test('an answer is read again if the connection broke in the middle of it', async () => {
@@ -32,26 +34,24 @@ test('an answer is read again if the connection broke in the middle of it', asyn
     if (!isBroken) return void response.end('[1,2,3]');
     response.write('[1,', () => response.destroy());
   });
-  const octokit = createOctokit(gitHubSettings({ GITHUB_API_URL: server.origin, GITHUB_TOKEN: 't' }));
-  installEtagCache(octokit);
-  await expect(octokit.request('GET /list')).rejects.toMatchObject({ code: 'network' });
+  const client = clientOf(server);
+  await expect(client.read('/list')).rejects.toMatchObject({ code: 'network' });
   isBroken = false;
-  expect((await octokit.request('GET /list')).data).toEqual([1, 2, 3]);
+  expect((await client.read('/list')).data).toEqual([1, 2, 3]);
 });
 
 test('a second page is found although the full first one has not changed', async () => {
-  const items = [1, 2];
+  const items = Array.from({ length: 100 }, (_, index) => index);
   await using server = await listenLocally(async ({ url = '', headers }, response) => {
     const page = Number(new URL(url, server.origin).searchParams.get('page') ?? 1);
-    const body = JSON.stringify(items.slice(2 * page - 2, 2 * page));
+    const body = JSON.stringify(items.slice(100 * page - 100, 100 * page));
     const etag = `"${body}"`;
     if (headers['if-none-match'] === etag) return void response.writeHead(304, { etag }).end();
     response.writeHead(200, { 'content-type': 'application/json', etag }).end(body);
   });
-  const octokit = createOctokit(gitHubSettings({ GITHUB_API_URL: server.origin, GITHUB_TOKEN: 't' }));
-  installEtagCache(octokit);
-  const list = () => octokit.paginate('GET /list', { per_page: 2 });
+  const client = clientOf(server);
+  const list = () => client.list(z.int(), '/list');
   expect([await list(), await list()]).toEqual([items, items]);
-  items.push(3);
-  expect(await list()).toEqual([1, 2, 3]);
+  items.push(100);
+  expect(await list()).toEqual(items);
 });

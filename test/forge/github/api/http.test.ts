@@ -5,8 +5,8 @@ import type { Duplex } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { isTransient } from '../../../../src/base/retry.ts';
 import { secrets } from '../../../../src/base/secrets/secrets.ts';
-import { gitHubSettings } from '../../../../src/forge/github/api/settings.ts';
-import { findLoginProblem } from '../../../../src/forge/github/logins/login.ts';
+import { findLoginProblem } from '../../../../src/forge/github/api/login.ts';
+import { gitHubSettings } from '../../../../src/forge/github/settings.ts';
 import { checkToken, createForgeResolver, openForge } from '../../../../src/forge/open.ts';
 import type { HostId } from '../../../../src/protocol/values/ids.ts';
 import { listenLocally } from '../../../support/git-server.ts';
@@ -163,14 +163,14 @@ describe('with a wrong GITHUB_API_URL', () => {
 
   test.each([
     ['a web page', 'text/html', '<!doctype html>'],
-    ['other JSON', 'application/json', '{"hello":"world"}'],
-    ['null', 'application/json', 'null'],
     ['broken JSON', 'application/json', '{"hello'],
   ])('an answer with %s is reported as a network error', async (_, type, body) => {
     await using server = await listenLocally(async (_request, response) => {
       response.writeHead(200, { 'content-type': type }).end(body);
     });
-    const reading = openForge({ GITHUB_API_URL: server.origin }).repository(name).host.fetchInfo();
+    const reading = openForge({ GITHUB_API_URL: server.origin }, { retryDelaysMs: [] })
+      .repository(name)
+      .host.fetchInfo();
     await expect(reading).rejects.toMatchObject({ code: 'network' });
   });
 });

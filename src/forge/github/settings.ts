@@ -1,21 +1,10 @@
-import type { Environment } from '../../../base/process-context.ts';
-import { createProxyAwareFetch, type Fetch } from '../../http.ts';
-import type { ForgeAddress } from '../../server.ts';
-import { AppLogin } from '../logins/app-login.ts';
-import { GhLogin } from '../logins/gh-login.ts';
-import { type GitHubLogin, TokenLogin } from '../logins/login.ts';
-
-/** The GitHub server and the credentials to use. */
-export interface GitHubSettings {
-  /** The base URL of the API, without a trailing slash. */
-  readonly apiUrl: string;
-  /** The base URL of the website and of git remotes, without a trailing slash. */
-  readonly serverUrl: string;
-  /** The source of credentials: a GitHub App, a token or the `gh` CLI. */
-  readonly login: GitHubLogin;
-  /** Use this for every request to GitHub, so that proxy settings apply. */
-  readonly fetch: Fetch;
-}
+import type { Environment } from '../../base/process-context.ts';
+import { createProxyAwareFetch } from '../http.ts';
+import type { ForgeAddress } from '../server.ts';
+import type { GitHubSettings } from './api/api.ts';
+import { TokenLogin } from './api/login.ts';
+import { AppLogin } from './logins/app-login.ts';
+import { GhLogin } from './logins/gh-login.ts';
 
 /** Caches the settings per environment, so that all callers share the same credentials and cached tokens. */
 const settingsCache = new WeakMap<Environment, GitHubSettings>();

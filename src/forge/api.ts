@@ -1,0 +1,179 @@
+/** The HTTP layer of every forge: timeouts, redirects, retries, redaction, errors, and the parsing of answers. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { z } from 'zod';
+import { messageOf } from '../base/exit.ts';
+import { oneLine } from '../base/lines.ts';
+import { parseJson } from '../base/parse-json.ts';
+import { secrets } from '../base/secrets/secrets.ts';
+import { ForgeError } from './errors.ts';
+import type { Fetch } from './http.ts';
+import type { ForgeOptions } from './server.ts';
+
+const defaultRetryDelaysMs = [300, 1_500];
+/** If a rate limit lasts longer, the request fails. */
+const maxRateLimitWaitMs = 10_000;
+const maxRedirects = 3;
+
+export type Query = Readonly<Record<string, string | number>>;
+
+export interface ApiRequest {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  /** Below the API's root, and already escaped. */
+  readonly path: string;
+  readonly query?: Query;
+  readonly body?: object | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Set if the answer is a file, such as a log. It may come from another server, which does not get the token. */
+  readonly isFile?: boolean;
+  /** Set for a POST that is safe to repeat. */
+  readonly isRepeatable?: boolean;
+}
+
+export interface Answer {
+  readonly request: ApiRequest;
+  readonly status: number;
+  readonly headers: Headers;
+  /** The parsed JSON, or the text of a file. */
+  readonly data: unknown;
+  /** Set if the forge has only confirmed that `data` is unchanged. The headers may then be stale. */
+  readonly isCached?: boolean;
+}
+
+interface ApiServer {
+  readonly name: string;
+  readonly apiUrl: string;
+  readonly fetch: Fetch;
+  readonly timeoutMs: number;
+  /** What to do if the server does not answer. */
+  readonly addressFix: string;
+}
+
+export const isWrite = ({ method, isRepeatable }: ApiRequest): boolean => method !== 'GET' && !isRepeatable;
+
+/** A forge adds its login, its paging and its advice. All methods throw ForgeError. */
+export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
+  readonly #server: ApiServer;
+  protected readonly options: ForgeOptions;
+  readonly now: () => number;
+
+  constructor(server: ApiServer, options: ForgeOptions) {
+    this.#server = server;
+    this.options = options;
+    this.now = options.now ?? Date.now;
+  }
+
+  /** Sends the request once: adds the login, and calls `exchange`. */
+  protected abstract attempt(request: Request): Promise<Answer>;
+
+  /** Says what to do about an answer with the status 401, 403 or 404. */
+  protected abstract advise(code: 'unauthorized' | 'forbidden' | 'not-found', answer: Answer): string;
+
+  /** Repeats a write only after a rate limit. After any other failure, the forge may have applied it. */
+  async send(request: Request): Promise<Answer> {
+    for (const delayMs of this.options.retryDelaysMs ?? defaultRetryDelaysMs) {
+      try {
+        return await this.#sendOnce(request);
+      } catch (error) {
+        if (!(error instanceof ForgeError) || this.options.signal?.aborted) throw error;
+        const endsSoon = error.code === 'rate-limited' && error.waitMs <= maxRateLimitWaitMs;
+        if (!endsSoon && (error.code !== 'network' || isWrite(request))) throw error;
+        await sleep(Math.max(delayMs, error.waitMs));
+      }
+    }
+    return this.#sendOnce(request);
+  }
+
+  /** Names the request and the field if the answer does not fit. A retry would not help then. */
+  parse<T>(schema: z.ZodType<T>, { request, data }: Pick<Answer, 'request' | 'data'>): T {
+    const result = schema.safeParse(data);
+    if (result.success) return result.data;
+    const [{ path = [], message = '' } = {}] = result.error.issues;
+    const where = path.length === 0 ? 'as a whole' : `at \`${z.core.toDotPath(path)}\``;
+    const problem = `${this.#server.name}'s answer to ${request.method} ${request.path} does not fit ${where} (${message})`;
+    throw new ForgeError('malformed', problem, 'update issue-mesh, or report this message', 200);
+  }
+
+  protected urlOf({ path, query = {} }: ApiRequest): string {
+    const search = new URLSearchParams(
+      Object.entries(query).map(([name, value]): [string, string] => [name, `${value}`]),
+    );
+    return `${this.#server.apiUrl}${path}${search.size === 0 ? '' : `?${search}`}`;
+  }
+
+  /** Follows the redirect to a repository's new name by itself: `fetch` would turn a write into a read. */
+  protected async exchange(request: ApiRequest, login: Readonly<Record<string, string>>): Promise<Answer> {
+    const { name, apiUrl, addressFix } = this.#server;
+    let url = this.urlOf(request);
+    for (let redirects = 0; ; redirects += 1) {
+      const { status, headers, text } = await this.#fetch(url, request, login);
+      const location = status >= 300 && status < 400 ? headers.get('location') : null;
+      if (location === null) {
+        const isFile = request.isFile === true && status < 300;
+        const data = isFile ? text : parseJson(text);
+        const isComplete = data !== undefined || (isWrite(request) && text === '');
+        if (status >= 300 || isComplete) return { request, status, headers, data };
+        // Typical causes are a captive portal and a truncated body.
+        throw new ForgeError('network', `something else answers in place of ${name}`, addressFix, null);
+      }
+      const target = URL.parse(location, url);
+      if (redirects === maxRedirects || !target?.href.startsWith(`${apiUrl}/`))
+        throw new ForgeError('network', `${new URL(url).origin} redirects to ${target?.origin}`, addressFix, null);
+      url = target.href;
+    }
+  }
+
+  async #fetch(url: string, request: ApiRequest, login: Readonly<Record<string, string>>) {
+    const { name, apiUrl, addressFix, fetch, timeoutMs } = this.#server;
+    // Everybody who can read the repository sees what is written to it.
+    const body = request.body && JSON.stringify(isWrite(request) ? secrets.redactDeep(request.body) : request.body);
+    const type = body && { 'content-type': 'application/json' };
+    try {
+      const response = await fetch(url, {
+        method: request.method,
+        headers: { 'user-agent': 'issue-mesh', ...type, ...login, ...request.headers },
+        body: body ?? null,
+        redirect: request.isFile ? 'follow' : 'manual',
+        signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), this.options.signal ?? []].flat()),
+      });
+      return { status: response.status, headers: response.headers, text: await response.text() };
+    } catch (cause) {
+      // `fetch` itself says only "fetch failed".
+      const reason = oneLine(messageOf((cause instanceof Error && cause.cause) || cause) || messageOf(cause), 300);
+      throw new ForgeError('network', `${name} cannot be reached at ${apiUrl} (${reason})`, addressFix, null, {
+        cause,
+      });
+    }
+  }
+
+  async #sendOnce(request: Request): Promise<Answer> {
+    const answer = await this.attempt(request);
+    const { status } = answer;
+    if (status < 300) return answer;
+    const { name } = this.#server;
+    const target = describeTarget(request.path);
+    const said = oneLine(errorMessageOf(answer), 300);
+    const refusal = (code: Parameters<typeof this.advise>[0], problem: string): ForgeError =>
+      new ForgeError(code, `${name} ${problem}`, this.advise(code, answer), status);
+    if (status === 401) throw refusal('unauthorized', 'refused the token (401)');
+    if (status === 403 || status === 451)
+      throw refusal('forbidden', `forbids ${isWrite(request) ? 'writing to' : 'reading'} ${target} (${said})`);
+    if (status === 404 || status === 410) throw refusal('not-found', `shows no ${target} (${status})`);
+    // A proxy in front of the forge may have a rate limit of its own.
+    if (status === 429 || status >= 500)
+      throw new ForgeError('network', `${name} failed (${status})`, 'try again later', status);
+    throw new ForgeError('invalid', `${name} refused the request about ${target} (${status})`, said, status);
+  }
+}
+
+/** Returns `owner/name` or `owner/name#7`, or else the path, such as `/user`. */
+function describeTarget(path: string): string {
+  const [, slug = path, number] = /^\/repos\/([^/]+\/[^/]+)(?:\/(?:issues|pulls)\/(\d+))?/.exec(path) ?? [];
+  return number === undefined ? slug : `${slug}#${number}`;
+}
+
+const errorSchema = z.object({ message: z.string(), errors: z.array(z.unknown()).catch([]) });
+
+function errorMessageOf({ status, data }: Answer): string {
+  const { message = `${status}`, errors = [] } = errorSchema.safeParse(data).data ?? {};
+  return errors.length === 0 ? message : `${message}: ${errors.map((error) => JSON.stringify(error)).join(', ')}`;
+}

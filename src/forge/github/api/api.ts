@@ -1,0 +1,135 @@
+import { type Answer, type ApiRequest, ForgeApi, isWrite } from '../../api.ts';
+import { ForgeError } from '../../errors.ts';
+import type { Fetch } from '../../http.ts';
+import type { RepositoryName } from '../../names.ts';
+import type { ForgeOptions } from '../../server.ts';
+import { EtagCache } from './etag-cache.ts';
+import { type GitHubLogin, recordAuthResult } from './login.ts';
+import { quotasOf } from './quota.ts';
+
+/** The GitHub server and the credentials to use. */
+export interface GitHubSettings {
+  /** The base URL of the API, without a trailing slash. */
+  readonly apiUrl: string;
+  /** The base URL of the website and of git remotes, without a trailing slash. */
+  readonly serverUrl: string;
+  /** The source of credentials: a GitHub App, a token or the `gh` CLI. */
+  readonly login: GitHubLogin;
+  /** Use this for every request to GitHub, so that proxy settings apply. */
+  readonly fetch: Fetch;
+}
+
+export interface GitHubRequest extends ApiRequest {
+  /** A GitHub App has a token for each installation. Without a repository, it signs in as the App itself. */
+  readonly about?: RepositoryName;
+}
+
+export const graphqlPath = '/graphql';
+
+/** GitHub's documentation asks for a pause of at least a minute if it gives no reset time. */
+const defaultRateLimitWaitMs = 60_000;
+
+/** Error messages name these variables without their values, because a user may have put a secret there by mistake. */
+const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
+const addressFix = `check the network, and ${urlVariableNames} if it is set`;
+
+/** Sends requests to GitHub, within its rate limits. */
+export class GitHubApi extends ForgeApi<GitHubRequest> {
+  readonly settings: GitHubSettings;
+  readonly #cache: EtagCache | null;
+
+  constructor(settings: GitHubSettings, options: ForgeOptions = {}) {
+    super({ name: 'GitHub', apiUrl: settings.apiUrl, fetch: settings.fetch, timeoutMs: 15_000, addressFix }, options);
+    this.settings = settings;
+    this.#cache = options.isPolling ? new EtagCache() : null;
+  }
+
+  override async send(request: GitHubRequest): Promise<Answer> {
+    const { apiUrl, login } = this.settings;
+    if (!URL.canParse(apiUrl)) {
+      const fix = 'set GITHUB_SERVER_URL to one such as https://github.example.org, and unset GITHUB_API_URL';
+      throw new ForgeError('network', `${urlVariableNames} is not an address`, fix, null);
+    }
+    if (this.options.isPolling) quotasOf(login).rest.require(this.now());
+    const waitMs = this.#quotaOf(request).blockedUntil - this.now();
+    if (waitMs > 0) throw rateLimitError(login, null, waitMs);
+    return super.send(request);
+  }
+
+  protected async attempt(request: GitHubRequest): Promise<Answer> {
+    const { login } = this.settings;
+    const token = await login.token(request.about ?? null);
+    const cached = this.#cache?.find(request);
+    const answer = await this.exchange(request, {
+      accept: 'application/vnd.github+json',
+      'x-github-api-version': '2022-11-28',
+      ...(token !== null && { authorization: `Bearer ${token}` }),
+      ...(cached && { 'if-none-match': cached.etag }),
+    });
+    const quota = this.#quotaOf(request);
+    quota.update(Object.fromEntries(answer.headers));
+    if (isRateLimit(answer)) {
+      const error = rateLimitError(login, answer.status, readRateLimitWaitMs(answer.headers, this.now()));
+      quota.blockedUntil = this.now() + error.waitMs;
+      throw error;
+    }
+    if (answer.status < 400 || answer.status === 401) recordAuthResult(login, answer.status !== 401);
+    return this.#cache?.update(answer, cached) ?? answer;
+  }
+
+  /** Enterprise Server has GraphQL beside its REST API, and not below it. */
+  protected override urlOf(request: ApiRequest): string {
+    return super.urlOf(request).replace(/\/api\/v3\/graphql$/, '/api/graphql');
+  }
+
+  protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { request, headers }: Answer): string {
+    const { login, apiUrl } = this.settings;
+    if (code === 'unauthorized') return login.renewalHint;
+    const credential = login.type === 'app' ? 'App' : 'token';
+    if (code === 'not-found') {
+      if (!request.path.startsWith('/repos')) return `check ${urlVariableNames}: the API at ${apiUrl} is asked`;
+      if (!login.isAvailable) return 'check its name, or set GITHUB_TOKEN if it is private';
+      return `check its name, and that the ${credential} may ${isWrite(request) ? 'write' : 'read'} it`;
+    }
+    // An organization with single sign-on must authorize each token.
+    const [, ssoUrl] = /^required; url=(https?:\/\/[!-~]{1,500})$/.exec(headers.get('x-github-sso') ?? '') ?? [];
+    if (ssoUrl !== undefined) return `authorize the token for the organization at ${ssoUrl}`;
+    if (!login.isAvailable) return 'set GITHUB_TOKEN';
+    const rights = isWrite(request) ? 'rights to write contents and pull requests' : 'right to read it';
+    return `give the ${credential} the ${rights}`;
+  }
+
+  #quotaOf({ path }: ApiRequest) {
+    return quotasOf(this.settings.login)[path === graphqlPath ? 'graphql' : 'rest'];
+  }
+}
+
+/** A 403 can also mean a missing permission. A 422 occurs if many pull requests are opened in a short time. */
+function isRateLimit({ status, headers, data }: Answer): boolean {
+  const says = (pattern: RegExp): boolean => pattern.test(JSON.stringify(data ?? ''));
+  if (status === 422) return says(/was submitted too quickly/);
+  if (status !== 403) return status === 429;
+  return (
+    headers.has('retry-after') ||
+    headers.get('x-ratelimit-remaining') === '0' ||
+    says(/secondary rate limit|rate-limit/)
+  );
+}
+
+/** Returns the time until the rate limit ends, or null if GitHub does not report it. */
+function readRateLimitWaitMs(headers: Headers, nowMs: number): number | null {
+  const retryAfterS = Number(headers.get('retry-after') ?? Number.NaN);
+  if (Number.isFinite(retryAfterS)) return retryAfterS * 1_000;
+  // The reset header applies only to the primary quota, not to secondary limits such as content creation.
+  if (headers.get('x-ratelimit-remaining') !== '0') return null;
+  const resetS = Number(headers.get('x-ratelimit-reset') ?? Number.NaN);
+  return Number.isFinite(resetS) ? Math.max(0, resetS * 1_000 - nowMs) : null;
+}
+
+/** `waitMs` is null if GitHub does not report the duration. */
+function rateLimitError(login: GitHubLogin, status: number | null, waitMs: number | null): ForgeError {
+  const retryAdvice = waitMs === null ? 'try again in a few minutes' : `try again in ${Math.ceil(waitMs / 60_000)} min`;
+  const fix = login.isAvailable ? retryAdvice : 'set GITHUB_TOKEN, which allows many more requests';
+  const problem = `GitHub's rate limit is used up${status === null ? '' : ` (${status})`}`;
+  return new ForgeError('rate-limited', problem, fix, status, { waitMs: waitMs ?? defaultRateLimitWaitMs });
+}
