@@ -33,7 +33,9 @@ jobs:
           sudo apt-get install -y bubblewrap socat ripgrep
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: npm ci
+      - run: npm run check
       - run: npm test
+        if: ${{ !cancelled() }}
       - run: npm run test:slow
         if: ${{ !cancelled() && runner.os == 'Linux' }}
       - run: npm run test:sandbox-runtime

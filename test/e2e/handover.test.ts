@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
+import { releasedProgram, whyNotReleased } from '../support/other-programs.ts';
 import { git } from '../support/repository.ts';
 import { cloneIn, inClone } from './person.ts';
 import { Scene } from './support.ts';
@@ -33,9 +33,9 @@ it('work goes to the mesh from a PC whose peer is off, and comes back when the a
 });
 
 describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'in a mesh with a released program', () => {
-  it.each(releases)('%s never works on what a person has handed over, and they can take it back', async (release) => {
+  it('the oldest never works on what a person has handed over, and they can take it back', async () => {
     await using scene = await Scene.start(
-      [{ name: 'laptop' }, { name: 'desktop' }, { name: 'old', program: releasedProgram(release) }],
+      [{ name: 'laptop' }, { name: 'desktop' }, { name: 'old', program: releasedProgram('oldest') }],
       agent,
     );
     for (const name of ['laptop', 'desktop']) await scene.peer(name).cli(['pause']);

@@ -14,6 +14,7 @@ import {
   oldestVersion,
   packBuild,
 } from '../support/install.ts';
+import { isLongRun, leftToLongRun } from '../support/long-run.ts';
 import { Mesh, type TaskJson } from '../support/mesh.ts';
 import { branchesOf, git, makeBareRepository } from '../support/repository.ts';
 
@@ -106,7 +107,8 @@ async function works({ bin }: Pick<Installed, 'bin'>, env: NodeJS.ProcessEnv): P
   expect(git(bare, 'show', `${branch}:done.txt`)).toBe('done');
 }
 
-describe('from a git repository, npm', () => {
+// Each of these installs all development dependencies.
+describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongRun, () => {
   const source = join(folder, 'source');
   const spec = `git+file://${source}`;
 

@@ -1,4 +1,5 @@
-import { writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CliResult, type Env, runCli } from '../support/cli.ts';
 import type { PeerProcess } from '../support/mesh.ts';
@@ -38,3 +39,13 @@ export const inClone =
     if (result.code !== 0) throw new Error(`peer ${args.join(' ')}: exit ${result.code}\n${result.stderr}`);
     return result;
   };
+
+/** Commits schedules, as if that had happened at the time `at`. */
+export function commitSchedules(clone: string, at: number, files: Readonly<Record<string, string>>): void {
+  mkdirSync(join(clone, '.peer/schedules'), { recursive: true });
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(clone, '.peer/schedules', name), text);
+  git(clone, 'add', '--all');
+  const identity = ['-c', 'user.name=Anna', '-c', 'user.email=anna@example.com'];
+  const env = { PATH: process.env.PATH, GIT_COMMITTER_DATE: new Date(at).toISOString() };
+  execFileSync('git', [...identity, 'commit', '--quiet', '--message', 'Add schedules'], { cwd: clone, env });
+}

@@ -2,17 +2,18 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { whyNoSandbox } from '../sandbox/support.ts';
+import { freePort } from '../support/free-port.ts';
 import { Mesh, type PeerProcess } from '../support/mesh.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';
 import { releasedProgram, whyNotReleased } from '../support/other-programs.ts';
 import { packAs } from '../support/packages.ts';
-import { makeBareRepository } from '../support/repository.ts';
+import { git, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
-import { beginWork, cloneIn, inClone } from './person.ts';
-import { Scene } from './support.ts';
+import { beginWork, cloneIn, commitSchedules, inClone } from './person.ts';
+import { Scene, slug } from './support.ts';
 
-it.skipIf(whyNotReleased !== null).each(['previous', 'latest'] as const)(
+it.skipIf(whyNotReleased !== null).each(['second', 'previous', 'latest'] as const)(
   whyNotReleased ?? 'the %s release updates itself to this version, and members, costs and dismissals remain',
   async (release) => {
     const usage = { input: 100_000 };
@@ -54,14 +55,16 @@ it.skipIf(whyNotReleased !== null).each(['previous', 'latest'] as const)(
   },
 );
 
+const dayMs = 24 * 3_600_000;
+
 const asksOnce = `
 grep -q 'The answer is' || { echo half >> parser.txt; echo 'Which client?'; exit 10; }
 echo rest >> parser.txt`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'work that a person has handed over to the latest release goes on after an update',
+  whyNotReleased ?? 'work that a person has handed over to the previous release goes on after an update',
   async () => {
-    const program = releasedProgram('latest');
+    const program = releasedProgram('previous');
     await using scene = await Scene.start([{ name: 'alpha', program }], asksOnce);
     const alpha = scene.peer('alpha');
     const clone = beginWork(cloneIn(scene.mesh.folder, scene));
@@ -96,15 +99,11 @@ it.skipIf(whyNotReleased !== null)(
 const whyNoCache = whyNotReleased ?? (await whyNoSandbox());
 
 it.skipIf(whyNoCache !== null)(
-  whyNoCache ?? "the latest release's cache gives way to a base after an update",
+  whyNoCache ?? "the previous release's cache gives way to a base after an update",
   async () => {
-    const start = { name: 'alpha', program: releasedProgram('latest') };
+    const start = { name: 'alpha', program: releasedProgram('previous') };
     await using scene = await Scene.start([start], 'cp node_modules/stamp stamp.txt');
-    // Each install leaves another stamp.
-    const postinstall = 'mkdir -p node_modules && node -p "crypto.randomUUID()" > node_modules/stamp';
-    scene.push('main', '.gitignore', 'node_modules\n');
-    scene.push('main', '.npmrc', 'offline=true\n');
-    scene.push('main', 'package.json', JSON.stringify({ scripts: { postinstall }, dependencies: { own: 'file:.' } }));
+    addStampingInstall(scene);
     const stampOf = async (issue: number): Promise<string> => {
       const { result } = await scene.done('alpha', await scene.submit('alpha', issue));
       return scene.fileAt(result?.commit ?? '', 'stamp.txt');
@@ -118,6 +117,66 @@ it.skipIf(whyNoCache !== null)(
     await waitFor('only the base is left', () => kept().length === 1 && !kept().includes(cache), kept);
   },
 );
+
+const plansFirst = `
+case "$(cat)" in
+  *'Plan first'*) echo 'Copy the stamp.' ;;
+  *) cp node_modules/stamp stamp.txt ;;
+esac`;
+
+it.skipIf(whyNoCache !== null)(
+  whyNoCache ?? "the latest release's waiting plan, schedule, sign-in and base all go on after an update",
+  async () => {
+    const page = `http://127.0.0.1:${await freePort()}`;
+    const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('latest') };
+    // The watch and the schedule begin days ago, so that one slot is due.
+    let lagMs = 10 * dayMs;
+    await using scene = await Scene.start([start], plansFirst, { now: () => Date.now() - lagMs });
+    const alpha = scene.peer('alpha');
+    addStampingInstall(scene);
+    const clone = cloneIn(scene.mesh.folder, scene);
+    const hour = new Date(Date.now() - dayMs / 2).getUTCHours();
+    commitSchedules(clone, Date.now() - 5 * dayMs, { 'stamp.md': `---\ncron: 0 ${hour} * * *\n---\nCopy the stamp\n` });
+    git(clone, 'push', '--quiet', scene.bare, 'HEAD:main');
+    await alpha.json(['watch', '--repo', slug]);
+    lagMs = 0;
+    const scheduled = await waitFor('the schedule has run', async () =>
+      (await alpha.status()).tasks.find(({ result }) => result !== null),
+    );
+    const { id: planned } = await alpha.json<{ id: string }>(['submit', '7', '--repo', slug, '--plan']);
+    await alpha.taskWhere(planned, 'the plan waits', ({ status }) => status === 'needs-answer');
+    const { url } = await alpha.json<{ url: string }>(['status', '--link', '--write']);
+    const body = new URLSearchParams({ code: /[\w-]+$/.exec(url)?.[0] ?? '' });
+    const signIn = await fetch(`${page}/sign-in`, { method: 'POST', body, headers: { origin: page } });
+    const { key } = (await signIn.json()) as { key: string };
+    const [cookie = ''] = signIn.headers.get('set-cookie')?.split(';') ?? [];
+
+    await alpha.update();
+    expect(await alpha.task(planned)).toMatchObject({ status: 'needs-answer', plan: 'Copy the stamp.' });
+    const approval = await fetch(`${page}/api/tasks/${planned}/retry`, {
+      method: 'POST',
+      body: JSON.stringify({ approve: true }),
+      headers: { origin: page, cookie, authorization: `Bearer ${key}`, 'content-type': 'application/json' },
+    });
+    const reply = (await approval.json()) as { task: string };
+    expect(approval.ok, JSON.stringify(reply)).toBe(true);
+    const { result } = await alpha.done(reply.task);
+    const [stamp, earlierStamp] = [result, scheduled.result].map((one) => scene.fileAt(one?.commit ?? '', 'stamp.txt'));
+    expect(stamp).toBe(earlierStamp);
+    const watches = async () => (await alpha.cli(['watch'])).stdout;
+    const rests = `rests while #${scheduled.result?.pullRequest?.number} is open`;
+    await waitFor('the schedule is known', async () => (await watches()).includes(rests), watches);
+    expect((await alpha.status()).tasks.filter(({ key }) => key === scheduled.key)).toHaveLength(1);
+  },
+);
+
+/** Each install leaves another stamp. */
+function addStampingInstall(scene: Scene): void {
+  const postinstall = 'mkdir -p node_modules && node -p "crypto.randomUUID()" > node_modules/stamp';
+  scene.push('main', '.gitignore', 'node_modules\n');
+  scene.push('main', '.npmrc', 'offline=true\n');
+  scene.push('main', 'package.json', JSON.stringify({ scripts: { postinstall }, dependencies: { own: 'file:.' } }));
+}
 
 async function remembered(peer: PeerProcess, dismissed: string) {
   const { members } = await peer.json<{ members: { name: string; state: string }[] }>(['members']);

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { StatusJson } from '../../src/peer/control/schemas.ts';
+import { isLongRun, leftToLongRun } from '../support/long-run.ts';
 import type { PeerProcess, TaskJson } from '../support/mesh.ts';
-import { type Release, releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
+import { mixedReleases, type Release, releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
 import { waitFor } from '../support/wait.ts';
 import { letGo, untilLetGo } from './held-agents.ts';
 import { beginWork, cloneIn } from './person.ts';
@@ -76,7 +77,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     },
   );
 
-  it.each(releases)(
+  it.each(mixedReleases)(
     '%s: PCs with either version continue the work of a killed one, and know the same',
     async (release) => {
       await using scene = await startMixed(release);
@@ -99,8 +100,16 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     },
   );
 
-  it('latest: it shares handed-over work with this version, but takes none whose commits it would squash', async () => {
+  it('latest: it continues work that was handed over to this version', async () => {
     await using scene = await startMixed('latest');
+    await handsOver(scene, 'new', 'old', issues.fromNew.number, beginWork(cloneIn(scene.mesh.folder, scene)));
+  });
+
+  it('previous: it shares handed-over work with this version, but takes none whose commits it would squash', async ({
+    skip,
+  }) => {
+    skip(!isLongRun, leftToLongRun);
+    await using scene = await startMixed('previous');
     const clone = beginWork(cloneIn(scene.mesh.folder, scene));
     await handsOver(scene, 'new', 'old', issues.fromNew.number, clone);
     await scene.mesh.makeWhole();
@@ -118,10 +127,11 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['new']);
   });
 
-  it('latest: it leads a task that needs a plan and passes the plan on, but never works on it', async () => {
+  it('previous: it leads a task that needs a plan and passes the plan on, but never works on it', async ({ skip }) => {
+    skip(!isLongRun, leftToLongRun);
     const steps = Array.from({ length: 400 }, (_, index) => `Step ${index} of a long plan.`).join('\n');
     const plans = "if grep -q 'Plan first'; then seq -f 'Step %g of a long plan.' 0 399; else echo x > done.txt; fi";
-    const program = releasedProgram('latest');
+    const program = releasedProgram('previous');
     const starts = [{ name: 'old', program }, { name: 'new' }, { name: 'late' }, { name: 'witness', program }];
     await using scene = await Scene.start(starts, plans);
     const [old, updated, late] = [scene.peer('old'), scene.peer('new'), scene.peer('late')];
@@ -149,7 +159,8 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['late']);
   });
 
-  it.each(['oldest', 'latest'] as const)(
+  // The latest release knows plans.
+  it.each(mixedReleases.filter((release) => release !== 'latest'))(
     '%s: the work that it starts is replaced if it needs a plan',
     async (release) => {
       const webhooks = await Webhooks.create();

@@ -1,25 +1,12 @@
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { git } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
-import { cloneIn } from './person.ts';
+import { cloneIn, commitSchedules } from './person.ts';
 import { Scene, slug } from './support.ts';
 
 const dayMs = 24 * 3_600_000;
 const agent = 'if grep -q "Update the"; then echo new > deps.txt; echo updated; else echo "All is well."; fi';
-
-/** Commits schedules, as if that had happened at the time `at`. */
-function commitSchedules(clone: string, at: number, files: Readonly<Record<string, string>>): void {
-  mkdirSync(join(clone, '.peer/schedules'), { recursive: true });
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(clone, '.peer/schedules', name), text);
-  git(clone, 'add', '--all');
-  const identity = ['-c', 'user.name=Anna', '-c', 'user.email=anna@example.com'];
-  const env = { PATH: process.env.PATH, GIT_COMMITTER_DATE: new Date(at).toISOString() };
-  execFileSync('git', [...identity, 'commit', '--quiet', '--message', 'Add schedules'], { cwd: clone, env });
-}
 
 it('makes up the last slot of each schedule once, and lists the schedules on every PC', async () => {
   // The watch begins ten days ago, by GitHub's clock. No slot falls into the time of the test.

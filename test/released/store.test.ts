@@ -87,7 +87,10 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
     const store = await released(release);
     const contents = await store.open();
     await store.close();
-    expect(contents).toMatchObject({ unreadable: [], [release === 'latest' ? 'dataLoss' : 'loss']: null });
+    expect(contents).toMatchObject({
+      unreadable: [],
+      [['oldest', 'second'].includes(release) ? 'loss' : 'dataLoss']: null,
+    });
     for (const list of Object.values(contents.stored)) expect(list).toHaveLength(1);
   });
 

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { useFolder } from '../agents/support.ts';
+import { isLongRun, leftToLongRun } from '../support/long-run.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
 
 const reason = await whyNoSandbox();
@@ -183,8 +184,10 @@ describe.skipIf(reason !== null)('a home full of tools', () => {
     expect(await run([], [script])).toEqual([...tools, 'Ann']);
   });
 
-  const find = async (name: string, skip: Skip, folders = searchPath): Promise<string> =>
-    realpathSync((await findExecutable(folders, name)) ?? skip(`${name} is missing`));
+  async function find(name: string, skip: Skip, folders = searchPath): Promise<string> {
+    if (!isLongRun) skip(leftToLongRun);
+    return realpathSync((await findExecutable(folders, name)) ?? skip(`${name} is missing`));
+  }
 
   /** Runs a program as the person does, outside of the sandbox. */
   function call(file: string, ...args: readonly string[]): string {
@@ -279,6 +282,7 @@ describe.skipIf(reason !== null)('a home full of tools', () => {
   });
 
   it('runs Python and its native libraries in a real conda environment', async ({ skip }) => {
+    skip(!isLongRun, leftToLongRun);
     const source = process.env.CONDA_PYTHON_ENV ?? '';
     skip(!existsSync(source), 'CONDA_PYTHON_ENV names no conda environment');
     unpack(source, 'micromamba/envs/app', ['.']);

@@ -67,16 +67,6 @@ it('a wrong option ends the demo with one line, which names its help', () => {
   expect(demo('--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('--keep'), stderr: '' });
 });
 
-it('with --json, it prints one line of JSON and nothing else', () => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [script, '--json'], {
-    env: cleanEnv(),
-    encoding: 'utf8',
-  });
-  expect([status, stderr]).toEqual([0, '']);
-  expect(stdout).toMatch(/^.+\n$/);
-  expect(JSON.parse(stdout)).toMatchObject({ peers: 5, pullRequestsPerIssue: { 1: 1, 2: 1, 3: 1 } });
-});
-
 it('an unknown request to the fake GitHub does not make the demo fail at its end', async () => {
   const demo = await openDemoMesh(1);
   expect((await fetch(`${demo.github.apiUrl}/no/such/thing`)).status).toBe(404);

@@ -43,7 +43,12 @@ export const today: Program = {
   lacks: [],
 };
 
-const releaseOf = { released: 'oldest', 'previous-release': 'previous', 'latest-release': 'latest' } as const;
+const releaseOf = {
+  released: 'oldest',
+  'second-release': 'second',
+  'previous-release': 'previous',
+  'latest-release': 'latest',
+} as const;
 
 const loaded = new Map<OtherVersion, Program>();
 
@@ -60,8 +65,9 @@ export function programOf(version: OtherVersion): Program {
 
 const lacking: Readonly<Record<Release, readonly string[]>> = {
   oldest: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'kept sessions'],
+  second: ['kept sessions'],
   previous: ['kept sessions'],
-  latest: ['kept sessions'],
+  latest: [],
 };
 
 async function released(release: Release): Promise<Program> {
@@ -71,7 +77,8 @@ async function released(release: Release): Promise<Program> {
     (file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href),
   );
   const exports = Object.assign({}, ...(await Promise.all(parts)));
-  const renamed = release === 'latest' ? { openTask: exports.verifyTask } : { Core: withCurrentNames(exports) };
+  const hasOldNames = release === 'oldest' || release === 'second';
+  const renamed = hasOldNames ? { Core: withCurrentNames(exports) } : { openTask: exports.verifyTask };
   // Older releases bring their own `decodeFrame`.
   return { decodeFrame: frameDecoderOf(exports), ...exports, ...renamed, toBytes: encodeCbor, lacks: lacking[release] };
 }

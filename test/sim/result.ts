@@ -9,7 +9,7 @@ export type Profile = (typeof Profiles)[number];
 
 /** `released`: the oldest version that people may still run. `later`: has an outcome that today's version does not know. */
 /** `released` is the oldest release that is supported. */
-export const OtherVersions = ['released', 'previous-release', 'latest-release', 'later'] as const;
+export const OtherVersions = ['released', 'second-release', 'previous-release', 'latest-release', 'later'] as const;
 export type OtherVersion = (typeof OtherVersions)[number];
 
 export interface RunOptions {

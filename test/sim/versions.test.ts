@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { whyNotReleased } from '../support/other-programs.ts';
 import { load } from './programs.ts';
-import type { OtherVersion } from './result.ts';
+import { type OtherVersion, OtherVersions } from './result.ts';
 import { run } from './run.ts';
 
 /** Runs with kills, cuts and sleeping PCs, in which some peers have another version. */
@@ -16,7 +16,7 @@ it('peers of a later version and of this one keep every promise together', async
   expect(await violationsBeside('later')).toEqual([]);
 });
 
-it.skipIf(whyNotReleased !== null).each(['released', 'previous-release', 'latest-release'] as const)(
+it.skipIf(whyNotReleased !== null).each(OtherVersions.filter((version) => version !== 'later'))(
   whyNotReleased ?? 'so do peers of this version beside: %s',
   async (beside) => {
     expect(await violationsBeside(beside)).toEqual([]);

@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, r
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { supportedProtocols } from '../../src/protocol/mesh/hello.ts';
+import { isLongRun } from './long-run.ts';
 
 /**
  * The versions that people may still run, or have data from. Later versions must open their state folders and work with
@@ -10,11 +11,14 @@ import { supportedProtocols } from '../../src/protocol/mesh/hello.ts';
  */
 const commits = {
   oldest: 'f9048fa57bdc5bc888439be3fb1c85dd26a82b5f',
-  previous: '92942b661b067afd2411b8442a54965c368fae11',
-  latest: '366a1b9d44edb359afb2ed7b182f65af675de56f',
+  second: '92942b661b067afd2411b8442a54965c368fae11',
+  previous: '366a1b9d44edb359afb2ed7b182f65af675de56f',
+  latest: '479453b2d3bb7c146cdd6a9f0e2b8c6cada691dc',
 } as const;
 export type Release = keyof typeof commits;
-export const releases: readonly Release[] = ['oldest', 'previous', 'latest'];
+export const releases: readonly Release[] = ['oldest', 'second', 'previous', 'latest'];
+/** Those that run in one mesh with this version. */
+export const mixedReleases: readonly Release[] = isLongRun ? releases : ['oldest', 'latest'];
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Below the project, so that the program finds the packages that are installed there. */

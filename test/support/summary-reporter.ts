@@ -1,0 +1,33 @@
+import { writeFileSync } from 'node:fs';
+import type { Reporter, TestCase, TestModule, TestSuite } from 'vitest/node';
+
+const slowestFileCount = 15;
+
+/** Writes the end of `.ci/run`'s output to SUMMARY_FILE: the slowest files, the causes of skips, and the counts. */
+// biome-ignore lint/style/noDefaultExport: Vitest loads a reporter by its default export.
+export default class SummaryReporter implements Reporter {
+  onTestRunEnd(modules: readonly TestModule[]): void {
+    const tests = modules.flatMap((module) => [...module.children.allTests()]);
+    const inState = (state: string) => tests.filter((test) => test.result().state === state);
+    const slowest = modules
+      .toSorted((a, b) => b.diagnostic().duration - a.diagnostic().duration)
+      .slice(0, slowestFileCount)
+      .map((module) => row(`${Math.round(module.diagnostic().duration / 1_000)} s`, module.relativeModuleId));
+    const skipped = inState('skipped');
+    const causes = [...Map.groupBy(skipped, causeOfSkip)].map(([cause, { length }]) => row(`${length}`, cause));
+    const counts = `${inState('passed').length} passed, ${inState('failed').length} failed, ${skipped.length} skipped`;
+    const lines = ['The slowest files:', ...slowest, 'Skipped:', ...causes, counts];
+    writeFileSync(process.env.SUMMARY_FILE ?? '/dev/stdout', `${lines.join('\n')}\n`);
+  }
+}
+
+const row = (figure: string, text: string): string => `${figure.padStart(7)}  ${text}`;
+
+/** `skipIf` takes no note. The name of the outermost suite that it skips then says what is missing. */
+function causeOfSkip(test: TestCase): string {
+  const result = test.result();
+  if (result.state === 'skipped' && result.note !== undefined) return result.note;
+  let outermost: TestCase | TestSuite = test;
+  while (outermost.parent.type === 'suite' && outermost.parent.options.mode === 'skip') outermost = outermost.parent;
+  return `${test.module.relativeModuleId}: ${outermost.name}`;
+}
