@@ -210,20 +210,6 @@ type CommandLoaders = Readonly<Record<string, () => Promise<RegisterCommand>>>;
  * import slow dependencies (libp2p, git, GitHub, YAML) only when it runs.
  */
 const commandGroups: Readonly<Record<string, CommandLoaders>> = {
-  'Connect your PCs:': {
-    init: async () => (await import('./commands/mesh.ts')).addInitCommand,
-    invite: async () => (await import('./commands/mesh.ts')).addInviteCommand,
-    join: async () => (await import('./commands/mesh.ts')).addJoinCommand,
-    members: async () => (await import('./members/command.ts')).addMembersCommand,
-    remove: async () => (await import('./members/command.ts')).addRemoveCommand,
-    start: async () => (await import('./commands/start.ts')).addStartCommand,
-    pause: async () => (await import('./commands/pause.ts')).addPauseCommand,
-    resume: async () => (await import('./commands/pause.ts')).addResumeCommand,
-    stop: async () => (await import('./commands/pause.ts')).addStopCommand,
-    restart: async () => (await import('./commands/pause.ts')).addRestartCommand,
-    service: async () => (await import('./commands/service.ts')).addServiceCommand,
-    update: async () => (await import('./update/command.ts')).addUpdateCommand,
-  },
   'Turn issues into pull requests:': {
     submit: async () => (await import('./commands/submit.ts')).addSubmitCommand,
     run: async () => (await import('./commands/run.ts')).addRunCommand,
@@ -244,6 +230,20 @@ const commandGroups: Readonly<Record<string, CommandLoaders>> = {
     retry: async () => (await import('./commands/retry.ts')).addRetryCommand,
     dismiss: async () => (await import('./commands/cancel.ts')).addDismissCommand,
     adopt: async () => (await import('./commands/adopt.ts')).addAdoptCommand,
+  },
+  'Connect your PCs:': {
+    init: async () => (await import('./commands/mesh.ts')).addInitCommand,
+    invite: async () => (await import('./commands/mesh.ts')).addInviteCommand,
+    join: async () => (await import('./commands/mesh.ts')).addJoinCommand,
+    members: async () => (await import('./members/command.ts')).addMembersCommand,
+    remove: async () => (await import('./members/command.ts')).addRemoveCommand,
+    start: async () => (await import('./commands/start.ts')).addStartCommand,
+    pause: async () => (await import('./commands/pause.ts')).addPauseCommand,
+    resume: async () => (await import('./commands/pause.ts')).addResumeCommand,
+    stop: async () => (await import('./commands/pause.ts')).addStopCommand,
+    restart: async () => (await import('./commands/pause.ts')).addRestartCommand,
+    service: async () => (await import('./commands/service.ts')).addServiceCommand,
+    update: async () => (await import('./update/command.ts')).addUpdateCommand,
   },
   'Get help:': {
     doctor: async () => (await import('./commands/doctor.ts')).addDoctorCommand,
@@ -267,7 +267,7 @@ function commandsToLoad(firstArg: string): readonly string[] {
 
 export async function createProgram(firstArg: string, context: Context): Promise<Command> {
   const program = new Command('peer')
-    .description('Turns GitHub issues into pull requests, with coding agents on your own PCs and no server.')
+    .description('Turns GitHub and Gitea issues into pull requests, with coding agents on your own PCs and no server.')
     .version(context.version, '-v, --version')
     .exitOverride()
     .configureOutput({

@@ -34,6 +34,13 @@ it('every `peer` command in a document exists, with its flags', async () => {
   expect(wrong).toEqual([]);
 });
 
+it('the manual names every command', async () => {
+  const named = new Set(
+    mentions.flatMap(({ words: [program, name, below] }) => (program === 'peer' ? [name, `${name} ${below}`] : [])),
+  );
+  expect([...(await flagsOfCommands()).keys()].filter((name) => !named.has(name))).toEqual([]);
+});
+
 it('every npm script in a document exists', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { scripts: Record<string, string> };
   const wrong = mentions.flatMap(({ path, words }) => {
