@@ -34,7 +34,6 @@ import type { StartFlags, StartOptions } from './startup/start-options.ts';
 import { startService } from './startup/start-service.ts';
 import { announceStart, formatAgents, logWarnings, printReady } from './startup/startup-output.ts';
 import { importLegacyEndedPulls } from './watching/ended-pulls.ts';
-import { IdlePullCache } from './watching/idle-pull-cache.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';
 import { startWebhookListener, webhookPath } from './watching/webhooks.ts';
 
@@ -186,7 +185,7 @@ const saveNameOnRename = (home: Home, service: PeerService): (() => void) =>
 async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   const { context, home, service, offer, log, resources } = peer;
   await importLegacyEndedPulls(service, home.legacyPulls);
-  const watcher = startWatching(context, service, offer.catalogue, log, new IdlePullCache(home.idlePulls));
+  const watcher = startWatching(context, service, offer.catalogue, log);
   resources.defer(() => watcher.close());
   resources.defer(startProgressReporter(context, service, watcher.nextRequestAt));
   return watcher;

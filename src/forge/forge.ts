@@ -4,7 +4,9 @@ import type { Cause } from '../protocol/causes.ts';
 import type { Fork, Repository } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { CommitId, TaskId } from '../protocol/values/ids.ts';
+import type { Hold } from './hold.ts';
 import type { CommitRules } from './patterns.ts';
+import type { VerdictSection } from './text/description.ts';
 import type { ReviewReply } from './text/replies.ts';
 
 /** The last commit of a branch. `task` and `attempt` are null if the mesh did not make the commit. */
@@ -101,6 +103,10 @@ export interface Forge {
   openPullRequest(draft: NewPullRequest): Promise<TaskResult>;
   /** Replies to the reviewers of a pull request. Skips replies that were already posted. */
   postReplies?(pull: number, replies: readonly ReviewReply[]): Promise<void>;
+  /** Keeps the forge from merging a commit. Call it before the push. */
+  hold?(pull: number, hold: Hold): Promise<void>;
+  /** Replaces the mesh's section of the description: see `text/description.ts`. */
+  describe?(pull: number, section: VerdictSection): Promise<void>;
   /** Turns a draft into a normal pull request. Call it when the tests pass. */
   markReady?(pull: number): Promise<void>;
 }

@@ -4,14 +4,17 @@ import { GitError, type GitRemote } from '../git/git.ts';
 import type { Fork } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { RepositoryInfo } from './code-host.ts';
+import { ensureSection, MeshComments } from './comments.ts';
 import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullOn } from './errors.ts';
 import type { AttachedImage, BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from './forge.ts';
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
+import { findHolds, type Hold, holdPull } from './hold.ts';
 import { type RepositoryName, slugOf } from './names.ts';
 import { type CommitRules, noCommitRules } from './patterns.ts';
 import type { NewPull, Pull } from './reviews.ts';
 import type { ForgeRepository } from './server.ts';
+import type { VerdictSection } from './text/description.ts';
 import { type ReviewReply, toConversationReply } from './text/replies.ts';
 
 /**
@@ -136,32 +139,46 @@ export class PullRequestForge implements Forge {
   }
 
   async postReplies(pull: number, replies: readonly ReviewReply[]): Promise<void> {
-    const { reviews, tracker } = await this.#takeOrStartLookup().current;
-    const lineComments = await reviews.listLineComments(pull);
-    const conversation = replies.length === 0 ? [] : await tracker.listComments(pull);
-    const isInConversation = ({ marker }: ReviewReply): boolean =>
-      conversation.some(({ body }) => body.includes(marker));
+    const current = await this.#takeOrStartLookup().current;
+    const comments = new MeshComments(current);
+    const conversation = await current.tracker.listComments(pull);
+    const inThreads = replies.some(({ threadId }) => threadId !== null);
+    const lineComments = inThreads ? await current.reviews.listLineComments(pull) : [];
+    const say = (reply: ReviewReply) => comments.ensure(pull, { ...reply, isFinal: true }, conversation);
     for (const reply of replies) {
       const { threadId, body, marker } = reply;
       if (threadId === null) {
-        if (!isInConversation(reply)) await tracker.postComment(pull, body);
+        await say(reply);
         continue;
       }
+      const fallback = toConversationReply(reply);
       const isInThread = lineComments.some((posted) => posted.thread === threadId && posted.body.includes(marker));
-      if (isInThread || isInConversation(toConversationReply(reply))) continue;
+      if (isInThread || (await comments.filter(conversation, fallback.marker)).length > 0) continue;
       try {
         // A reviewer may have deleted the comment while the agent was working.
-        await nullIfNotFound(reviews.replyInThread(pull, threadId, body));
+        await nullIfNotFound(current.reviews.replyInThread(pull, threadId, body));
       } catch (error) {
         if (workaroundFor(error) !== 'conversation') throw error;
-        await tracker.postComment(pull, toConversationReply(reply).body);
+        await say(fallback);
       }
     }
   }
 
-  /** Ignores a refusal: the work is published, and a user can do this step. */
+  async hold(pull: number, hold: Hold): Promise<void> {
+    const current = await this.#current();
+    await holdPull(current.reviews, new MeshComments(current), await current.reviews.fetchPull(pull), hold);
+  }
+
+  /** Ignores a refusal, as does `markReady`: the work is published. */
+  async describe(pull: number, section: VerdictSection): Promise<void> {
+    const { reviews } = await this.#current();
+    await nullIfInaccessible(ensureSection(reviews, pull, section));
+  }
+
   async markReady(pull: number): Promise<void> {
-    await nullIfInaccessible((await this.#startLookup().current).reviews.markReady(pull));
+    const current = await this.#startLookup().current;
+    const { draftedAt } = await findHolds(new MeshComments(current), await current.tracker.listComments(pull));
+    await nullIfInaccessible(current.reviews.markReady(pull, draftedAt));
   }
 
   #urlOf({ owner, name }: RepositoryName): string {

@@ -139,8 +139,10 @@ export interface Reviews {
   fetchFingerprints(pulls: readonly number[], isMerging: boolean): Promise<ReadonlyMap<number, PullFingerprint>>;
   /** Throws `invalid` if the same branches have an open pull request. `git/refusal.ts` classifies other refusals. */
   createPull(pull: NewPull): Promise<Pull>;
-  /** Ends a draft, unless a user has made it one. */
-  markReady(pull: number): Promise<void>;
+  markDraft(pull: number): Promise<void>;
+  /** Ends a draft, unless a user has made it one. A change to a draft up to `heldAt` is the mesh's own. */
+  markReady(pull: number, heldAt?: WallMs): Promise<void>;
+  editDescription(pull: number, body: string): Promise<void>;
   /** A draft stays a draft. */
   retitle(pull: number, title: string): Promise<void>;
   /** Throws `not-found` if the thread is gone. */
@@ -150,9 +152,11 @@ export interface Reviews {
   /**
    * Lets the forge merge `head` once the base's rules are met. Throws `forbidden`, and merges nothing, unless a rule
    * demands a review or checks. Does nothing if a user has turned it off. Returns true if it has merged at once.
-   * `hasFixedChecks` says that the mesh has pushed a fix, which allows a second try in a merge queue.
+   * `hasFixedChecks` says that the mesh has pushed a fix, which allows a second try in a merge queue. If it was
+   * turned off up to `heldAt`, the mesh itself did that.
    */
-  enableAutoMerge(pull: number, head: CommitId, hasFixedChecks: boolean): Promise<boolean>;
+  enableAutoMerge(pull: number, head: CommitId, hasFixedChecks: boolean, heldAt?: WallMs): Promise<boolean>;
+  disableAutoMerge(pull: number): Promise<void>;
   /** Runs failed jobs again, unless they have run twice. Returns whether it started any. */
   rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;
   /** Returns the code owners whose required review is missing, such as `@acme/web`. */

@@ -163,7 +163,7 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     reviews: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
     /** Ids of the conversation comments to reply to. */
     comments: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
-    /** The subset of `comments` that were posted on the issue, before the pull request existed. */
+    /** The subset of `comments` that were posted on the issue. */
     onIssue: z
       .object({ number: z.int().positive(), comments: z.array(z.int().positive()).max(Limits.reviewThreads) })
       .optional(),

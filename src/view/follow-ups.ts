@@ -57,24 +57,6 @@ function supersedes(laterTask: TaskJson, failedTask: TaskJson): boolean {
 }
 
 /**
- * Returns the failed follow-ups of one pull request that still need a user. Failed checks and conflicts count only for
- * the current head commit.
- */
-export function findUnresolvedFailures(
-  followUps: readonly TaskJson[],
-  headCommit: string | undefined,
-): readonly TaskJson[] {
-  const isSuperseded = createSupersededCheck(followUps);
-  return followUps.filter((task) => {
-    const isForOldCommit =
-      parsePullKey(task.key)?.event.kind !== 'review' &&
-      headCommit !== undefined &&
-      !task.key.endsWith(`:${headCommit}`);
-    return task.state === 'failed' && !isForOldCommit && !isSuperseded(task);
-  });
-}
-
-/**
  * Returns a warning if repeating the task opens another pull request, or null. A follow-up stays on its pull request,
  * and so does the retry of a draft. `--again` repeats a draft too.
  */

@@ -1,5 +1,7 @@
 import type { Forge, NewPullRequest } from '../../src/forge/forge.ts';
 import { readLocalTip } from '../../src/forge/git/branches.ts';
+import type { Hold } from '../../src/forge/hold.ts';
+import type { VerdictSection } from '../../src/forge/text/description.ts';
 import type { ReviewReply } from '../../src/forge/text/replies.ts';
 import { GitError, git } from '../../src/git/git.ts';
 import type { TaskResult } from '../../src/protocol/state.ts';
@@ -11,6 +13,8 @@ export class PathForge implements Forge {
   readonly opensPullRequests: boolean;
   readonly pulls: Pick<NewPullRequest, 'branch' | 'title' | 'body' | 'isDraft'>[] = [];
   readonly replies: ReviewReply[] = [];
+  readonly holds: (Hold & { readonly isPushed: boolean })[] = [];
+  readonly sections: VerdictSection[] = [];
   readonly ready: number[] = [];
   readonly pushes: CommitId[] = [];
   /** Thrown by the next calls, first in first out. */
@@ -57,6 +61,14 @@ export class PathForge implements Forge {
   async postReplies(_pull: number, replies: readonly ReviewReply[]): Promise<void> {
     this.#fail('open');
     this.replies.push(...replies);
+  }
+
+  async hold(_pull: number, hold: Hold): Promise<void> {
+    this.holds.push({ ...hold, isPushed: this.pushes.includes(hold.commit) });
+  }
+
+  async describe(_pull: number, section: VerdictSection): Promise<void> {
+    this.sections.push(section);
   }
 
   async markReady(pull: number): Promise<void> {

@@ -2,13 +2,11 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Context } from '../../src/cli/context.ts';
 import { startProgressReporter } from '../../src/daemon/progress-reporter.ts';
 import { progressMarker } from '../../src/forge/text/marker.ts';
-import { taskJson } from '../../src/peer/control/json.ts';
 import type { WatchView } from '../../src/peer/core/step/io.ts';
 import type { TaskSource } from '../../src/protocol/record.ts';
 import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
-import { findUnresolvedFailures } from '../../src/view/follow-ups.ts';
 import { Setup } from '../forge/github/setup.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
@@ -88,7 +86,7 @@ const startedNow = {
   checkpoints: [],
 };
 
-test('the comment says what failed on the open pull request, until somebody has pushed there', async () => {
+test('the comment says what failed on the open pull request', async () => {
   await using setup = await Setup.start({ issues: [{ number: 7, title: 'Fix it' }] });
   const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
   const [head, branch] = ['a'.repeat(40) as CommitId, 'peer/issue-7'];
@@ -123,16 +121,11 @@ test('the comment says what failed on the open pull request, until somebody has 
     await waitFor('it says what failed', () => text().includes('could not resolve the conflicts of #12'));
     const id = conflict.task.id.slice(0, 8);
     expect(text()).toContain(
-      `**issue-mesh** could not resolve the conflicts of #12: the agent left conflicts in \`a.txt\`\n\nTo try again, run \`peer retry ${id}\`. Or push your own commit to \`${branch}\`.`,
+      `**issue-mesh** could not resolve the conflicts of #12: the agent left conflicts in \`a.txt\`\n\nTo try again, run \`peer retry ${id}\`. Or push your own commit.`,
     );
   } finally {
     stop();
   }
-  const failed = taskJson(conflict);
-  expect(findUnresolvedFailures([failed], head)).toEqual([failed]);
-  expect(findUnresolvedFailures([failed], 'b'.repeat(40))).toEqual([]);
-  const later = { ...failed, state: 'open', createdAt: '2026-01-01T00:00:00.000Z' } as const;
-  expect(findUnresolvedFailures([failed, later], head)).toEqual([]);
 });
 
 test('the comment follows a task that began under the repository’s former name', async () => {

@@ -110,6 +110,8 @@ export class FollowUps implements Observer {
       url: `https://forge.test/${place}`,
       author: 'mesh-bot',
       isEmpty: false,
+      body: '',
+      conversation: [],
       areChecksComplete: true,
       isDraft: false,
       isAutoMergeEnabled: false,

@@ -5,7 +5,7 @@ import { listCommits } from '../../git/commit/history.ts';
 import { isSignedOff } from '../../git/commit/sign-off.ts';
 import { pathsChangedFromAllParents } from '../../git/commit/staging/index-files.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import type { Task } from '../../protocol/record.ts';
+import { handoverOf, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 
@@ -30,7 +30,9 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
     commitConventions.usesSignOff && isSignedOff(commit, options).then((hasSignOff) => !hasSignOff),
   ]);
   // An issue's title describes work of several commits better than any one of them. A prompt's first line does not.
-  const subjects = [...agentSubjects, ...personSubjects].filter((subject) => subject !== title);
+  // If the agent finishes a person's branch in several steps, the person's first commit says what it is all for.
+  const isInSteps = agentSubjects.length > 1 && handoverOf(task.body) !== null;
+  const subjects = [...(isInSteps ? [] : agentSubjects), ...personSubjects].filter((subject) => subject !== title);
   const [subject] = task.body.source.type === 'issue' && subjects.length > 1 ? [] : subjects;
   const pullTitle =
     subject === undefined
@@ -41,7 +43,11 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   return {
     title: pullTitle,
     files,
-    weakenedTests,
+    // A merge also brings in what its other parent did to the tests.
+    weakenedTests: {
+      deletedFiles: weakenedTests.deletedFiles.filter((path) => files.includes(path)),
+      filesWithNewSkips: weakenedTests.filesWithNewSkips.filter((path) => files.includes(path)),
+    },
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,
     strayPaths,

@@ -1,6 +1,6 @@
 import { withRetries } from '../../base/retry.ts';
 import { findCommitForEvent } from '../../forge/git/branches.ts';
-import { buildReplies, splitReplies } from '../../forge/text/replies.ts';
+import { buildExplanation, buildReplies, splitReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
@@ -19,7 +19,7 @@ import {
   type PublishOutcome,
   type PublishRequest,
 } from './publisher.ts';
-import type { WorkDescription } from './pull-request-text.ts';
+import { findHoldReason, formatOmissions, toVerdictSection, type WorkDescription } from './pull-request-text.ts';
 
 /** Adds commits to a branch that people also push to, and replies on its pull request. */
 export class ExistingBranchPublisher implements Publisher {
@@ -63,14 +63,17 @@ export class ExistingBranchPublisher implements Publisher {
    */
   async publish({ commit, workspace, description }: PublishRequest): Promise<PublishOutcome> {
     const { event, forge, backoffMs, signal } = this.#deps;
-    const { branch } = this.#target;
+    const { branch, pull, isAdopted } = this.#target;
     const { publishDir: gitDir, tipAtStart: start } = workspace;
+    const reason = findHoldReason(await description);
     let tipCommit = commit;
+    let tipChecks: PublishedWork['checks'] = null;
     const push = async (): Promise<PublishOutcome | null> => {
-      const verdict = judgePullTip(await fetchTip(this.#deps, branch), { event, commit, start });
+      const tip = await fetchTip(this.#deps, branch);
+      const verdict = judgePullTip(tip, { event, commit, start });
       if (verdict.type === 'gone') return failedResult(`the branch \`${branch}\` was deleted`, null, true);
       if (verdict.type === 'there') {
-        tipCommit = verdict.commit;
+        [tipCommit, tipChecks] = [verdict.commit, tip];
         return null;
       }
       if (verdict.type === 'push') {
@@ -78,6 +81,8 @@ export class ExistingBranchPublisher implements Publisher {
         if (!(await isAncestor(start, commit, { gitDir, signal })))
           throw new Error(`bug: the work lacks \`${branch}\``);
         await this.#requireOpenPull();
+        // Auto-merge may take the commit as soon as it is pushed.
+        if (pull !== null && reason !== null) await forge.hold?.(pull.number, { commit, reason, mayDraft: !isAdopted });
         await acquireGrant(this.#deps, 'push', commit, start);
         if ((await forge.push({ gitDir, commit, branch, expectedTip: start })).type === 'pushed') return null;
       }
@@ -86,21 +91,23 @@ export class ExistingBranchPublisher implements Publisher {
     const failure = await withRetries(push, backoffMs, signal);
     if (failure !== null) return failure;
     if (tipCommit === commit) return this.#reply(commit, await description);
-    // The tip is another task's commit for the same event, so our file list does not describe it.
-    const { files: _, ...descriptionWithoutFiles } = await description;
-    return this.#reply(tipCommit, descriptionWithoutFiles);
+    // The tip is another task's commit for the same event, so our checks say nothing about it.
+    return this.#reply(tipCommit, { summary: (await description).summary, ...descriptionFromChecks(tipChecks) });
   }
 
   /** Reviewers get a reply even without a change. A person who asked for more gets the agent's words as a question. */
   async endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome> {
     const { followUp } = this.#target;
     if (followUp?.why !== 'reviews') return unchangedResult(summary, null, followUp === null);
-    return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [] });
+    return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [] }, false);
   }
 
-  /** Replies to the reviewers, and marks a draft as ready if its tests pass now. `commit` is the branch's tip. */
-  async #reply(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
-    const { event, forge, getNewCommentIds, backoffMs, signal } = this.#deps;
+  /**
+   * Replies to the reviewers, or else explains the commit. Writes the verdict into the description, and ends a draft
+   * whose checks pass now. `commit` is the branch's tip.
+   */
+  async #reply(commit: CommitId, description: WorkDescription, hasPushed = true): Promise<PublishOutcome> {
+    const { job, event, forge, getNewCommentIds, backoffMs, signal } = this.#deps;
     const { branch, pull, followUp, isAdopted } = this.#target;
     const verified = toVerifiedFlag(description.verdict);
     const result = { branch, commit, pullRequest: pull && { ...pull, state: 'open' as const } };
@@ -109,14 +116,21 @@ export class ExistingBranchPublisher implements Publisher {
     const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
     const changes = { commit, files: description.files ?? null };
     const requests = { threads: [], url: pull.url, ...followUp, comments };
-    const replies = buildReplies(requests, splitReplies(description.summary), event, changes);
-    const shouldMarkReady = verified === true && !isAdopted;
+    const agentText = splitReplies(description.summary);
+    const replies = buildReplies(requests, agentText, event, changes);
+    const omissions = formatOmissions(job.task, description);
+    const isExplained = replies.length > 0 && followUp?.why === 'reviews' && omissions.length === 0;
+    const explanation = isExplained
+      ? []
+      : [buildExplanation(job.task.body, agentText.summary, event, changes, omissions)];
+    const isReady = verified === true && findHoldReason(description) === null;
     const send = async (): Promise<void> => {
       await acquireGrant(this.#deps, 'open', commit, commit);
-      await forge.postReplies?.(pull.number, replies);
-      if (shouldMarkReady) await forge.markReady?.(pull.number);
+      await forge.postReplies?.(pull.number, [...replies, ...explanation]);
+      if (hasPushed && !isAdopted) await forge.describe?.(pull.number, toVerdictSection(commit, description));
+      if (isReady && !isAdopted) await forge.markReady?.(pull.number);
     };
-    if (replies.length > 0 || shouldMarkReady) await withRetries(send, backoffMs, signal);
+    await withRetries(send, backoffMs, signal);
     return outcome;
   }
 }

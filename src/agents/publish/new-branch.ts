@@ -21,7 +21,7 @@ import {
   type PublishOutcome,
   type PublishRequest,
 } from './publisher.ts';
-import { formatPullRequest, type WorkDescription } from './pull-request-text.ts';
+import { findHoldReason, formatPullRequest, type WorkDescription } from './pull-request-text.ts';
 
 /**
  * Maximum number of pushes that may fail because the branch has moved. Beyond this, someone else is probably using the
@@ -138,7 +138,7 @@ export class NewBranchPublisher implements Publisher {
     return judgeTip(tip, { task: job.task.id, attempt: job.attempt, event, commit }, branch);
   }
 
-  /** Opens the pull request, as a draft if the tests failed. */
+  /** Opens the pull request, as a draft if the work fails its checks or removes tests. */
   async #openPullRequest(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
     const { job, event, forge, getCostUsd, getModels, backoffMs, signal } = this.#deps;
     const verified = toVerifiedFlag(description.verdict);
@@ -157,6 +157,7 @@ export class NewBranchPublisher implements Publisher {
     const { title, body } = formatPullRequest(
       job.task,
       job.attempt,
+      commit,
       { ...description, summary: agentText.summary, models: getModels() },
       totalCostUsd,
     );
@@ -170,7 +171,7 @@ export class NewBranchPublisher implements Publisher {
         base: job.task.body.base,
         title,
         body,
-        isDraft: verified === false,
+        isDraft: findHoldReason(description) !== null,
         labels: job.task.body.labels ?? [],
         commit,
       });

@@ -58,7 +58,7 @@ export interface PublishRequest {
   readonly commit: CommitId;
   readonly workspace: Workspace;
   readonly fetchResult: FetchResult;
-  /** Only the pull request needs the description, so the push can start first. */
+  /** A new branch can be pushed before its description is ready. */
   readonly description: Promise<WorkDescription>;
 }
 

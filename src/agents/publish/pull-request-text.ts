@@ -1,15 +1,16 @@
 import { oneLine } from '../../base/lines.ts';
 import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { sanitizeSummary } from '../../forge/text/summary.ts';
 import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
-import { shortTaskId } from '../../protocol/values/ids.ts';
+import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { formatReviewSection, type Review } from '../review/review.ts';
-import { formatVerdictSection } from '../testing/verdict-text.ts';
+import { formatVerdictSection, unverifiedReasonOf } from '../testing/verdict-text.ts';
 
 /** The details of the work that go into the pull request's description. */
 export interface WorkDescription {
@@ -41,41 +42,57 @@ export interface WorkDescription {
   readonly files?: readonly string[];
 }
 
-/** Formats the title and body of the pull request. `costUsd` covers all attempts. */
+/** Formats the title and body of the pull request: first what the change does. `costUsd` covers all attempts. */
 export function formatPullRequest(
   task: Task,
   attempt: number,
+  commit: CommitId,
   description: WorkDescription,
   costUsd: number,
 ): { readonly title: string; readonly body: string } {
-  const {
-    summary,
-    verdict,
-    leftOut: excludedWorkflows = null,
-    rebasedOntoBranch = null,
-    lacksSignOff = false,
-    weakenedTests,
-  } = description;
-  const { title = task.body.title, strayPaths = [], review = null } = description;
+  const { title = task.body.title, summary, review } = description;
   const { source } = task.body;
-  const verdictSection = formatVerdictSection(verdict);
-  const summarySection = summary === null ? '' : sanitizeSummary(summary);
   const sections = [
-    ...(source.type === 'issue' ? [`Closes #${source.number}.`] : []),
-    ...(verdictSection === null ? [] : [verdictSection]),
-    ...(review === null ? [] : [formatReviewSection(review)]),
-    ...(rebasedOntoBranch === null ? [] : [formatRebaseNotice(rebasedOntoBranch)]),
-    ...(description.mergedBaseBranch ? [formatMergeNotice(description.mergedBaseBranch)] : []),
-    ...(description.lacksSignature ? [missingSignatureText] : []),
-    ...(lacksSignOff ? [missingSignOffText] : []),
-    ...(weakenedTests === undefined ? [] : formatWeakenedTests(weakenedTests)),
-    ...(strayPaths.length === 0 ? [] : [formatUnpublishedPaths(strayPaths)]),
-    ...(excludedWorkflows === null ? [] : [formatExcludedWorkflows(excludedWorkflows, shortTaskId(task.id))]),
-    ...(summarySection === '' ? [] : [`### Summary by the agent\n\n${summarySection}`]),
+    source.type === 'issue' && `Closes #${source.number}.`,
+    summary && `### Summary by the agent\n\n${sanitizeSummary(summary)}`,
+    summary && '### Checks by the mesh',
+    formatSection(toVerdictSection(commit, description)),
+    review && formatReviewSection(review),
+    ...formatOmissions(task, description),
     '---',
     `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
   ];
-  return { title: sanitizeLineForForge(title, 250), body: sections.join('\n\n') };
+  return { title: sanitizeLineForForge(title, 250), body: sections.filter(Boolean).join('\n\n') };
+}
+
+/** Says what holds only for this commit. */
+export function toVerdictSection(commit: CommitId, description: WorkDescription): VerdictSection {
+  const { verdict, rebasedOntoBranch, mergedBaseBranch, lacksSignature, lacksSignOff } = description;
+  const paragraphs = [
+    formatVerdictSection(verdict) ?? 'Not verified.',
+    rebasedOntoBranch && formatRebaseNotice(rebasedOntoBranch),
+    mergedBaseBranch && formatMergeNotice(mergedBaseBranch),
+    lacksSignature && missingSignatureText,
+    lacksSignOff && missingSignOffText,
+  ];
+  const text = paragraphs.filter(Boolean).join('\n\n');
+  return { commit, verdict: verdict.type === 'not-run' ? 'unverified' : verdict.type, text };
+}
+
+/** Lists the tests that the work takes away, and the changes that are not published. */
+export const formatOmissions = ({ id }: Task, { weakenedTests, strayPaths, leftOut }: WorkDescription): string[] => [
+  ...(weakenedTests ? formatWeakenedTests(weakenedTests) : []),
+  ...(strayPaths?.length ? [formatUnpublishedPaths(strayPaths)] : []),
+  ...(leftOut ? [formatExcludedWorkflows(leftOut, shortTaskId(id))] : []),
+];
+
+/** Returns why the work must not be merged without a person, or null. */
+export function findHoldReason({ verdict, weakenedTests }: WorkDescription): string | null {
+  if (verdict.type === 'failed') return `${unverifiedReasonOf(verdict) ?? 'its checks fail'}.`;
+  const removesTests =
+    verdict.checks.some(({ result }) => result === 'removed') ||
+    (weakenedTests !== undefined && formatWeakenedTests(weakenedTests).length > 0);
+  return removesTests ? 'it removes or skips tests.' : null;
 }
 
 const formatRebaseNotice = (branch: string): string =>

@@ -17,7 +17,6 @@ import { submitBacklog } from '../../watch/intake/backlog.ts';
 import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
 import { type Clock, Watcher } from '../../watch/intake/watcher.ts';
 import { reportBranchStates } from './folder-branches.ts';
-import type { IdlePullCache } from './idle-pull-cache.ts';
 import { watchSchedules } from './schedules.ts';
 import { replaceSkippedPlans } from './skipped-plans.ts';
 import { unwatchedPullsPoll } from './unwatched-pulls.ts';
@@ -39,7 +38,6 @@ const unwatchedPollIntervalMs = 2 * 60_000;
  * commands, and users expect to see a merge soon.
  */
 const branchPollIntervalMs = 30_000;
-const cacheSaveIntervalMs = 10_000;
 const scheduleCheckIntervalMs = 10_000;
 /** How often to retry a token that the forge has rejected. */
 const loginRetryIntervalMs = 60_000;
@@ -58,13 +56,12 @@ export function startWatching(
   service: PeerService,
   catalogue: SpecialistCatalogue,
   log: Log,
-  idlePulls: IdlePullCache | null = null,
 ): RunningWatcher {
   // Failed polls are not retried: the next one follows soon.
   const server = openForge(context.env, { isPolling: true, retryDelaysMs: [] });
   const hasLogin = (): boolean => server.loginProblem()?.code !== 'no-token';
   const clock = supervisedClock('watching repositories');
-  const watchedIssues = new WatchedIssues(context, service, catalogue, log, idlePulls);
+  const watchedIssues = new WatchedIssues(context, service, catalogue, log);
   const createWatcher = (): Watcher =>
     new Watcher({
       server,
@@ -100,7 +97,6 @@ export function startWatching(
       // The next poll retries soon.
       if (watcher !== null) await nullIfFailed(pollUnwatchedPulls());
     }),
-    every('saving the state of pull requests', cacheSaveIntervalMs, () => watchedIssues.saveIdlePulls()),
     every('checking the login', loginRetryIntervalMs, async () => {
       // A rejected token blocks this PC's tasks until a forge request succeeds, so send a test request.
       if (server.loginProblem()?.code === 'token-rejected') await checkToken(context.env);

@@ -7,6 +7,7 @@ import { ForgeError } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
+import { taskJson } from '../../peer/control/json.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -21,19 +22,19 @@ import {
   type Trigger as TriggerRecord,
 } from '../../protocol/record.ts';
 import { endTimeOf, isTerminal, type TaskState } from '../../protocol/state.ts';
-import { type TaskId, type TaskKey, wallMs } from '../../protocol/values/ids.ts';
+import { type CommitId, type TaskId, type TaskKey, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
 import { extractPullKeyPrefix, issueKey, parseIssueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
+import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
 import { fetchIssue } from '../../watch/intake/read-issue.ts';
 import type { IssueRound, TriggerEvent } from '../../watch/intake/triggers.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
-import type { IdlePullCache } from './idle-pull-cache.ts';
 import { alsoUnderFormerNames, findLatestTask, type TaskLookup, underCurrentNames } from './renamed-view.ts';
 import { needsPlan } from './skipped-plans.ts';
 
@@ -42,18 +43,10 @@ export class WatchedIssues implements WatcherMesh {
   readonly #requestOrigin: SubmissionContext;
   readonly #service: PeerService;
   readonly #log: Log;
-  readonly #idlePullCache: IdlePullCache | null;
   readonly #specialists: ReadonlyMap<string, unknown>;
 
-  constructor(
-    { env }: ProcessContext,
-    service: PeerService,
-    { specialists }: SpecialistCatalogue,
-    log: Log,
-    idlePullCache: IdlePullCache | null = null,
-  ) {
+  constructor({ env }: ProcessContext, service: PeerService, { specialists }: SpecialistCatalogue, log: Log) {
     this.#log = log;
-    this.#idlePullCache = idlePullCache;
     // Discard per-issue warnings: a background submission has no terminal to print them to.
     this.#requestOrigin = { env, cwd: '/', warn: () => {} };
     this.#service = service;
@@ -84,6 +77,7 @@ export class WatchedIssues implements WatcherMesh {
       const hasAskedQuestion = end?.name === 'failed' && end.question !== undefined;
       const isRetry = trigger === undefined || trigger.at <= previousRoundEndedAt;
       const requestedAt = wallMs(Math.max(previousRoundEndedAt, isRetry ? createdAt : trigger.at));
+      const followsFailure = earlierRounds.some((other) => other.round === round - 1 && other.end?.name === 'failed');
       const mergeTarget = taskView?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
       // Never let the end time precede the request time, as it could if this PC's clock is behind. Otherwise the
       // trigger event would look unhandled and start the same work again.
@@ -91,6 +85,8 @@ export class WatchedIssues implements WatcherMesh {
         endedAt: endedAt && wallMs(Math.max(requestedAt, endedAt)),
         pull: pullNumber,
         hasAsked: hasAskedQuestion,
+        ...(isRetry && followsFailure && { readUntil: previousRoundEndedAt }),
+        ...(taskView?.state.notes && { notedCommentIds: noteCommentIds(taskView.state) }),
         ...(taskView !== null && isPlanning(taskView.task.body) && { isPlanning: true }),
         ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget }),
       };
@@ -170,14 +166,23 @@ export class WatchedIssues implements WatcherMesh {
     return { task: reply.task };
   }
 
-  /** Submits a comment as the answer to the agent's question. Returns null if the issue has no open question. */
-  async #submitAnswer(repository: RepositoryName, { issue, text }: TriggerEvent): Promise<SubmitOutcome | null> {
-    const latest = findLatestTask(this.#lookup(), issueKey(repository, issue));
-    const answer = stripPeerCommand(text);
-    if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined || answer === '')
+  /** Submits all new comments as the answer to the agent's question. Returns null if there is no open question. */
+  async #submitAnswer(repository: RepositoryName, event: TriggerEvent): Promise<SubmitOutcome | null> {
+    const latest = findLatestTask(this.#lookup(), issueKey(repository, event.issue));
+    const texts = [...(event.earlierTexts ?? []), event.text].map(stripPeerCommand).filter((text) => text !== '');
+    if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined || texts.length === 0)
       return null;
-    const response = isPlanning(latest.task.body) && isApproval(answer) ? { approve: true } : { answer };
-    const reply = await this.#service.sendCommand({ type: 'retry', task: latest.task.id, ...response });
+    const approvals = isPlanning(latest.task.body) ? texts.filter(isApproval) : [];
+    const answer = texts.filter((text) => !approvals.includes(text)).join('\n\n');
+    // A new round reads the whole issue, with comments of any length.
+    if (answer.length > Limits.answer) return null;
+    const reply = await this.#service.sendCommand({
+      type: 'retry',
+      task: latest.task.id,
+      trigger: toTriggerRecord(event),
+      ...(approvals.length > 0 && { approve: true }),
+      ...(answer !== '' && { answer }),
+    });
     // If the question was already answered, return null. The caller then submits the comment as a new round.
     return 'task' in reply ? { task: reply.task } : null;
   }
@@ -195,7 +200,11 @@ export class WatchedIssues implements WatcherMesh {
         ? source.type !== 'pull' || commentIdsToAnswer(source).includes(comment)
         : key !== keyOrPrefix;
       const round = this.rounds(key).find((candidate) => candidate.task === task.id);
-      if (isUnrelated || isTerminal(state) || round === undefined || round.requestedAt >= at) continue;
+      if (isUnrelated || isTerminal(state) || round === undefined || (round.readUntil ?? round.requestedAt) >= at)
+        continue;
+      // An older PC leaves no trace of which comment it took for the answer.
+      const isAnswer = isApproval(message) || task.body.answers?.some(({ answer }) => answer.includes(message));
+      if (round.requestedAt >= at && isAnswer) continue;
       const note = { key: commentKey(comment), by: by?.login ?? 'ghost', at, text: message };
       await this.#service.sendCommand({ type: 'note', task: task.id, note });
     }
@@ -240,13 +249,12 @@ export class WatchedIssues implements WatcherMesh {
         body.source.type === 'issue' && round !== undefined
           ? { number: body.source.number, askedAt: round.requestedAt }
           : null;
-      const lastReported = pull ?? this.#idlePullCache?.get({ repository: key, number: pullRequest.number }) ?? null;
       pulls.set(pullRequest.number, {
         number: pullRequest.number,
         task: task.id,
         issue,
         acknowledgedCommentIds: noteCommentIds(state),
-        lastStatus: lastReported,
+        lastStatus: pull,
       });
     }
     return [...pulls.values()];
@@ -264,6 +272,20 @@ export class WatchedIssues implements WatcherMesh {
           ? [...(body.source.type === 'pull' ? commentIdsToAnswer(body.source) : []), ...noteCommentIds(state)]
           : [],
     }));
+  }
+
+  findWork(repository: RepositoryName, number: number, head: CommitId): Work | null {
+    const key = watchKeyOf(repository);
+    const steps = this.#lookup()
+      .tasks()
+      .filter(({ task: { body }, state: { phase } }) => {
+        const pull = existingBranchOf(body)?.pull ?? (phase.name === 'done' ? phase.result.pullRequest : null);
+        return pull?.number === number && body.repository.type === 'github' && watchKeyOf(body.repository) === key;
+      });
+    const facts = { repository: key, number, state: 'open', checks: null, review: null, isStopped: false } as const;
+    // The poller has just read this head, so no task has pushed later.
+    const pull = { ...facts, head, at: wallMs(Number.MAX_SAFE_INTEGER) };
+    return piecesOfWork(steps.map((step) => taskJson({ ...step, pull })))[0] ?? null;
   }
 
   async submitFollowUp(
@@ -348,22 +370,6 @@ export class WatchedIssues implements WatcherMesh {
     const pulls = alsoUnderFormerNames(this.#service.view(), statuses);
     for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
       await this.#service.sendCommand({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
-  }
-
-  /**
-   * Saves the cache of pull requests that need no action. Every PC saves it, because any PC may become the poller after
-   * a restart.
-   */
-  async saveIdlePulls(): Promise<void> {
-    const pulls = this.#lookup()
-      .tasks()
-      .flatMap(({ task, state, pull }) => {
-        const { repository } = task.body;
-        const number = state.phase.name === 'done' ? state.phase.result.pullRequest?.number : undefined;
-        if (repository.type !== 'github' || number === undefined || hasPullTrackingExpired(state)) return [];
-        return pull ?? this.#idlePullCache?.get({ repository: watchKeyOf(repository), number }) ?? [];
-      });
-    await this.#idlePullCache?.save(pulls);
   }
 }
 

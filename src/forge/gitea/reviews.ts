@@ -13,6 +13,7 @@ const draftPrefix = /^(?:WIP:|\[WIP\])\s*/i;
 /** How long Gitea gets to look for conflicts. It reports a pull request as not mergeable until it has finished. */
 const conflictSearchMs = 20_000;
 const mergeScheduled = 'pull_scheduled_merge';
+const isAboutAutoMerge = ({ type }: { readonly type: string }): boolean => type.endsWith('_scheduled_merge');
 
 const commitSchema = z.object({ commit: z.object({ message: z.string() }) });
 const mergeStyleSchema = z.object({ default_merge_style: z.string() });
@@ -33,8 +34,7 @@ export class GiteaReviews implements Reviews {
   async fetchPull(number: number): Promise<Pull> {
     const pull = await this.#api.get(pullSchema, `${this.#path}/pulls/${number}`);
     const timeline = await this.#fetchTimeline(number);
-    const isAutoMergeEnabled =
-      timeline.findLast(({ type }) => type.endsWith('_scheduled_merge'))?.type === mergeScheduled;
+    const isAutoMergeEnabled = timeline.findLast(isAboutAutoMerge)?.type === mergeScheduled;
     const { repo, label: branch, sha } = pull.head;
     if (repo == null || repo.id === pull.base.repo_id) return { ...this.#toPull(pull), isAutoMergeEnabled };
     // A push appears in the timeline some time after the pull request shows its commit.
@@ -76,8 +76,9 @@ export class GiteaReviews implements Reviews {
     return this.#threadsOf(pull).listLineComments();
   }
 
-  replyInThread(pull: number, thread: number, body: string): Promise<void> {
-    return this.#threadsOf(pull).reply(thread, body);
+  async replyInThread(pull: number, thread: number, body: string): Promise<void> {
+    const { head } = await this.#api.get(pullSchema, `${this.#path}/pulls/${pull}`);
+    await this.#threadsOf(pull).reply(thread, body, head.sha);
   }
 
   async fetchThreadStatus(pull: number): Promise<ThreadStatus> {
@@ -112,12 +113,22 @@ export class GiteaReviews implements Reviews {
     return this.#toPull(await this.#api.post(pullSchema, `${this.#path}/pulls`, pull));
   }
 
-  async markReady(number: number): Promise<void> {
+  async markDraft(number: number): Promise<void> {
+    const { title } = await this.fetchPull(number);
+    await this.#api.write('PATCH', `${this.#path}/pulls/${number}`, { title: withDraftPrefix(title, true) });
+  }
+
+  async markReady(number: number, heldAt = wallMs(0)): Promise<void> {
     const { title, isDraft } = await this.fetchPull(number);
     const isUsersDraft = (await this.#fetchTimeline(number)).some(
-      ({ old_title, new_title }) => draftPrefix.test(new_title) && !draftPrefix.test(old_title),
+      ({ old_title, new_title, created_at }) =>
+        draftPrefix.test(new_title) && !draftPrefix.test(old_title) && created_at > heldAt,
     );
     if (isDraft && !isUsersDraft) await this.#api.write('PATCH', `${this.#path}/pulls/${number}`, { title });
+  }
+
+  async editDescription(number: number, body: string): Promise<void> {
+    await this.#api.write('PATCH', `${this.#path}/pulls/${number}`, { body });
   }
 
   async retitle(number: number, title: string): Promise<void> {
@@ -129,9 +140,14 @@ export class GiteaReviews implements Reviews {
     await this.#api.write('POST', `${this.#path}/pulls/${pull}/update`);
   }
 
-  async enableAutoMerge(number: number, head: CommitId): Promise<boolean> {
+  async disableAutoMerge(number: number): Promise<void> {
+    await nullIfNotFound(this.#api.write('DELETE', `${this.#path}/pulls/${number}/merge`));
+  }
+
+  async enableAutoMerge(number: number, head: CommitId, _: boolean, heldAt = wallMs(0)): Promise<boolean> {
+    const last = (await this.#fetchTimeline(number)).findLast(isAboutAutoMerge);
     // It is on already, or a user has turned it off.
-    if ((await this.#fetchTimeline(number)).some(({ type }) => type === mergeScheduled)) return false;
+    if (last !== undefined && (last.type === mergeScheduled || last.created_at > heldAt)) return false;
     const { base, isMergeable } = await this.fetchPull(number);
     const branch = await this.#findBranch(base);
     if (!branch?.required_approvals && requiredChecksOf(branch).length === 0) {

@@ -3,8 +3,10 @@
  * So a reply is a new review with one comment on that line.
  */
 import { z } from 'zod';
+import { oneLine } from '../../base/lines.ts';
 import { ForgeError } from '../errors.ts';
 import type { LineComment, Review } from '../reviews.ts';
+import { toQuote } from '../text/replies.ts';
 import type { GiteaApi } from './api.ts';
 import { listOf, loginSchema, timeSchema } from './schemas.ts';
 
@@ -15,6 +17,7 @@ const reviewSchema = z.object({
   state: z.string(),
   dismissed: z.boolean(),
   comments_count: z.int(),
+  commit_id: z.string(),
   submitted_at: timeSchema,
   html_url: z.string(),
 });
@@ -87,13 +90,18 @@ export class Threads {
     return threads;
   }
 
-  async reply(threadId: number, body: string): Promise<void> {
+  /** Gitea puts the reply on that line of `head`, where other code may stand by now. The reply then quotes the remark. */
+  async reply(threadId: number, text: string, head: string): Promise<void> {
     const reviews = await this.#fetchReviews();
     // The mesh may use a person's token. Its new review would then publish what that person has not submitted.
     if (reviews.some(({ state }) => state === 'PENDING'))
       throw new ForgeError('invalid', 'a login can have only one pending review', 'submit or delete it', null);
     const [first] = (await this.list(reviews)).find(([{ id }]) => id === threadId) ?? [];
     if (first === undefined) throw new ForgeError('not-found', `the thread ${threadId} is gone`, 'comment again', null);
+    const isCurrent = reviews.find(({ id }) => id === first.pull_request_review_id)?.commit_id === head;
+    const { by, position } = toLineComment(first, threadId);
+    const quote = toQuote(`${oneLine(first.body, 300)} (${by}, on ${position} of an earlier commit)`);
+    const body = isCurrent ? text : `${quote}\n\n${text}`;
     const comment = { body, path: first.path, new_position: first.position, old_position: first.original_position };
     await this.#api.write('POST', this.#path, { event: 'COMMENT', comments: [comment] });
   }

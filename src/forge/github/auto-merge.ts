@@ -27,9 +27,11 @@ export async function enableAutoMerge(
   number: number,
   head: CommitId,
   hasFixedChecks: boolean,
+  heldAt = 0,
 ): Promise<boolean> {
   const lastEvent = await findLastEvent(client, number, autoMergeEventPattern);
-  if (lastEvent !== undefined && !(hasFixedChecks && isRemovedByQueue(lastEvent))) return false;
+  const isOffByMesh = lastEvent?.event.endsWith('_disabled') && lastEvent.created_at <= heldAt;
+  if (lastEvent !== undefined && !isOffByMesh && !(hasFixedChecks && isRemovedByQueue(lastEvent))) return false;
   const fetchPull = () => client.get(apiPullSchema, `/pulls/${number}`);
   const { node_id: id, base } = await client.get(pullNodeSchema, `/pulls/${number}`);
   const variables = { id, how: (await chooseMergeMethod(client, base.ref)).toUpperCase(), head };

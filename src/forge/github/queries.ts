@@ -226,12 +226,16 @@ export const templatesQuery = {
   fix: 'let the token read contents',
 };
 
-export const markReadyMutation = {
-  text: 'mutation ($id: ID!) { markPullRequestReadyForReview(input: { pullRequestId: $id }) { pullRequest { isDraft } } }',
+const pullMutation = (mutation: string, action: string): GraphqlQuery<unknown> => ({
+  text: `mutation ($id: ID!) { ${mutation}(input: { pullRequestId: $id }) { pullRequest { isDraft } } }`,
   schema: z.unknown(),
-  problem: 'GitHub does not mark the pull request as ready',
+  problem: `GitHub does not ${action}`,
   fix: 'let the token write pull requests',
-};
+});
+
+export const markReadyMutation = pullMutation('markPullRequestReadyForReview', 'mark the pull request as ready');
+export const markDraftMutation = pullMutation('convertPullRequestToDraft', 'make the pull request a draft');
+export const disableAutoMergeMutation = pullMutation('disablePullRequestAutoMerge', 'switch off auto-merge');
 
 const mergingText = (name: string, mutation: string): string =>
   `mutation ${name}($id: ID!, $how: PullRequestMergeMethod!, $head: GitObjectID!) {

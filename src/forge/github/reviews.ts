@@ -5,7 +5,15 @@ import { quotasOf } from './api/quota.ts';
 import { createMergeQueue, enableAutoMerge } from './auto-merge.ts';
 import { Checks } from './checks.ts';
 import type { RepositoryClient } from './client.ts';
-import { fingerprintsQuery, markReadyMutation, reviewersQuery, threadsQuery } from './queries.ts';
+import {
+  disableAutoMergeMutation,
+  fingerprintsQuery,
+  type GraphqlQuery,
+  markDraftMutation,
+  markReadyMutation,
+  reviewersQuery,
+  threadsQuery,
+} from './queries.ts';
 import { fetchMergeRules } from './rulesets.ts';
 import { apiPullSchema, eventSchema, lineCommentSchema, pullNodeSchema, pullSchema, reviewSchema } from './schemas.ts';
 
@@ -18,6 +26,9 @@ const messageSchema = z.object({ commit: z.object({ message: z.string() }) }).tr
 
 export function createReviews(client: RepositoryClient): Reviews {
   const checks = new Checks(client);
+  const mutate = async (pull: number, mutation: GraphqlQuery<unknown>): Promise<void> => {
+    await client.query(mutation, { id: (await client.get(pullNodeSchema, `/pulls/${pull}`)).node_id });
+  };
   return {
     fetchPull: (number) => client.get(pullSchema, `/pulls/${number}`),
     async listPullsFrom(branch) {
@@ -48,11 +59,18 @@ export function createReviews(client: RepositoryClient): Reviews {
     fetchFingerprints: (pulls, isMerging) => fetchFingerprints(client, pulls, isMerging),
     createPull: ({ branch: head, isDraft: draft, ...pull }) =>
       client.post(pullSchema, '/pulls', { ...pull, head, draft }),
-    async markReady(pull) {
+    markDraft: (pull) => mutate(pull, markDraftMutation),
+    async markReady(pull, heldAt) {
       const { node_id: id, draft } = await client.get(pullNodeSchema, `/pulls/${pull}`);
       if (!draft) return;
       const events = await client.list(eventSchema, `/issues/${pull}/events`);
-      if (events.every(({ event }) => event !== 'convert_to_draft')) await client.query(markReadyMutation, { id });
+      const isUsersDraft = events.some(
+        ({ event, created_at }) => event === 'convert_to_draft' && created_at > (heldAt ?? 0),
+      );
+      if (!isUsersDraft) await client.query(markReadyMutation, { id });
+    },
+    async editDescription(pull, body) {
+      await client.write('PATCH', `/pulls/${pull}`, { body });
     },
     async retitle(pull, title) {
       await client.write('PATCH', `/pulls/${pull}`, { title });
@@ -63,7 +81,8 @@ export function createReviews(client: RepositoryClient): Reviews {
     async updateBranch(pull, head) {
       await client.write('PUT', `/pulls/${pull}/update-branch`, { expected_head_sha: head });
     },
-    enableAutoMerge: (pull, head, hasFixedChecks) => enableAutoMerge(client, checks, pull, head, hasFixedChecks),
+    enableAutoMerge: (...request) => enableAutoMerge(client, checks, ...request),
+    disableAutoMerge: (pull) => mutate(pull, disableAutoMergeMutation),
     listMissingCodeOwners: (pull) => listMissingCodeOwners(client, pull),
     mergeQueue: createMergeQueue(client),
   };

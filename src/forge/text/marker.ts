@@ -16,16 +16,16 @@ export const answerMarker = (commentId: number): string => `${markerPrefix}answe
 /** Identifies a comment that the mesh posts once, on a pull request or an issue. */
 export const onceMarker = (id: string): string => `${markerPrefix} ${id} -->`;
 
+/** Begins the record of a hold: see `hold.ts`. */
+export const holdMarkerPrefix = `${markerPrefix} hold `;
+
+export const quoteMarkerPrefix = `${markerPrefix}quote `;
+
 /** Identifies the quote of an issue whose text has this hash. */
-export const quoteMarker = (hash: string): string => `${markerPrefix}quote ${hash} -->`;
-
-export const isQuoteComment = (body: string): boolean => body.startsWith(`${markerPrefix}quote `);
-
-export const isProgressComment = (body: string | null | undefined): boolean =>
-  body?.startsWith(progressMarker) ?? false;
+export const quoteMarker = (hash: string): string => `${quoteMarkerPrefix}${hash} -->`;
 
 export const isBlockedComment = (body: string | null | undefined): boolean =>
-  isProgressComment(body) && body?.includes(blockedMarker) === true;
+  body?.startsWith(`${progressMarker}\n${blockedMarker}`) ?? false;
 
 /** Whether the comment starts with a marker, as the mesh's comments on issues do. */
 export const isMeshComment = (body: string | null | undefined): boolean => body?.startsWith(markerPrefix) ?? false;

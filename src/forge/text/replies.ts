@@ -1,6 +1,6 @@
 import { limitList } from '../../base/console-text.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
-import type { TaskSource } from '../../protocol/record.ts';
+import type { Draft, TaskSource } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { onceMarker } from './marker.ts';
 import { sanitizeSummary } from './summary.ts';
@@ -79,28 +79,58 @@ export function buildReplies(
   eventId: string,
   changes: ChangeSummary,
 ): readonly ReviewReply[] {
-  const { threads, reviews = [], comments = [], onIssue, url } = source;
-  const pageUrlOf = (id: number): string =>
-    onIssue?.comments.includes(id) ? url.replace(/pulls?\/\d+$/, `issues/${onIssue.number}`) : url;
   const replyTextFor = (id: number): string =>
     sanitizeSummary(clip(replies.get(id)?.trim() || summary || formatFallbackReply(changes), maxReplyLength));
-  const threadReplies = threads.map((threadId) => {
+  const threadReplies = source.threads.map((threadId) => {
     const marker = eventMarker(eventId);
     return { threadId, marker, body: `${replyTextFor(threadId)}\n\n${marker}` };
   });
-  // Gitea's addresses have `/pulls/`, and its reviews are comments.
-  const reviewAnchor = /\/pulls\/\d+$/.test(url) ? 'issuecomment' : 'pullrequestreview';
-  const requests = [
-    ...reviews.map((id) => ({ id, what: 'review', anchor: reviewAnchor })),
-    ...comments.map((id) => ({ id, what: 'comment', anchor: 'issuecomment' })),
-  ];
-  const conversationReplies = requests.map(({ id, what, anchor }) => {
+  const conversationReplies = linkRequests(source).map(({ id, what, link }) => {
     const marker = eventMarker(`${eventId} ${what} ${id}`);
-    const intro = `About [this ${what}](${pageUrlOf(id)}#${anchor}-${id}):`;
-    return { threadId: null, marker, body: `${intro}\n\n${replyTextFor(id)}\n\n${marker}` };
+    return { threadId: null, marker, body: `About ${link}:\n\n${replyTextFor(id)}\n\n${marker}` };
   });
   return [...threadReplies, ...conversationReplies];
 }
+
+/** Links to each review and top-level comment of a follow-up. */
+export function linkRequests(source: Pick<PullSource, 'reviews' | 'comments' | 'onIssue' | 'url'>) {
+  const { reviews = [], comments = [], onIssue, url } = source;
+  const toRequest = (id: number, what: string, anchor: string) => {
+    const page = onIssue?.comments.includes(id) ? url.replace(/pulls?\/\d+$/, `issues/${onIssue.number}`) : url;
+    return { id, what, link: `[this ${what}](${page}#${anchor}-${id})` };
+  };
+  // Gitea's addresses have `/pulls/`, and its reviews are comments.
+  const reviewAnchor = /\/pulls\/\d+$/.test(url) ? 'issuecomment' : 'pullrequestreview';
+  return [
+    ...reviews.map((id) => toRequest(id, 'review', reviewAnchor)),
+    ...comments.map((id) => toRequest(id, 'comment', 'issuecomment')),
+  ];
+}
+
+const purposes: Readonly<Record<string, string>> = {
+  reviews: 'answers the review',
+  checks: 'is meant to fix the failed checks',
+  conflict: 'is meant to resolve the conflicts',
+};
+
+/** Explains a commit that no reviewer gets a reply for. A request from the page or a terminal is quoted. */
+export function buildExplanation(
+  { source, answers }: Pick<Draft, 'source' | 'answers'>,
+  summary: string | null,
+  eventId: string,
+  changes: ChangeSummary,
+  notices: readonly string[],
+): ReviewReply {
+  const marker = eventMarker(`${eventId} commit`);
+  const request = answers?.at(-1)?.answer;
+  const forPerson = request === undefined ? 'continues the work.' : `answers this request:\n\n${toQuote(request)}`;
+  const purpose = source.type === 'pull' ? `${purposes[source.why]}.` : forPerson;
+  const text = sanitizeSummary(clip(summary ?? formatFallbackReply(changes), maxReplyLength));
+  const paragraphs = [`${changes.commit.slice(0, 7)} ${purpose}`, text, ...notices, marker];
+  return { threadId: null, marker, body: paragraphs.join('\n\n') };
+}
+
+export const toQuote = (text: string): string => sanitizeSummary(text).replaceAll(/^/gm, '> ');
 
 /** Returns a hidden HTML comment that identifies a comment as the mesh's own, regardless of which account posted it. */
 const eventMarker = (eventId: string): string => onceMarker(`event ${eventId}`);

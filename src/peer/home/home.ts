@@ -35,7 +35,7 @@ export interface Home {
   readonly costs: string;
   /** Written only by older releases: the pull requests that users have merged, closed, deleted or dismissed. */
   readonly legacyPulls: string;
-  /** A cache of the open pull requests that need no action. */
+  /** A cache that only older releases use. */
   readonly idlePulls: string;
   /** The LevelDB folder. Only one process can lock it at a time. */
   readonly store: string;

@@ -1,7 +1,8 @@
-import { nullIfNotFound, nullOn } from '../../forge/errors.ts';
+import { MeshComments } from '../../forge/comments.ts';
+import { nullIfNotFound } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, type RepositoryName, referenceTo } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { blockedMarker, isBlockedComment, isProgressComment, progressMarker } from '../../forge/text/marker.ts';
+import { blockedMarker, isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { ClosingPull, Comment, Tracker } from '../../forge/tracker.ts';
 import { isBranchForIssue } from '../../protocol/record.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
@@ -10,7 +11,6 @@ import { canQuote } from '../comments.ts';
 import type { WatcherMesh } from '../intake/mesh.ts';
 import type { IssueRound } from '../intake/triggers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
-import { Writers } from '../writers.ts';
 
 /** Asking for the pull requests that close an issue is expensive. */
 const closingPullsTtlMs = 10 * 60_000;
@@ -25,7 +25,7 @@ export class BlockedIssues {
   readonly #forge: ForgeRepository;
   readonly #mesh: Pick<WatcherMesh, 'rounds'>;
   readonly #now: () => number;
-  readonly #writers: Writers;
+  readonly #comments: MeshComments;
   readonly #closingPulls = new Map<number, { readonly at: number; readonly pulls: readonly ClosingPull[] }>();
   /** Null until the first `sync`, which scans all labelled issues for older "blocked" comments. */
   #blockedIssues: Set<number> | null = null;
@@ -34,7 +34,7 @@ export class BlockedIssues {
     this.#forge = forge;
     this.#mesh = mesh;
     this.#now = now;
-    this.#writers = new Writers(forge, now);
+    this.#comments = new MeshComments(forge);
   }
 
   has(issue: number): boolean {
@@ -45,8 +45,7 @@ export class BlockedIssues {
   async sync(label: string, newComments: readonly Comment[]): Promise<void> {
     const blockedIssues = this.#blockedIssues ?? new Set();
     const syncedIssues = new Set<number>();
-    for (const comment of newComments) {
-      if (!(await this.#isOwnProgressComment(comment))) continue;
+    for (const comment of await this.#comments.filter(newComments, progressMarker)) {
       syncedIssues.add(comment.issue);
       if (isBlockedComment(comment.body)) blockedIssues.add(comment.issue);
       else blockedIssues.delete(comment.issue);
@@ -54,7 +53,7 @@ export class BlockedIssues {
     const unscannedIssues = this.#blockedIssues === null ? await listLabelledIssues(this.#forge.tracker, label) : [];
     for (const { number, commentCount } of unscannedIssues) {
       if (commentCount === 0 || syncedIssues.has(number) || this.#hasOpenTask(number)) continue;
-      if (isBlockedComment((await this.#findProgressComment(number))?.body)) blockedIssues.add(number);
+      if (isBlockedComment((await this.#comments.list(number, progressMarker))[0]?.body)) blockedIssues.add(number);
     }
     this.#blockedIssues = blockedIssues;
   }
@@ -127,22 +126,7 @@ export class BlockedIssues {
   }
 
   async #write(issue: number, text: string): Promise<void> {
-    const body = `${progressMarker}\n${text}`;
-    const comment = await this.#findProgressComment(issue);
-    if (comment === null) await this.#forge.tracker.postComment(issue, body);
-    else if (comment.body !== body) await this.#forge.tracker.editComment(comment.id, body);
-  }
-
-  async #findProgressComment(issue: number): Promise<Comment | null> {
-    for (const comment of await this.#forge.tracker.listComments(issue))
-      if (await this.#isOwnProgressComment(comment)) return comment;
-    return null;
-  }
-
-  /** The mesh comments as a bot or as a user with write access. The hidden marker is no proof: anyone can copy it. */
-  async #isOwnProgressComment({ body, by }: Comment): Promise<boolean> {
-    if (!isProgressComment(body) || by === null) return false;
-    return by.isBot || (await nullOn(['forbidden'], this.#writers.has(by.login))) === true;
+    await this.#comments.ensure(issue, { marker: progressMarker, body: `${progressMarker}\n${text}` });
   }
 }
 

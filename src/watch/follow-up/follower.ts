@@ -1,17 +1,20 @@
 import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
 import type { RepositoryInfo } from '../../forge/code-host.ts';
-import { ForgeError, nullIfInaccessible } from '../../forge/errors.ts';
+import { ensureSection, MeshComments } from '../../forge/comments.ts';
+import { ForgeError, nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
+import { findHolds, holdPull } from '../../forge/hold.ts';
 import type { LineComment, MergeRules, Pull, PullFingerprint } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { onceMarker } from '../../forge/text/marker.ts';
+import type { Comment } from '../../forge/tracker.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { postOnce } from '../comments.ts';
 import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
+import { describeDroppedRequests } from './plan/dropped-requests.ts';
 import { runPlan } from './plan/loop.ts';
-import { describeMergeBlockers } from './plan/merge-blockers.ts';
-import { isNextInLineToMerge } from './plan/plan.ts';
+import { describeMergeBlockers, planThreadQuery } from './plan/merge-blockers.ts';
+import { findWaitingRequest, isNextInLineToMerge } from './plan/plan.ts';
 import {
   type ActionResult,
   emptyPullCache,
@@ -20,6 +23,7 @@ import {
   type PullQuery,
   type PullQueryResults,
   type PullSnapshot,
+  recordQueryResult,
 } from './plan/state.ts';
 import {
   type FollowedRepository,
@@ -35,8 +39,8 @@ export interface FollowerDeps {
   readonly mesh: FollowUpMesh;
   readonly now: () => WallMs;
   readonly canRequestWork: (login: string) => Promise<boolean>;
-  /** Whether a top-level comment on a pull request asks for a change. */
-  readonly isWorkRequest: (body: string) => boolean;
+  /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
+  readonly isWorkRequest: (comment: Comment, pull: number) => boolean;
   /**
    * Applies the command in a review comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
    * if the comment is only a command, with no work for an agent. A `/peer` reply returns false, because it asks the
@@ -53,6 +57,8 @@ export interface FollowerDeps {
   readonly isStopped: (issue: NonNullable<TrackedPull['issue']>) => boolean;
   /** Returns when a user last resumed the work on the issue after a stop. */
   readonly lastResumedAt: (issue: number) => WallMs | null;
+  /** Returns when a user last asked for work on the issue. That does not change its pull request's fingerprint. */
+  readonly lastAskedAt?: (issue: number) => WallMs | null;
 }
 
 const rulesTtlMs = 5 * 60_000;
@@ -73,6 +79,7 @@ interface FollowState {
 export class Follower {
   readonly #deps: FollowerDeps;
   readonly #poller: PullPoller;
+  readonly #comments: MeshComments;
   readonly #states = new Map<number, FollowState>();
   readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
@@ -80,6 +87,7 @@ export class Follower {
 
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
+    this.#comments = new MeshComments(deps.forge);
     this.#poller = new PullPoller(deps.forge, deps.mesh, deps.now);
   }
 
@@ -112,7 +120,7 @@ export class Follower {
     return {
       ownState: () => [
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
-        [isStopped(issue), lastResumedAt(issue.number), tracked.askedAt],
+        [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number)],
         canAutoMerge,
       ],
       onOpen: async (read, fingerprint) => {
@@ -123,12 +131,26 @@ export class Follower {
           runQuery: (query) => this.#runQuery(pull, query),
           perform: (action) => this.#perform(repository, snapshot, state, action),
         });
-        const waitsFor = describeMergeBlockers({ ...snapshot, cache: state.cache, now: now() });
-        return { pull, isIdle, isStopped: snapshot.isStopped, ...(waitsFor !== '' && { waitsFor }) };
+        const input = { ...snapshot, cache: state.cache, now: now() };
+        const waitsFor = describeMergeBlockers(input);
+        const hasRequest = !snapshot.isStopped && !pull.pushObstacle && findWaitingRequest(input) !== null;
+        return {
+          pull,
+          isIdle,
+          isStopped: snapshot.isStopped,
+          ...(hasRequest && { hasRequest }),
+          ...(waitsFor !== '' && { waitsFor }),
+        };
       },
-      onEnded: async (end) => {
+      onEnded: async (end, read) => {
         state.isNextInLine = false;
         if (tasks.some(({ hasEnded }) => !hasEnded)) await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
+        if (read === undefined || isStopped(issue)) return true;
+        // Auto-merge may have taken the commit of a task that has yet to reply.
+        if (mesh.findWork(repository, read.number, read.head)?.steps.some((step) => step.state === 'publishing'))
+          return false;
+        await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
+        return true;
       },
       onError: (error) => {
         state.lastError = lastError;
@@ -149,7 +171,13 @@ export class Follower {
   ): Promise<Omit<PullSnapshot, 'canAutoMerge'>> {
     const { forge, mesh, now, canRequestWork, isWorkRequest, isStopped, lastResumedAt } = this.#deps;
     const issue = stopResumeIssueOf(trackedPull);
-    const withCommands = await readOpenPull(forge, read, now(), isWorkRequest, trackedPull.issue);
+    const withCommands = await readOpenPull(
+      forge,
+      read,
+      now(),
+      (one) => isWorkRequest(one, read.number),
+      trackedPull.issue,
+    );
     const pull = await this.#applyAndStripCommands(withCommands, issue.number);
     const commenters = [...pull.comments, ...pull.reviews].map(({ by }) => by);
     const writers = new Set<string>();
@@ -159,6 +187,8 @@ export class Follower {
       pull,
       trackedPull,
       tasks,
+      work: mesh.findWork(forge.name, pull.number, pull.head),
+      holds: await findHolds(this.#comments, pull.conversation),
       writers,
       mergeRules: await this.#mergeRulesOf(pull.base),
       queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
@@ -168,6 +198,16 @@ export class Follower {
       isMeshFull: mesh.isFull(),
       isAnotherPullNext: [...this.#states].some(([number, { isNextInLine }]) => isNextInLine && number !== pull.number),
     };
+  }
+
+  /** Tells people that the pull request has ended before the mesh did what they asked for. */
+  async #reportDroppedRequests(tracked: TrackedPull, read: Pull, tasks: readonly FollowUpTask[]): Promise<void> {
+    const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
+    const input = { ...snapshot, canAutoMerge: false, cache: emptyPullCache, now: this.#deps.now() };
+    const query = planThreadQuery(input, 0);
+    const cache = query && recordQueryResult(input.cache, query, await this.#runQuery(input.pull, query), input.now);
+    const text = describeDroppedRequests({ ...input, cache: cache ?? input.cache }, read);
+    if (text !== null) await this.#say(input.pull, 'not carried out', text);
   }
 
   async #applyAndStripCommands(pull: OpenPull, issue: number): Promise<OpenPull> {
@@ -212,15 +252,20 @@ export class Follower {
     }
   }
 
+  async #say({ number, conversation }: OpenPull, id: string, text: string): Promise<void> {
+    const marker = onceMarker(id);
+    await this.#comments.ensure(number, { marker, body: `${text}\n\n${marker}`, isFinal: true }, conversation);
+  }
+
   async #perform(
     repository: FollowedRepository,
-    { pull: { number, head }, trackedPull }: PullSnapshot,
+    { pull, trackedPull, holds }: PullSnapshot,
     state: FollowState,
     action: PullAction,
   ): Promise<ActionResult> {
     const { forge, mesh } = this.#deps;
-    const say = (id: string, text: string): Promise<void> =>
-      postOnce(forge.tracker, number, onceMarker(id), `${text}\n\n${onceMarker(id)}`);
+    const { number, head } = pull;
+    const say = (id: string, text: string): Promise<void> => this.#say(pull, id, text);
     try {
       switch (action.type) {
         case 'submit': {
@@ -248,7 +293,18 @@ export class Follower {
           await forge.reviews.retitle(number, action.title);
           return 'changed';
         case 'auto-merge':
-          return (await forge.reviews.enableAutoMerge(number, head, action.hasFixedChecks)) ? 'changed' : 'done';
+          return (await forge.reviews.enableAutoMerge(number, head, action.hasFixedChecks, holds.disabledAt))
+            ? 'changed'
+            : 'done';
+        case 'hold':
+          await holdPull(forge.reviews, this.#comments, pull, action.hold);
+          return 'changed';
+        case 'ready':
+          await forge.reviews.markReady(number, holds.draftedAt);
+          return 'changed';
+        case 'describe':
+          await ensureSection(forge.reviews, number, action.section);
+          return 'done';
         case 'update-branch':
           await forge.reviews.updateBranch(number, head);
           state.isNextInLine = true;

@@ -10,13 +10,13 @@ import type { TrackedPull } from './pull-mesh.ts';
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
 export interface PullFeedback extends Omit<Review, 'verdict'> {
   readonly isComment?: true;
-  /** The issue's number, if the comment was posted on the issue before the pull request was opened. */
+  /** The issue's number, if the comment was posted there. */
   readonly issue?: number;
 }
 
 export type FailedCheck = PullCheck & FailureDetails;
 
-type PullFacts = 'number' | 'title' | 'url' | 'author' | 'head' | 'base' | 'pendingReviewerCount';
+type PullFacts = 'number' | 'title' | 'body' | 'url' | 'author' | 'head' | 'base' | 'pendingReviewerCount';
 type PullFlags = 'isDraft' | 'isAutoMergeEnabled' | 'isMergeable' | 'isBehind' | 'isEmpty';
 
 /** An open pull request with its feedback and checks. */
@@ -30,6 +30,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
   /** The comments of each thread are in the order of that thread. */
   readonly comments: readonly LineComment[];
   readonly reviews: readonly PullFeedback[];
+  /** The top-level comments. */
+  readonly conversation: readonly Comment[];
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
   readonly reviewDecision: 'approved' | 'changes-requested' | null;
@@ -39,8 +41,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
 const pendingTimeoutMs = 10 * 60_000;
 
 /**
- * Reads the rest of an open pull request. `isWorkRequest` selects among its top-level comments, and among those that
- * were posted on `issue` while the agent was working.
+ * Reads the rest of an open pull request. `isWorkRequest` selects among its top-level comments, and among those on
+ * its `issue`.
  *
  * @throws ForgeError
  */
@@ -48,16 +50,16 @@ export async function readOpenPull(
   { name: repository, reviews, tracker }: ForgeRepository,
   pull: Pull,
   now: WallMs,
-  isWorkRequest: (body: string) => boolean = () => false,
+  isWorkRequest: (comment: Comment) => boolean = () => false,
   issue: TrackedPull['issue'] = null,
 ): Promise<OpenPull> {
   const { number, fork } = pull;
   const allReviews = await reviews.listReviews(number);
   const issueComments = issue === null ? [] : await tracker.listComments(issue.number);
-  const duringWork = issueComments.filter(({ at }) => at > (issue?.askedAt ?? 0) && at <= pull.openedAt);
   const conversation = await tracker.listComments(number);
-  const requests = [...duringWork, ...conversation]
-    .filter(({ body }) => isWorkRequest(body))
+  const requests = [...issueComments, ...conversation]
+    .filter(isWorkRequest)
+    .sort((a, b) => a.at - b.at)
     .map(
       ({ id, by, body, at, issue }): PullFeedback => ({
         id,
@@ -78,6 +80,7 @@ export async function readOpenPull(
     fork: fork === 'deleted' ? null : fork,
     pushObstacle: findPushObstacle(pull),
     comments,
+    conversation,
     reviews: [...allReviews.filter(requestsWork), ...requests],
     reviewDecision: reviewDecisionOf(allReviews),
     checks,

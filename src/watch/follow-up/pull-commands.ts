@@ -1,3 +1,4 @@
+import { nullIfNotFound } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { EventContext } from '../intake/handle-events.ts';
@@ -48,10 +49,13 @@ export class PullCommands {
       // Pretend that the pull request has one finished task, so that every command is accepted regardless of earlier
       // commands.
       listRounds: (pull) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull }],
+      // `start` below checks the pull request itself.
+      wasOpen: async () => false,
       reportIfBlocked: async () => false,
       isAtTaskLimit: () => false,
       start: async ({ issue, at }) => {
-        const pull = await forge.reviews.fetchPull(issue);
+        const pull = await nullIfNotFound(forge.reviews.fetchPull(issue));
+        if (pull === null) return null;
         if (pull.state === 'open') return findPushObstacle(pull);
         return (pull.endedAt ?? at) < at ? `#${issue} was ${pull.state} before: ask for more on an issue` : null;
       },

@@ -2,6 +2,7 @@ import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskSource } from '../../protocol/record.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
+import type { Work } from '../../view/work.ts';
 
 /**
  * A pull request that the mesh follows. Either the mesh opened it, or it is adopted: a user asked the mesh to follow
@@ -49,6 +50,8 @@ export interface FollowUpMesh {
   /** Whether the mesh has reached its limit of open tasks. */
   isFull(): boolean;
   listFollowUps(prefix: string): readonly FollowUpTask[];
+  /** Returns the piece of work that a pull request belongs to, given its head commit. */
+  findWork(repository: RepositoryName, pull: number, head: CommitId): Work | null;
   /**
    * Submits a follow-up with the limits of `originalTask`. Uses the limits of `repository` if `originalTask` is null.
    * After `later`, the caller must retry.

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { nullOn } from '../../forge/errors.ts';
+import { nullIfNotFound, nullOn } from '../../forge/errors.ts';
 import type { Pull, PullCheck, PullFingerprint } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
@@ -15,9 +15,12 @@ export interface PullHandler {
     pull: Pull,
     fingerprint: PullFingerprint | undefined,
   ): Promise<
-    { readonly pull: OpenPull; readonly isIdle: boolean } & Partial<Pick<PullRequestStatus, 'waitsFor' | 'isStopped'>>
+    { readonly pull: OpenPull; readonly isIdle: boolean } & Partial<
+      Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest'>
+    >
   >;
-  onEnded?(state: 'merged' | 'closed'): Promise<void>;
+  /** `pull` is given when the end is news. Returns false to be told that news again at the next poll. */
+  onEnded?(state: 'merged' | 'closed', pull?: Pull): Promise<boolean>;
   /** Returns whether to go on with the other pull requests. */
   onError(error: unknown): boolean;
 }
@@ -45,6 +48,7 @@ export class PullPoller {
   readonly #now: () => WallMs;
   #states = new Map<number, PollState>();
   #fingerprintsFailSince: number | null = null;
+  #isRepositoryInDoubt = false;
 
   constructor(forge: ForgeRepository, mesh: Pick<FollowUpMesh, 'broadcastPulls'>, now: () => WallMs) {
     this.#forge = forge;
@@ -74,7 +78,7 @@ export class PullPoller {
         const handler = handlerOf(tracked);
         try {
           const status = await this.#pollPull(tracked.number, state, last, handler, fingerprints?.get(tracked.number));
-          if (this.#isNews(status, state)) updates.set(state, status);
+          if (status !== undefined && this.#isNews(status, state)) updates.set(state, status);
         } catch (error) {
           if (!handler.onError(error)) break;
         }
@@ -83,6 +87,12 @@ export class PullPoller {
       if (updates.size > 0) await this.#mesh.broadcastPulls([...updates.values()]);
       for (const [state, status] of updates) Object.assign(state, { lastBroadcast: status, broadcastAt: this.#now() });
     }
+  }
+
+  async #requireRepository(): Promise<void> {
+    this.#isRepositoryInDoubt = true;
+    await this.#forge.host.fetchInfo();
+    this.#isRepositoryInDoubt = false;
   }
 
   #isNews(status: PullRequestStatus, { lastBroadcast, broadcastAt }: PollState): boolean {
@@ -96,7 +106,7 @@ export class PullPoller {
     last: PullRequestStatus | undefined,
     handler: PullHandler,
     fingerprint: PullFingerprint | undefined,
-  ): Promise<PullRequestStatus> {
+  ): Promise<PullRequestStatus | undefined> {
     const digest = () => fingerprint && digestOf(number, [fingerprint.value, handler.ownState()], this.#now());
     if (last?.digest !== undefined && last.digest === digest()) return { ...last, at: this.#now() };
     const isRecent = this.#now() - pollState.lastReadAt < recheckIntervalMs;
@@ -109,13 +119,21 @@ export class PullPoller {
       return last;
     }
     pollState.lastReadAt = this.#now();
-    const read = await this.#forge.reviews.fetchPull(number);
-    const { state } = read;
+    if (this.#isRepositoryInDoubt) await this.#requireRepository();
+    const read = await nullIfNotFound(this.#forge.reviews.fetchPull(number));
+    // The pull request was deleted, unless this throws because the whole repository is out of sight.
+    if (read === null) await this.#requireRepository();
+    const state = read?.state ?? 'closed';
     const common = { repository: watchKeyOf(this.#forge.name), number, state, isStopped: false };
-    if (state !== 'open') {
-      await handler.onEnded?.(state);
-      const end = { endedAt: read.endedAt ?? undefined, endedBy: read.mergedBy ?? undefined };
-      return last?.state === state ? last : { ...common, ...end, at: this.#now(), checks: null, review: null };
+    if (read?.state !== 'open') {
+      const end = state === 'merged' ? state : 'closed';
+      if ((await handler.onEnded?.(end, (last?.state !== end && read) || undefined)) === false) return undefined;
+      const facts = {
+        endedAt: read?.endedAt ?? undefined,
+        endedBy: read?.mergedBy ?? undefined,
+        ...(read?.state === 'merged' && { head: read.head }),
+      };
+      return last?.state === end ? last : { ...common, ...facts, at: this.#now(), checks: null, review: null };
     }
     const { pull, isIdle, ...details } = await handler.onOpen(read, fingerprint);
     const { checks, reviewDecision: review, head } = pull;

@@ -92,7 +92,8 @@ function listThreadRequests(pull: OpenPull, context: FollowUpContext) {
 export const listExhaustedThreads = (pull: OpenPull, context: FollowUpContext): readonly LineComment[] =>
   listThreadRequests(pull, context).flatMap(({ request, isExhausted }) => (isExhausted ? request : []));
 
-function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+/** Lists the requests that have no answer, whether or not a task has tried. */
+export function listOpenRequests(pull: OpenPull, context: FollowUpContext) {
   const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
   const threadRequests = listThreadRequests(pull, context)
     .filter(({ isExhausted }) => !isExhausted)
@@ -101,6 +102,11 @@ function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed 
     .filter((comment) => !isNonActionable(comment.body) && !isMeshPullComment(comment.body) && !isForOtherBot(comment))
     .filter(({ id, by }) => context.canRequestWork(by) && !context.hasReply(id))
     .slice(0, Limits.reviewThreads);
+  return { threadRequests, reviews };
+}
+
+function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
+  const { threadRequests, reviews } = listOpenRequests(pull, context);
   const newestRequest = [...threadRequests.map(({ request }) => request), ...reviews]
     .toSorted((a, b) => a.at - b.at || a.id - b.id)
     .at(-1);
@@ -109,7 +115,8 @@ function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed 
   return { kind: 'reviews', key: keyOf(pull, 'review', `${newestRequest.id}`), threads, reviews };
 }
 
-const praisePattern = /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love)$/i;
+const praisePattern =
+  /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love|ship|shipit)$/i;
 /** Words that may surround thanks, praise or agreement without requesting work. */
 const fillerPattern =
   /^(?:looks?|to|me|you|very|so|much|a|lot|this|that|is|it|work|job|one|all|well|done|really|and|for|the|by)$/i;
@@ -117,12 +124,12 @@ const fillerPattern =
  * Words of agreement. In a reply, such a word approves a suggestion and so requests work. Elsewhere it is only a
  * courtesy.
  */
-const agreementPattern = /^(?:ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
+const agreementPattern = /^(?:\+1|ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
 
 /** Whether a comment requests no work: it has no words, or only words of courtesy. */
 function isNonActionable(body: string, isReply = false): boolean {
   if (/[?👎]/u.test(body)) return false;
-  const words = body.match(/[\p{L}\p{N}]+/gu) ?? [];
+  const words = body.match(/\+1\b|[\p{L}\p{N}]+/gu) ?? [];
   const isCourtesyWord = (word: string): boolean =>
     praisePattern.test(word) || (!isReply && agreementPattern.test(word));
   return (
@@ -249,7 +256,7 @@ export const toPullSource = ({ number, url, branch, fork }: OpenPull, need: Foll
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
 });
 
-function requestIdsOf(requests: readonly PullFeedback[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
+export function requestIdsOf(requests: readonly PullFeedback[]): Pick<PullSource, 'reviews' | 'comments' | 'onIssue'> {
   const [reviews, comments] = [false, true].map((isComment) =>
     requests.filter((request) => (request.isComment === true) === isComment).map(({ id }) => id),
   );

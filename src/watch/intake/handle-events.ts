@@ -8,7 +8,9 @@ import { findRefusalReason } from './authorization.ts';
 import type { TriggerHistory } from './history.ts';
 import {
   clarify,
+  findPullFor,
   findStoppedPull,
+  hasInstructions,
   type IssueRound,
   isInstructionDuringWork,
   isUnhandled,
@@ -17,7 +19,7 @@ import {
   type TriggerEvent,
   toTrigger,
 } from './triggers.ts';
-import { formatUnactionableReply } from './unactionable-reply.ts';
+import { formatRefusal, formatUnactionableReply } from './unactionable-reply.ts';
 
 /** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
 export interface EventContext {
@@ -54,6 +56,8 @@ export interface EventContext {
   hasWatchLabel(issue: number): Promise<boolean>;
   /** Whether the pull request was open at the time `at`. */
   wasOpen(pull: number, at: WallMs): Promise<boolean>;
+  /** Whether the mesh still follows its pull request. */
+  isFollowed(pull: number): boolean;
   /** Replies to the trigger's comment at most once. */
   reply(trigger: TriggerEvent, text: string): Promise<void>;
   /** Adds a reaction on the forge that shows whether the trigger was accepted. Never throws. */
@@ -98,8 +102,13 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
   if (!allChecked) return false;
   const unambiguousTriggers = authorizedTriggers.filter(({ isVague }) => !isVague);
   for (const trigger of unambiguousTriggers) context.history.add(trigger);
-  const allApplied = await tryEach(latestPerIssue(unambiguousTriggers), (trigger) => applyTrigger(context, trigger));
-  const allAnswered = await tryEach(latestPerIssue(authorizedTriggers), async (trigger) => {
+  const allApplied = await tryEach(latestPerIssue(unambiguousTriggers), (trigger) =>
+    applyTrigger(context, withEarlierTexts(trigger, unambiguousTriggers, context.listRounds(trigger.issue))),
+  );
+  const latest = latestPerIssue(authorizedTriggers);
+  const mayNeedReply = (trigger: TriggerEvent) =>
+    trigger.type === 'start' || trigger.isVague || latest.includes(trigger);
+  const allAnswered = await tryEach(authorizedTriggers.filter(mayNeedReply), async (trigger) => {
     const reply = replyFor(trigger);
     if (reply !== null) await context.reply(trigger, reply);
   });
@@ -128,6 +137,13 @@ async function onlyTidiesUp(context: EventContext, trigger: TriggerEvent, earlie
   return isPastPlan || earlier.some(isAnswer) || context.hasWatchLabel(issue);
 }
 
+function withEarlierTexts(trigger: TriggerEvent, all: readonly TriggerEvent[], rounds: readonly IssueRound[]) {
+  const isRequest = (other: TriggerEvent): boolean =>
+    other.issue === trigger.issue && other.type === 'start' && other.event === 'comment' && isUnhandled(other, rounds);
+  const earlier = all.filter((other) => other !== trigger && isRequest(other)).sort((a, b) => a.at - b.at);
+  return { ...trigger, earlierTexts: earlier.map(({ text }) => text) };
+}
+
 async function applyTrigger(context: EventContext, trigger: TriggerEvent): Promise<void> {
   // Another event may have started a task in the meantime.
   if (!isUnhandled(trigger, context.listRounds(trigger.issue))) return;
@@ -136,7 +152,10 @@ async function applyTrigger(context: EventContext, trigger: TriggerEvent): Promi
   const refusal = await startOrStop(context, trigger);
   // Another task may have taken the last free slot in the meantime.
   if (refusal !== null && mustPostpone()) return context.postpone(trigger.issue);
-  if (refusal !== null) return refuse(context, trigger, refusal);
+  if (refusal !== null) {
+    if (trigger.event === 'comment') await context.reply(trigger, formatRefusal(trigger, refusal));
+    return refuse(context, trigger, refusal);
+  }
   context.notify(trigger, null);
   if (trigger.event !== 'closed') await context.react(trigger, true);
 }
@@ -148,8 +167,17 @@ async function startOrStop(context: EventContext, trigger: TriggerEvent): Promis
     return null;
   }
   if (await resumesStoppedPull(context, trigger)) return null;
+  const pull = trigger.event === 'comment' ? findPullFor(trigger.at, context.listRounds(trigger.issue)) : null;
+  if (pull !== null && (await context.wasOpen(pull, trigger.at))) return refuseForPull(context, trigger, pull);
   // Only a label waits for blocking issues. A `/peer` comment starts the work anyway.
   return trigger.event === 'label' && (await context.reportIfBlocked(trigger.issue)) ? null : context.start(trigger);
+}
+
+/** A request goes to the open pull request, whose follower reads it from the issue. Returns why it cannot, or null. */
+function refuseForPull(context: EventContext, trigger: TriggerEvent, pull: number): string | null {
+  if (!context.isFollowed(pull)) return `#${pull} is open, but too old to be followed: repeat the request there`;
+  if (hasInstructions(trigger, trigger.text) || trigger.earlierTexts?.length) return null;
+  return `#${pull} is open already: to change it, write \`/peer\` and what to do`;
 }
 
 /**

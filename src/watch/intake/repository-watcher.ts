@@ -1,15 +1,15 @@
 import type { RepositoryInfo } from '../../forge/code-host.ts';
+import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfFailed, nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { answerMarker } from '../../forge/text/marker.ts';
+import { answerMarker, isMeshComment } from '../../forge/text/marker.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { type Comment, type IssueEvent, toCommentEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { hasLabel, serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
-import { postOnce } from '../comments.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
 import { requireWriteAccess, Writers } from '../writers.ts';
@@ -18,7 +18,14 @@ import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { type PeerCommand, parsePeerCommand } from './peer-command.ts';
-import { findLabelling, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
+import {
+  findLabelling,
+  findPullFor,
+  hasInstructions,
+  relevantSince,
+  type TriggerEvent,
+  toTrigger,
+} from './triggers.ts';
 
 const maxRejectedTriggers = 20;
 
@@ -66,7 +73,10 @@ export class RepositoryWatcher {
     const isAuthorized = async (login: string): Promise<boolean> =>
       !login.endsWith('[bot]') && this.#writers.has(login);
     const parseUnambiguousCommand = (body: string): PeerCommand | null => {
-      const command = isMeshPullComment(body) ? null : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
+      const command =
+        isMeshComment(body) || isMeshPullComment(body)
+          ? null
+          : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
       return command?.isVague ? null : command;
     };
     const describesWork = ({ type, isBareCommand }: PeerCommand): boolean => type === 'start' && !isBareCommand;
@@ -75,19 +85,21 @@ export class RepositoryWatcher {
       mesh,
       now,
       canRequestWork: isAuthorized,
-      isWorkRequest: (body) => {
+      isWorkRequest: ({ issue, at, body }, pull) => {
         const command = parseUnambiguousCommand(body);
-        return command !== null && describesWork(command);
+        if (command === null || !hasInstructions(command, body)) return false;
+        return issue === pull || findPullFor(at, mesh.rounds(issueKey(this.watch, issue))) === pull;
       },
       handleCommand: async (issue, { by, body, at }, isReply) => {
         const command = parseUnambiguousCommand(body);
         if (command === null || describesWork(command)) return false;
         const isRecent = at >= relevantSince(this.watch, this.#now());
         if (isRecent && (await isAuthorized(by))) this.#history.add({ issue, type: command.type, at });
-        return command.type === 'stop' || (!isReply && !body.trim().includes('\n'));
+        return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
       },
       listAdoptedPulls: () => this.#pullCommands.listAdoptedPulls(),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
+      lastAskedAt: (issue) => this.#history.startedAt(issue),
       isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });
     this.#pullCommands = new PullCommands({ forge, mesh, history: this.#history, now });
@@ -287,11 +299,17 @@ export class RepositoryWatcher {
       },
       hasWatchLabel: async (issue) =>
         hasLabel((await nullIfNotFound(tracker.fetchIssue(issue)))?.labels ?? [], repository.label),
-      wasOpen: async (pull, at) => ((await reviews.fetchPull(pull)).endedAt ?? Number.POSITIVE_INFINITY) > at,
+      wasOpen: async (number, at) => {
+        const pull = await nullIfNotFound(reviews.fetchPull(number));
+        return pull !== null && (pull.state === 'open' || (pull.endedAt ?? 0) >= at);
+      },
+      isFollowed: (pull) => mesh.listMeshPulls(repository).some(({ number }) => number === pull),
       // Both may be refused: the issue may be locked, or the token may be read-only.
       reply: async ({ issue, comment }, text) => {
         const marker = answerMarker(comment ?? issue);
-        await nullIfRefused(postOnce(tracker, issue, marker, `${marker}\n${text}`));
+        await nullIfRefused(
+          new MeshComments(this.#forge).ensure(issue, { marker, body: `${marker}\n${text}`, isFinal: true }),
+        );
       },
       react: async ({ issue, comment }, isAccepted) => {
         await nullIfFailed(tracker.react(issue, comment, isAccepted ? 'eyes' : 'confused'));

@@ -21,6 +21,8 @@ export interface TriggerEvent extends CommandIntent {
   readonly specialties: readonly string[];
   /** Set if the label is one such as `peer:plan`. */
   readonly isPlanLabel?: true;
+  /** The comments that asked for work before this trigger, and that no task has yet. Oldest first. */
+  readonly earlierTexts?: readonly string[];
 }
 
 /**
@@ -70,6 +72,10 @@ export function findLabelling(events: readonly IssueEvent[], { label }: Watch): 
 export interface IssueRound {
   /** When the task was requested. */
   readonly requestedAt: WallMs;
+  /** Set for a retry from the page or a terminal, whose task lacks the issue's comments from this time on. */
+  readonly readUntil?: WallMs;
+  /** The comments that were sent to its agent. */
+  readonly notedCommentIds?: readonly number[];
   /** Null while the task is open. */
   readonly endedAt: WallMs | null;
   /** Number of the pull request that the task opened. */
@@ -122,16 +128,27 @@ export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonl
   return rounds.some((round) => canStop(round) && round.requestedAt < at);
 }
 
-/** Whether the trigger is a comment with instructions that was written while a task was open. */
-export const isInstructionDuringWork = (
-  { type, event, at, isBareCommand, isVague }: TriggerEvent,
-  rounds: readonly IssueRound[],
-): boolean =>
-  type === 'start' &&
-  event === 'comment' &&
-  !isBareCommand &&
-  !isVague &&
-  rounds.some(({ requestedAt, endedAt }) => requestedAt < at && (endedAt === null || at <= endedAt));
+/** Whether a comment says what to do, in the line of its command or in another one. */
+export const hasInstructions = ({ type, isBareCommand, isVague }: CommandIntent, text: string): boolean =>
+  type === 'start' && !isVague && (!isBareCommand || text.trim().includes('\n'));
+
+const wasOpenAt = (at: WallMs, round: IssueRound): boolean => round.requestedAt < at && !hasEndedBefore(at, round);
+
+/** Whether the trigger is a comment with instructions that an open task did not get with its prompt. */
+export const isInstructionDuringWork = (trigger: TriggerEvent, rounds: readonly IssueRound[]): boolean =>
+  hasInstructions(trigger, trigger.text) &&
+  rounds.some((round) => wasOpenAt(trigger.at, { ...round, requestedAt: round.readUntil ?? round.requestedAt }));
+
+/**
+ * Returns the pull request to which a comment on the issue goes, provided that it is open. Returns null if there is
+ * none, or if the comment is for a task: it started one, answers its question, or is a note for its agent.
+ */
+export function findPullFor(at: WallMs, rounds: readonly IssueRound[]): number | null {
+  const earlier = rounds.filter(({ requestedAt }) => requestedAt <= at).sort((a, b) => a.requestedAt - b.requestedAt);
+  const last = earlier.at(-1);
+  if (last === undefined || last.requestedAt === at || last.hasAsked) return null;
+  return wasOpenAt(at, last) ? last.pull : (earlier.findLast(({ pull }) => pull !== null)?.pull ?? null);
+}
 
 /**
  * Returns the pull request to which a stop trigger at time `at` applied: the issue's newest pull request. Returns null
@@ -146,6 +163,7 @@ export function findStoppedPull(at: WallMs, rounds: readonly IssueRound[]): numb
 
 /**
  * Returns the last trigger of each issue, oldest first. A label that was added and then removed thus starts nothing.
+ * Only the wish to run or to stop is decided this way. Texts add up.
  */
 export const latestPerIssue = (triggers: readonly TriggerEvent[]): readonly TriggerEvent[] => {
   const latest = new Map<number, TriggerEvent>();

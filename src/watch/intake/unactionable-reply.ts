@@ -1,8 +1,13 @@
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { hasEndedBefore, type IssueRound, type TriggerEvent } from './triggers.ts';
+import { hasEndedBefore, type IssueRound, isInstructionDuringWork, type TriggerEvent } from './triggers.ts';
 
 /** Older comments get no reply, because a late reply would only confuse the user. */
 const maxCommentAgeMs = 24 * 3_600_000;
+
+const introOf = ({ comment }: TriggerEvent): string => `About [this comment](#issuecomment-${comment}):`;
+
+export const formatRefusal = (trigger: TriggerEvent, reason: string): string =>
+  `${introOf(trigger)} **issue-mesh** has started nothing, because ${reason}.`;
 
 /**
  * Returns the reply to a `/peer` comment that the mesh cannot act on. Returns null if the comment is actionable,
@@ -18,7 +23,7 @@ export function formatUnactionableReply(
   // have done so even for a vague comment.
   const isHandled = rounds.some(({ requestedAt }) => requestedAt === at);
   if (event !== 'comment' || isHandled || at + maxCommentAgeMs < now) return null;
-  const intro = `About [this comment](#issuecomment-${comment}):`;
+  const intro = introOf(trigger);
   if (isVague)
     return [
       `${intro} **issue-mesh** is not sure what it asks for, so it has changed nothing.`,
@@ -29,6 +34,10 @@ export function formatUnactionableReply(
         `- \`peer task ${issue}\` on one of your PCs shows how far it is.`,
       ].join('\n'),
     ].join('\n\n');
+  const last = rounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
+  const isUnread = last?.needsPerson && comment !== null && !last.notedCommentIds?.includes(comment);
+  if (isUnread && last.requestedAt < at && isInstructionDuringWork(trigger, [last]))
+    return `${intro} the task ended before its agent got this. To continue with it, write it again.`;
   const hasEndedWithoutPull = (round: IssueRound): boolean => hasEndedBefore(at, round) && round.pull === null;
   // A stop command also dismisses a failed task. In that case the comment has an effect and needs no reply.
   const hasNothingToDismiss = ({ needsPerson, dismissedAt = wallMs(0) }: IssueRound): boolean =>

@@ -1,79 +1,56 @@
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
-import type { RepositoryName } from '../../forge/names.ts';
+import type { RepositoryInfo } from '../../forge/code-host.ts';
+import { MeshComments } from '../../forge/comments.ts';
+import { ForgeError, nullIfFailed, nullIfRefused } from '../../forge/errors.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
-import { isProgressComment, onceMarker } from '../../forge/text/marker.ts';
+import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
-import { postOnce } from '../comments.ts';
+import { watchKeyOf } from '../../protocol/watch.ts';
+import { isEnded } from '../../view/task-text.ts';
 import type { Clock } from '../intake/watcher.ts';
-import { Writers } from '../writers.ts';
-import {
-  cacheAfterCreate,
-  cacheAfterEdit,
-  cacheAfterFailure,
-  cacheAfterRead,
-  cacheAfterRemove,
-  emptyReportCache,
-  lastChangeTimeOf,
-  type PostedComment,
-  planReportStep,
-  type ReportAction,
-  type ReportCache,
-  type ReportSnapshot,
-  type ReportStep,
-} from './plan.ts';
-import { formatNotice, type ReportedTask } from './progress-text.ts';
+import type { ReportedTask } from './progress-text.ts';
+import { listWantedComments, type WantedComment, type WatchedRepository } from './wanted-comments.ts';
 
-/**
- * How long to wait after a restart before reporting on older tasks. The state of those tasks is stale until this PC has
- * synced with the other PCs.
- */
+/** After a restart, the state of older tasks is stale until this PC has synced with the others. */
 const catchUpMs = 20_000;
-/** Results older than this are assumed to have been reported already, by whichever PC polled the repository then. */
-const maxResultAgeMs = 24 * 3_600_000;
-/** Size of the issue cache. The comment of an evicted issue is fetched again. */
-const maxTrackedIssues = 5_000;
+/** Minimum interval between two writes of the same comment. */
+const minWriteIntervalMs = 5_000;
+/** A comment that drops out of the cache is read again. */
+const maxCachedComments = 5_000;
 /** Above this number of issues, listing all comments of the repository is cheaper than one request per issue. */
 const maxPerIssueRequests = 3;
 
-interface TrackedIssue {
+interface RepositoryState {
   readonly forge: ForgeRepository;
-  readonly issue: number;
-  /** The data that the comment should show. */
-  content: Pick<ReportSnapshot, 'reportedTask' | 'pcNameOf'>;
-  cache: ReportCache;
-  /** Number of tasks for this issue at the last `report` call. */
-  taskCount: number;
-  isUpdating: boolean;
+  readonly comments: MeshComments;
+  /**
+   * What this PC last made sure of, by issue and marker. A null `version` means that another PC may have written.
+   * `at` is the time of this PC's last write.
+   */
+  readonly ensured: Map<string, { version: string | null; readonly at: number }>;
+  wanted: readonly WantedComment[];
+  info: (RepositoryInfo & { readonly at: number }) | null;
+  /** Updates run one after another: a forge throttles clients that write many comments at once. */
+  queue: Promise<void>;
   cancelTimer: () => void;
 }
 
-/** `since` is the time at which the mesh started watching the repository. */
-type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
+const keyOf = ({ issue, marker }: WantedComment): string => `${issue} ${marker}`;
 
-/**
- * Maintains one progress comment on each issue that the mesh works on. Any PC can find the comment by its hidden marker
- * and update it. To keep outsiders from planting a fake, the comment's author must be this PC's account or have write
- * access.
- *
- * A forge notifies nobody of an edit. So a question or a failure also gets a comment of its own, called a notice.
- */
+/** Changes with the number of steps too, because another PC may have written about a step that was unknown here. */
+const versionOf = (comment: WantedComment, info: RepositoryInfo): string =>
+  `${comment.marker === progressMarker ? comment.work.steps.length : ''} ${comment.formatBody(info)}`;
+
+/** Keeps the comments of `wanted-comments.ts` on the forge, and spends no request while they stay the same. */
 export class ProgressComments {
   readonly #server: ForgeServer;
   readonly #clock: Clock;
   readonly #quotaAvailableAt: () => WallMs;
   readonly #startedAt: WallMs;
-  readonly #trackedIssues = new Map<string, TrackedIssue>();
-  readonly #repositories = new Map<string, ReportSnapshot['repository']>();
-  /** The failed tasks whose notice is posted, or is being posted. */
-  readonly #noticedTasks = new Map<string, true>();
+  readonly #repositories = new Map<string, RepositoryState>();
   #isClosed = false;
-  /** The login that this PC comments as. Fetched lazily. */
-  #login: string | null = null;
 
   /**
    * `startedAt` is this peer's start time. `quotaAvailableAt` returns the time at which the mesh may use the API
@@ -86,221 +63,103 @@ export class ProgressComments {
     this.#startedAt = startedAt;
   }
 
-  /**
-   * Updates the progress comments of a repository. The poller calls this after each poll and whenever a task changes.
-   * Tasks of other repositories are ignored. A forge error only delays a comment.
-   */
-  async report(
-    repository: WatchedRepository,
-    tasks: readonly ReportedTask[],
-    nameOf: (peer: string) => string,
-  ): Promise<void> {
-    const forge = this.#server.repository(repository);
-    const tasksByKey = Map.groupBy(tasks, ({ task }) => task.key);
-    const latestTasks = latestRounds(tasks.filter((reportedTask) => this.#shouldReport(repository, reportedTask)));
-    const trackedIssues = latestTasks.flatMap((reportedTask) => {
-      const { key } = reportedTask.task;
-      const issue = parseIssueKey(key);
-      if (issue === null || this.#mayBeStale(reportedTask)) return [];
-      const content = { reportedTask, pcNameOf: nameOf };
-      const newTrackedIssue = {
-        forge,
-        issue: issue.number,
-        content,
-        cache: emptyReportCache,
-        taskCount: 0,
-        isUpdating: false,
-        cancelTimer() {},
-      };
-      const trackedIssue = this.#trackedIssues.get(key) ?? newTrackedIssue;
-      const taskCount = tasksByKey.get(key)?.length ?? 0;
-      // Reset the cache for a new task, because another PC may have written about that task. The reset also lets the
-      // mesh recreate a comment that a user deleted during an earlier task.
-      if (taskCount > trackedIssue.taskCount)
-        trackedIssue.cache = { ...emptyReportCache, lastWriteAt: trackedIssue.cache.lastWriteAt };
-      if (taskCount < trackedIssue.taskCount) trackedIssue.cache = { ...trackedIssue.cache, comments: null };
-      trackedIssue.taskCount = taskCount;
-      trackedIssue.content = content;
-      setBounded(this.#trackedIssues, key, trackedIssue, maxTrackedIssues)?.[1].cancelTimer();
-      return trackedIssue;
-    });
-    const uncachedIssues = trackedIssues.filter(
-      (trackedIssue) => !trackedIssue.isUpdating && this.#plan(trackedIssue).type === 'read',
+  /** Updates a repository's comments, given all of its tasks. A forge error only delays a comment. */
+  report(repository: WatchedRepository, tasks: readonly ReportedTask[], nameOf: (peer: string) => string) {
+    const state = this.#repositories.get(watchKeyOf(repository)) ?? this.#createState(repository);
+    const now = this.#clock.now();
+    const isCatchingUp = now < this.#startedAt + catchUpMs;
+    state.wanted = listWantedComments(repository, tasks, nameOf, now).filter(
+      ({ work: { current } }) =>
+        !(isCatchingUp && Date.parse(current.createdAt) < this.#startedAt) &&
+        // A result is a single write, and a person waits for it.
+        (isEnded(current) || this.#quotaAvailableAt() <= now),
     );
-    if (uncachedIssues.length > maxPerIssueRequests && !(await this.#fetchCommentsInBulk(forge, uncachedIssues)))
-      return;
-    // Update sequentially: the forge throttles clients that write many comments at once.
-    for (const trackedIssue of trackedIssues) await this.#update(trackedIssue);
-    for (const reportedTask of latestRounds(tasks)) await this.#postNotice(repository, reportedTask);
+    return this.#enqueueUpdate(state);
   }
 
-  /** Makes the next report refetch the comments, because another PC may have changed them. */
+  /** Makes the next report read the progress comments again, because another PC may have changed them. */
   invalidateCache(): void {
-    for (const trackedIssue of this.#trackedIssues.values())
-      trackedIssue.cache = { ...trackedIssue.cache, comments: null };
+    for (const { ensured } of this.#repositories.values())
+      for (const [key, entry] of ensured) if (key.endsWith(progressMarker)) entry.version = null;
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const trackedIssue of this.#trackedIssues.values()) trackedIssue.cancelTimer();
+    for (const { cancelTimer } of this.#repositories.values()) cancelTimer();
   }
 
-  #shouldReport(repository: WatchedRepository, { task, pull, base }: ReportedTask): boolean {
-    if (parseIssueKey(task.key)?.repository !== watchKeyOf(repository)) return false;
-    const createdAt = Date.parse(task.createdAt);
-    // Skip tasks that a user submitted manually before the repository was watched. Report later manual tasks: a user
-    // may submit an issue and also label it. Both actions yield the same task, which has no trigger if the submit came
-    // first.
-    if (task.trigger === null && createdAt < repository.since) return false;
-    const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
-    // A merge into a non-default branch leaves the issue open, so its comment needs a final update.
-    return task.state === 'open' || pull?.state === 'open' || isRecent || (base != null && this.#isJustMerged(task));
+  #createState(repository: WatchedRepository): RepositoryState {
+    const forge = this.#server.repository(repository);
+    const state: RepositoryState = {
+      forge,
+      comments: new MeshComments(forge),
+      ensured: new Map(),
+      wanted: [],
+      info: null,
+      queue: Promise.resolve(),
+      cancelTimer() {},
+    };
+    this.#repositories.set(watchKeyOf(repository), state);
+    return state;
   }
 
-  /** If the task has failed and needs a person, says so on its issue. A follow-up says it on its pull request. */
-  async #postNotice(repository: WatchedRepository, reportedTask: ReportedTask): Promise<void> {
-    const { task } = reportedTask;
-    if (task.state !== 'failed' || task.resolution || this.#noticedTasks.has(task.id) || this.#isClosed) return;
-    const place = this.#shouldReport(repository, reportedTask) ? parseIssueKey(task.key) : parsePullKey(task.key);
-    const isRecent = this.#clock.now() - lastChangeTimeOf({ task }) < maxResultAgeMs;
-    if (place?.repository !== watchKeyOf(repository) || !isRecent || this.#mayBeStale(reportedTask)) return;
-    setBounded(this.#noticedTasks, task.id, true, maxTrackedIssues);
-    const marker = onceMarker(`notice ${task.id}`);
+  #enqueueUpdate(state: RepositoryState): Promise<void> {
+    const update = state.queue.then(async () => void (await nullIfFailed(this.#update(state))));
+    state.queue = update.catch(() => {});
+    return update;
+  }
+
+  async #update(state: RepositoryState): Promise<void> {
+    state.cancelTimer();
+    if (state.wanted.length === 0 || this.#isClosed) return;
+    const info = state.info ?? (await this.#fetchInfo(state));
+    const changed = state.wanted.filter((one) => state.ensured.get(keyOf(one))?.version !== versionOf(one, info));
+    const dueAt = (one: WantedComment): number => (state.ensured.get(keyOf(one))?.at ?? -Infinity) + minWriteIntervalMs;
+    const due = changed.filter((one) => dueAt(one) <= this.#clock.now());
+    if (due.length < changed.length) {
+      const nextAt = Math.min(...changed.filter((one) => !due.includes(one)).map(dueAt));
+      state.cancelTimer = this.#clock.after(nextAt - this.#clock.now(), () => this.#enqueueUpdate(state));
+    }
+    const listed = await this.#listInBulk(state, due);
+    for (const one of due) if (!this.#isClosed) await nullIfFailed(this.#ensure(state, one, listed.get(one.issue)));
+  }
+
+  async #fetchInfo(state: RepositoryState): Promise<RepositoryInfo> {
+    state.info = { ...(await state.forge.host.fetchInfo()), at: this.#clock.now() };
+    return state.info;
+  }
+
+  async #listInBulk({ forge }: RepositoryState, due: readonly WantedComment[]) {
+    if (due.length <= maxPerIssueRequests) return new Map<number, Comment[]>();
+    const since = Math.min(...due.flatMap(({ work }) => work.steps.map(({ createdAt }) => Date.parse(createdAt))));
+    const comments = await nullIfRefused(forge.tracker.listCommentsSince(wallMs(since), due.length));
+    return Map.groupBy(comments ?? [], ({ issue }) => issue);
+  }
+
+  /** `recent` may lack the comment although it exists. */
+  async #ensure(state: RepositoryState, wanted: WantedComment, recent: readonly Comment[] = []): Promise<void> {
+    const { issue, marker, work, isOptional } = wanted;
+    // Only a private repository gets the names of PCs, and it may have become public.
+    const isStale = state.info?.isPrivate && this.#clock.now() - state.info.at > minWriteIntervalMs;
+    const info = (!isStale && state.info) || (await this.#fetchInfo(state));
+    let writtenAt = state.ensured.get(keyOf(wanted))?.at ?? -Infinity;
     try {
-      const { tracker } = this.#server.repository(repository);
-      await postOnce(tracker, place.number, marker, `${marker}\n${formatNotice(reportedTask)}`);
+      const known = await state.comments.filter(recent, marker);
+      const posted = known.length > 0 ? known : await state.comments.list(issue, marker);
+      const [comment] = posted;
+      // A newer request waits for other issues, and its comment stays until the work starts.
+      const isBlocked =
+        isEnded(work.current) &&
+        isBlockedComment(comment?.body) &&
+        Date.parse(work.changedAt) < (comment?.editedAt ?? 0);
+      const isWanted = !isBlocked && !(isOptional && comment === undefined);
+      if (isWanted && (await state.comments.ensure(issue, { marker, body: wanted.formatBody(info) }, posted)))
+        writtenAt = this.#clock.now();
     } catch (error) {
-      if (!(error instanceof ForgeError)) throw error;
-      if (isTransient(error) || error.code === 'unauthorized') this.#noticedTasks.delete(task.id);
+      // After a refusal, as in a locked conversation, only a new text is tried.
+      if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
     }
+    const entry = { version: versionOf(wanted, info), at: writtenAt };
+    setBounded(state.ensured, keyOf(wanted), entry, maxCachedComments);
   }
-
-  #isJustMerged({ resolution }: ReportedTask['task']): boolean {
-    return resolution?.state === 'merged' && this.#clock.now() - Date.parse(resolution.at) < maxResultAgeMs;
-  }
-
-  #mayBeStale({ task }: ReportedTask): boolean {
-    return Date.parse(task.createdAt) < this.#startedAt && this.#clock.now() < this.#startedAt + catchUpMs;
-  }
-
-  #plan({ forge, content, cache }: TrackedIssue): ReportStep {
-    const now = this.#clock.now();
-    const repository = this.#repositories.get(watchKeyOf(forge.name)) ?? null;
-    return planReportStep({ ...content, repository, isQuotaLow: this.#quotaAvailableAt() > now }, cache, now);
-  }
-
-  /**
-   * Plans and runs steps until the comment is up to date. Each step is planned afresh, so it reflects any concurrent
-   * `report` call.
-   */
-  async #update(trackedIssue: TrackedIssue): Promise<void> {
-    if (trackedIssue.isUpdating) return;
-    trackedIssue.cancelTimer();
-    trackedIssue.isUpdating = true;
-    try {
-      for (
-        let step = this.#plan(trackedIssue);
-        step.type !== 'rest' && !this.#isClosed;
-        step = this.#plan(trackedIssue)
-      ) {
-        if (step.type === 'wait') {
-          trackedIssue.cancelTimer = this.#clock.after(step.ms, () => this.#update(trackedIssue));
-          return;
-        }
-        await this.#perform(trackedIssue, step);
-      }
-    } catch (error) {
-      if (!(error instanceof ForgeError)) throw error;
-      trackedIssue.cache = cacheAfterFailure(trackedIssue.cache, !isTransient(error) && error.code !== 'unauthorized');
-    } finally {
-      trackedIssue.isUpdating = false;
-    }
-  }
-
-  async #perform(trackedIssue: TrackedIssue, action: ReportAction): Promise<void> {
-    const { forge, issue } = trackedIssue;
-    const { tracker } = forge;
-    switch (action.type) {
-      case 'read-repository':
-        this.#repositories.set(watchKeyOf(forge.name), { ...(await forge.host.fetchInfo()), at: this.#clock.now() });
-        return;
-      case 'read': {
-        const comments = await this.#filterProgressComments(await tracker.listComments(issue), new Writers(forge));
-        trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
-        return;
-      }
-      case 'create': {
-        const id = await tracker.postComment(issue, action.body);
-        trackedIssue.cache = cacheAfterCreate(trackedIssue.cache, {
-          id,
-          body: action.body,
-          editedAt: this.#clock.now(),
-        });
-        return;
-      }
-      case 'edit':
-        await tracker.editComment(action.id, action.body);
-        trackedIssue.cache = cacheAfterEdit(trackedIssue.cache, {
-          id: action.id,
-          body: action.body,
-          editedAt: this.#clock.now(),
-        });
-        return;
-      case 'remove':
-        await nullIfNotFound(tracker.deleteComment(action.id));
-        trackedIssue.cache = cacheAfterRemove(trackedIssue.cache, action.id);
-    }
-  }
-
-  /**
-   * Fetches the comments of many issues in bulk. An issue stays uncached if no progress comment is found for it.
-   * Returns false on a transient forge error.
-   */
-  async #fetchCommentsInBulk(forge: ForgeRepository, uncachedIssues: readonly TrackedIssue[]): Promise<boolean> {
-    const since = Math.min(...uncachedIssues.map(({ content }) => Date.parse(content.reportedTask.task.createdAt)));
-    const writers = new Writers(forge);
-    for (const trackedIssue of uncachedIssues) trackedIssue.isUpdating = true;
-    try {
-      const listed = await forge.tracker.listCommentsSince(wallMs(since), uncachedIssues.length);
-      const commentsByIssue = Map.groupBy(listed, ({ issue }) => issue);
-      for (const trackedIssue of uncachedIssues) {
-        const comments = await this.#filterProgressComments(commentsByIssue.get(trackedIssue.issue) ?? [], writers);
-        if (comments.length > 0) trackedIssue.cache = cacheAfterRead(trackedIssue.cache, comments);
-      }
-      return true;
-    } catch (error) {
-      if (!(error instanceof ForgeError)) throw error;
-      return !isTransient(error);
-    } finally {
-      for (const trackedIssue of uncachedIssues) trackedIssue.isUpdating = false;
-    }
-  }
-
-  /** Returns the mesh's own progress comments, oldest first. */
-  async #filterProgressComments(comments: readonly Comment[], writers: Writers): Promise<readonly PostedComment[]> {
-    const ownComments: PostedComment[] = [];
-    for (const { id, body, by, editedAt } of comments) {
-      if (!isProgressComment(body)) continue;
-      this.#login ??= await this.#server.fetchLoginName();
-      if (by?.login === this.#login || (await writers.hasKnown(by?.login ?? null)))
-        ownComments.push({ id, body, editedAt });
-    }
-    return ownComments.sort((a, b) => a.id - b.id);
-  }
-}
-
-/**
- * Returns the latest task (highest `round`) of each issue, ignoring duplicates. A network partition can produce two
- * tasks with the same round. In that case, the task in state `done` wins.
- */
-function latestRounds(tasks: readonly ReportedTask[]): readonly ReportedTask[] {
-  const latestByKey = new Map<string, ReportedTask>();
-  for (const reportedTask of tasks) {
-    const { key, round, duplicateOf } = reportedTask.task;
-    const current = latestByKey.get(key)?.task;
-    const isLater = current === undefined || current.round < round;
-    if (duplicateOf === null && (isLater || (current.round === round && current.state !== 'done')))
-      latestByKey.set(key, reportedTask);
-  }
-  return [...latestByKey.values()];
 }

@@ -1,59 +1,134 @@
-import { oneLine } from '../../base/lines.ts';
+import { inlineCode, oneLine } from '../../base/lines.ts';
+import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizeSummary } from '../../forge/text/summary.ts';
+import type { Draft } from '../../protocol/record.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
-import type { PullRequestStatus } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { modelsText } from '../../view/task-text.ts';
+import { isEnded, modelsText } from '../../view/task-text.ts';
+import type { Work } from '../../view/work.ts';
 
-/** The data that a progress comment shows. */
+/** A task, with what the comments need from its record. */
 export interface ReportedTask {
-  /** The task, without its live progress, which changes every second. */
+  /** Without its live progress, which changes every second. */
   readonly task: TaskJson;
-  /** State of the task's pull request. Null if there is none, or if no peer has fetched it yet. */
-  readonly pull: Pick<PullRequestStatus, 'state' | 'isStopped'> | null;
-  readonly failedFollowUps: readonly TaskJson[];
-  /** Base branch of the pull request. Absent or null means the default branch. */
+  /** Absent or null means the default branch. */
   readonly base?: string | null;
+  readonly answers?: Draft['answers'];
+  /** Whether it carries out an approved plan. */
+  readonly isApproved?: boolean;
+}
+
+/** What a person has said on the page or in a terminal. */
+export interface Answer {
+  readonly text: string;
+  readonly isApproval: boolean;
 }
 
 /** Maps a peer id to its PC name. Null in public repositories, where the comment must not reveal PC names. */
-export type WorkerNameLookup = ((peer: string) => string) | null;
+type WorkerNameLookup = ((peer: string) => string) | null;
 
-/** Formats the progress comment as Markdown. The text changes only when the task's state changes. Pure. */
-export function formatProgress(reportedTask: ReportedTask, nameOf: WorkerNameLookup, defaultBranch?: string): string {
-  const { id, attempt, costUsd, result } = reportedTask.task;
-  const models = modelsText(reportedTask.task);
+/** Formats the progress comment as Markdown. `otherBase` is the base branch, unless that is the default one. */
+export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: string | null = null): string {
+  const { current, steps, costUsd, status, failures } = work;
+  const models = modelsText({ attempts: steps.flatMap(({ attempts }) => attempts) });
   const details = [
-    `task \`${id.slice(0, 8)}\``,
-    ...(attempt > 1 ? [`${attempt} attempts`] : []),
-    ...(models === null ? [] : [sanitizeLine(models)]),
-    ...(costUsd ? [formatUsd(costUsd)] : []),
+    `task \`${current.id.slice(0, 8)}\``,
+    current.attempt > 1 && `${current.attempt} attempts`,
+    models && sanitizeLine(models),
+    costUsd && formatUsd(costUsd),
   ];
-  const failures = reportedTask.failedFollowUps.map(
-    (task) => `\n\n**issue-mesh** ${formatFollowUpFailure(task, result?.branch ?? '')}`,
-  );
-  return `**issue-mesh** ${formatState(reportedTask, nameOf)}${formatIssueStaysOpenNotice(reportedTask, defaultBranch)}\n\n<sub>${details.join(', ')}</sub>${failures.join('')}`;
+  const isOnPull = (step: TaskJson): boolean => parsePullKey(step.key) !== null;
+  const hasResult = work.published !== null && work.current.resolution?.state !== 'taken';
+  const published = [
+    formatResult(work),
+    ...failures.map((step) => (isOnPull(step) ? formatFollowUp(step) : formatState(step, null))),
+  ];
+  const paragraphs =
+    status === 'merged' || status === 'closed'
+      ? [formatEnd(work, otherBase)]
+      : [...(hasResult && isEnded(current) ? [] : [formatState(current, nameOf)]), ...(hasResult ? published : [])];
+  const text = paragraphs.map((paragraph) => `**issue-mesh** ${paragraph}`).join('\n\n');
+  return `${text}\n\n<sub>${details.filter(Boolean).join(', ')}</sub>`;
+}
+
+const referenceOf = ({ pull, published }: Work): string =>
+  pull === null ? `branch \`${published?.result?.branch}\`` : `#${pull.number}`;
+
+function formatEnd(work: Work, otherBase: string | null): string {
+  if (work.status === 'closed') return `stopped: ${referenceOf(work)} was closed without a merge. ${restartHint}`;
+  if (otherBase === null) return `is done: ${referenceOf(work)} is merged.`;
+  return `is done: ${referenceOf(work)} is merged into ${inlineCode(otherBase)}.\n\nOnly a merge into the default branch closes an issue, so close this one when you are ready. Issues that it blocks do not wait for that.`;
+}
+
+function formatResult(work: Work): string {
+  const { head, pull, current, failures, waitsFor } = work;
+  const reference = referenceOf(work);
+  const state = isEnded(current) && failures.length === 0 && waitsFor !== 'request' ? 'is done' : 'has published work';
+  const problem = head?.verdict === 'failed' ? ', but its checks fail' : pull?.checks === 'failed' && ', but CI fails';
+  return [
+    `${state}${problem || ''}: ${reference}`,
+    head?.verdict === 'unchecked' && 'Its last commit is not checked by the mesh.',
+    pull?.requestWaiting && 'A request for a change waits for its turn.',
+    pull?.stopped &&
+      `The work on ${reference} was stopped. To continue it, put the label on again or comment \`/peer\`.`,
+  ]
+    .filter(Boolean)
+    .join('\n\n');
 }
 
 /**
  * Formats the comment that tells a person about a failed task or its question. It mentions the person who asked for the
  * work, because a label does not subscribe them to the issue.
  */
-export function formatNotice(reportedTask: ReportedTask): string {
-  const { task } = reportedTask;
-  const text = parsePullKey(task.key) === null ? formatState(reportedTask, null) : formatFollowUpFailure(task, null);
+export function formatNotice(task: TaskJson): string {
   const login = task.trigger?.by ?? '';
-  const plan = task.plan === undefined ? '' : `\n\n---\n\n${sanitizeSummary(task.plan)}`;
-  return `**issue-mesh** ${text}${plan}${/^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : ''}`;
+  const mention = /^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : '';
+  return `**issue-mesh** ${formatProblem(task)}\n\n${formatHint(task)}${formatPlan(task)}${mention}`;
 }
 
-function formatIssueStaysOpenNotice({ pull, base = null }: ReportedTask, defaultBranch?: string): string {
-  if (pull?.state !== 'merged' || base === null || base === defaultBranch) return '';
-  return `\n\nIt is merged into \`${base.replaceAll('`', "'")}\`. Only a merge into the default branch closes an issue, so close this one when you are ready. Issues that it blocks do not wait for that.`;
+/** What a notice says once the work has gone on, or has ended. */
+export function formatPastNotice(task: TaskJson, answer: Answer | null): string {
+  const heading =
+    answer === null
+      ? '**This no longer needs you.**'
+      : `**${answer.isApproval ? 'Approved' : 'Answered'} on the page or in a terminal:**\n\n${toQuote(answer.text)}`;
+  return `${heading}\n\nEarlier: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
 }
 
-function formatState({ task, pull }: ReportedTask, nameOf: WorkerNameLookup): string {
+const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : `\n\n---\n\n${sanitizeSummary(plan)}`);
+
+function formatProblem({ key, plan, question, reason }: TaskJson): string {
+  if (plan !== undefined) return 'has a plan.';
+  if (question !== null) return `asks:\n\n${toQuote(question)}`;
+  const pull = parsePullKey(key);
+  const failure = pull === null ? 'failed' : `could not ${followUpGoals[pull.event.kind]} #${pull.number}`;
+  return `${failure}: ${sanitizeLine(reason ?? '')}`;
+}
+
+const restartHint = 'To try again, put the label on again or comment `/peer`.';
+
+function formatHint({ id, key, plan, question, keptWork, continues }: TaskJson): string {
+  const shortId = id.slice(0, 8);
+  const kind = parsePullKey(key)?.event.kind;
+  if (plan !== undefined)
+    return 'To approve it, comment `/peer approve`. Any other comment that starts with `/peer` corrects it.';
+  if (question !== null)
+    return `To answer, ${kind ? `run \`peer answer ${shortId} TEXT\`` : 'write a comment that starts with `/peer`'}.`;
+  if (keptWork?.finished)
+    return `The work is finished and saved. Once the cause is removed, \`peer retry ${shortId}\` publishes it.`;
+  if (continues === undefined && kind === undefined) return restartHint;
+  const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'write another review';
+  return `To try again, run \`peer retry ${shortId}\`. Or ${alternative}.`;
+}
+
+/** A follow-up's notice is on the pull request, so the issue only points there. */
+const formatFollowUp = (task: TaskJson): string =>
+  task.question === null
+    ? `${formatProblem(task)}\n\n${formatHint(task)}`
+    : `has a question on #${parsePullKey(task.key)?.number}.`;
+
+function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
   if (task.resolution?.state === 'taken') return 'stopped: a person has taken the work over.';
   switch (task.state) {
@@ -65,29 +140,16 @@ function formatState({ task, pull }: ReportedTask, nameOf: WorkerNameLookup): st
       return `is publishing the result${location}.`;
     case 'newer':
       return 'is working on it with a newer version.';
-    case 'done': {
-      const resultRef = task.result?.pullRequest
-        ? `#${task.result.pullRequest.number}`
-        : `branch \`${task.result?.branch}\``;
-      const continueHint = 'To continue it, put the label on again or comment `/peer`.';
-      const stoppedNotice = pull?.isStopped === true ? `\n\nThe work on ${resultRef} was stopped. ${continueHint}` : '';
-      return `is done${task.result?.verified === false ? ', but its checks fail' : ''}: ${resultRef}${stoppedNotice}`;
-    }
+    case 'done':
+      return 'is done.';
     case 'failed':
-      if (task.plan !== undefined && task.question !== null)
-        return 'has a plan. To approve it, comment `/peer approve`. Any other comment that starts with `/peer` corrects it.';
-      return task.question === null
-        ? `failed: ${sanitizeLine(task.reason ?? '')}\n\n${formatRetryHint(task)}`
-        : `asks: ${sanitizeLine(task.question)}\n\nTo answer, write a comment that starts with \`/peer\`.`;
+      if (task.dismissed) return `stopped. ${restartHint}`;
+      if (task.question === null) return `${formatProblem(task)}\n\n${formatHint(task)}`;
+      return task.plan === undefined ? 'has a question: see below.' : 'has a plan: see below.';
     case 'cancelled':
       return 'stopped: the task was cancelled.';
   }
 }
-
-const formatRetryHint = ({ id, keptWork }: TaskJson): string =>
-  keptWork?.finished === true
-    ? `The work is finished and saved. Once the cause is removed, \`peer retry ${id.slice(0, 8)}\` publishes it.`
-    : 'To try again, put the label on again or comment `/peer`.';
 
 function formatWorkingSince({ attempts, history }: TaskJson): string {
   const start = `${attempts.at(-1)?.startedAt.slice(0, 16).replace('T', ' ')} UTC.`;
@@ -115,19 +177,6 @@ const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {
   checks: 'fix the checks of',
   conflict: 'resolve the conflicts of',
 };
-
-/** Describes a failed follow-up. `branch` is the head branch, or null on the pull request itself. */
-function formatFollowUpFailure({ id, key, question, reason }: TaskJson, branch: string | null): string {
-  const pull = parsePullKey(key);
-  if (pull === null) return '';
-  const { number, event } = pull;
-  const shortId = id.slice(0, 8);
-  if (question !== null)
-    return `asks about #${number}: ${sanitizeLine(question)}\n\nTo answer, run \`peer answer ${shortId} TEXT\`.`;
-  const push = `push your own commit${branch === null ? '' : ` to \`${branch}\``}`;
-  const manualAlternative = event.kind === 'review' ? 'write another review' : push;
-  return `could not ${followUpGoals[event.kind]} #${number}: ${sanitizeLine(reason ?? '')}\n\nTo try again, run \`peer retry ${shortId}\`. Or ${manualAlternative}.`;
-}
 
 /** Sanitizes text into a single line without mentions, links or markup. */
 const sanitizeLine = (text: string): string => sanitizeSummary(oneLine(text, 1_000)).replaceAll('\n', ' ');

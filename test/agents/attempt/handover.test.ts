@@ -30,6 +30,13 @@ function handOver(
   return { job: { ...jobFor(task), saved: savedWork(task, handover) }, head };
 }
 
+test('a branch that the agent finishes in several commits is named after the person’s work', async () => {
+  pc.opensPullRequests();
+  const script = 'for step in b c; do echo > $step.txt; git add .; git commit -qm "Add $step"; done';
+  await pc.start(script, handOver().job).published();
+  expect(pc.forge.pulls).toMatchObject([{ title: 'Change mine.txt' }]);
+});
+
 test.each([
   ['commits', 'echo b > b.txt; git add .; git commit -qm "Add the parser"', 'Add the parser'],
   ['does not commit', writes, 'Change mine.txt'],

@@ -8,6 +8,7 @@ import { formatPullRequest } from '../../../src/agents/publish/pull-request-text
 import { createVerdict } from '../../../src/project/testing/verdict.ts';
 import { planQuestion } from '../../../src/protocol/plan.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { plainPromptOf, taskFor, useFolder } from '../support.ts';
 
 const folder = useFolder();
@@ -18,6 +19,8 @@ const source: TaskSource = {
   author: 'eve',
   labels: [],
 };
+
+const head = 'a'.repeat(40) as CommitId;
 
 test('the agent fills in the repository’s template for pull requests', async () => {
   mkdirSync(join(folder.path, 'docs'), { recursive: true });
@@ -80,7 +83,7 @@ test('the fence depends on the text of the issue, so an issue cannot contain the
 test('a pull request closes its issue, and the agent’s summary triggers nothing on GitHub', () => {
   const task = taskFor('/r', { source, title: 'Fix\nit, fixes #45' });
   const verdict = createVerdict('not-run', { reason: 'there are no tests' });
-  const { title, body } = formatPullRequest(task, 2, { summary: 'done @everyone\n```\nCloses #1', verdict }, 0);
+  const { title, body } = formatPullRequest(task, 2, head, { summary: 'done @everyone\n```\nCloses #1', verdict }, 0);
   expect(title).toBe('Fix it, fixes #\u200B45');
   expect(body.split('\n\n')[0]).toBe('Closes #7.');
   expect(body).toContain(
@@ -94,7 +97,7 @@ describe('a pull request without the changes to workflows', () => {
   const bodyWith = (patch: string): string => {
     const leftOut = { files: ['.github/workflows/ci.yml'], patch };
     const verdict = createVerdict('passed');
-    return formatPullRequest(taskFor('/r', { source }), 1, { summary: null, verdict, leftOut }, 0).body;
+    return formatPullRequest(taskFor('/r', { source }), 1, head, { summary: null, verdict, leftOut }, 0).body;
   };
 
   test('shows them as a patch, in a code block that the patch cannot end', () => {
@@ -120,7 +123,7 @@ describe('a pull request without the changes to workflows', () => {
 test('a pull request says what it cost, if that is known', () => {
   const task = taskFor('/r');
   const account = { summary: null, verdict: createVerdict('not-run', { reason: 'there are no tests' }) } as const;
-  const costs = (attempt: number, costUsd: number) => formatPullRequest(task, attempt, account, costUsd).body;
+  const costs = (attempt: number, costUsd: number) => formatPullRequest(task, attempt, head, account, costUsd).body;
   expect(costs(1, 1.234)).toMatch(/`\. It cost \$1\.23\.$/);
   expect(costs(2, 1.234)).toMatch(/`\. It cost \$1\.23 over all attempts\.$/);
 });
@@ -129,7 +132,7 @@ test('a pull request starts with what fails, and the output of the tests trigger
   const verdict = createVerdict('failed', {
     failures: [{ command: 'npm test', folder: '', exitDescription: 'ended with exit code 1', output: '@all ```' }],
   });
-  const { body } = formatPullRequest(taskFor('/r', { source }), 1, { summary: 'done', verdict }, 0);
+  const { body } = formatPullRequest(taskFor('/r', { source }), 1, head, { summary: 'done', verdict }, 0);
   expect(body.split('\n\n').slice(1, 3)).toEqual([
     '**Not ready: `npm test` ended with exit code 1.**',
     "```text\n@all '''\n```",

@@ -27,10 +27,12 @@ const pullTask = (changes: Partial<PullSource> = {}): Task =>
 const filesAt = (ref: string): readonly string[] => person(pc.origin, 'ls-tree', '-r', '--name-only', ref).split('\n');
 const parentsOf = (ref: string): readonly string[] => person(pc.origin, 'log', '-1', '--format=%P', ref).split(' ');
 
-/** Grants the push. Nothing else needs a grant if nobody is waiting for a reply. */
+/** Grants the push, and then the explanation. */
 async function pushed({ agents, reports, job }: Attempt): Promise<TaskResult> {
   await reports.wait('ready');
   agents.publish(job.run, 'push', validMs);
+  await reports.wait('ready', 2);
+  agents.publish(job.run, 'open', validMs);
   return (await reports.wait('done')).result;
 }
 
@@ -44,6 +46,23 @@ describe('more work on a pull request', () => {
     expect(person(pc.origin, 'rev-parse', branch)).toBe(commit);
     expect(filesAt(branch)).toEqual(['a.txt', 'b.txt', 'work.txt']);
     expect(pc.forge.pulls).toEqual([]);
+  });
+
+  test.each([
+    ['passes', 'echo b > b.txt', 'passed', null],
+    ['fails its checks', 'echo b > broken.txt', 'failed', /exit code 1/],
+    ['removes tests', 'git rm -q a.test.js', 'passed', /removes or skips tests/],
+  ])('that %s is explained, and held before the push unless it is good', async (_, command, verdict, reason) => {
+    pc.opensPullRequests();
+    pc.personPushes({ 'a.test.js': 'test\n' }, branch);
+    const task = pc.task({ ...pullTask().body, verify: 'test ! -f broken.txt' });
+    const { commit } = await pushed(pc.start(`${command}; echo I fixed it.`, jobFor(task)));
+    const hold = { commit, reason: expect.stringMatching(reason ?? ''), mayDraft: true, isPushed: false };
+    expect([pc.forge.holds, pc.forge.ready]).toEqual(reason === null ? [[], [12]] : [[hold], []]);
+    expect(pc.forge.sections).toMatchObject([{ commit, verdict }]);
+    expect(pc.forge.replies).toMatchObject([
+      { body: expect.stringMatching(/fix the failed checks\.\n\n.*I fixed it/s) },
+    ]);
   });
 
   test('continues from a commit that somebody pushed meanwhile, and keeps both', async () => {

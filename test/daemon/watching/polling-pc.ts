@@ -1,9 +1,7 @@
-import { join } from 'node:path';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import { IdlePullCache } from '../../../src/daemon/watching/idle-pull-cache.ts';
+import { toReportedTask } from '../../../src/daemon/progress-reporter.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { openForge } from '../../../src/forge/open.ts';
-import { taskJson } from '../../../src/peer/control/json.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -20,7 +18,7 @@ import { git } from '../../support/repository.ts';
 import { VirtualClock } from '../../watch/intake/virtual-clock.ts';
 
 /** A watched repository in virtual time, and a mesh whose tasks a test ends by hand. `anna` may write. */
-export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
+export async function watchedMesh(issues: readonly FakeIssue[], base?: string, autoMerge = false) {
   const world = new World();
   const clock = new VirtualClock();
   // Tasks count as recent by the real clock. The digests of pull requests depend on the time of day.
@@ -28,7 +26,15 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
   await clock.pass(Math.floor(Date.now() / dayMs) * dayMs - clock.now());
   const setup = await Setup.start({ issues, people: { anna: 'write' } }, undefined, clock.now);
   const { github } = setup;
-  const watch: Watch = { ...name, label: 'peer', since: clock.now(), bots: [], budgetUsd: null, ...(base && { base }) };
+  const watch: Watch = {
+    ...name,
+    label: 'peer',
+    since: clock.now(),
+    bots: [],
+    budgetUsd: null,
+    autoMerge,
+    ...(base && { base }),
+  };
   if (base !== undefined) git(setup.bare, 'branch', base, 'main');
   const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
   const service = new FakeService();
@@ -49,15 +55,15 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
   };
 
   /** The task of this issue ends with a pull request. Returns its number. */
-  const publish = (issue: number): number => {
+  const publish = (issue: number, body = '', verified?: boolean): number => {
     const key = issueKey(name, issue);
     const source = { type: 'issue' as const, number: issue, url: 'u', author: 'anna', labels: [] };
     const made = makeView(`Issue ${issue}`, {}, { key, source, repository: { type: 'github', ...name } }, clock.now());
     const view = [...service.views.values()].find(({ task }) => task.body.key === key) ?? made;
     const branch = `peer/issue-${issue}`;
     git(setup.bare, 'update-ref', `refs/heads/${branch}`, commit);
-    const number = github.openPull({ title: 'Work', head: branch, base: base ?? 'main', author: 'mesh-bot' });
-    const result = { branch, commit, pullRequest: { number, url: 'u', state: 'open' } } as const;
+    const number = github.openPull({ title: 'Work', body, head: branch, base: base ?? 'main', author: 'mesh-bot' });
+    const result = { branch, commit, verified, pullRequest: { number, url: 'u', state: 'open' } } as const;
     const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
     service.views.set(view.task.id, { ...view, state });
     return number;
@@ -66,8 +72,7 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
   /** A peer that has just started on the PC of this name. Returns its poll, which takes 30 seconds. */
   const start = (pc: string) => {
     const env = setup.env();
-    const resting = new IdlePullCache(join(world.folder, `${pc}.json`));
-    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, resting);
+    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {});
     const watcher = new RepositoryWatcher(
       watch,
       pollingForge(env, clock.now).repository(watch),
@@ -78,14 +83,7 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
     const comments = new ProgressComments(openForge(env), clock, wallMs(0), clock.now);
     return async (): Promise<void> => {
       await watcher.poll();
-      await mesh.saveIdlePulls();
-      const reported = [...service.views.values()].map((view) => ({
-        task: taskJson(view),
-        pull: view.pull,
-        failedFollowUps: [],
-        base: view.task.body.base,
-      }));
-      await comments.report(watch, reported, () => pc);
+      await comments.report(watch, [...service.views.values()].map(toReportedTask), () => pc);
       await clock.pass(30_000);
     };
   };
@@ -95,5 +93,16 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string) {
   };
   const submitted = () =>
     service.commands.flatMap((command) => (command.type === 'submit' ? command.draft.source : []));
-  return { github, service, clock, commit, publish, start, submitted, [Symbol.asyncDispose]: end };
+  return {
+    github,
+    forge: setup.repository(),
+    bare: setup.bare,
+    service,
+    clock,
+    commit,
+    publish,
+    start,
+    submitted,
+    [Symbol.asyncDispose]: end,
+  };
 }

@@ -1,5 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import { MeshComments } from '../../../src/forge/comments.ts';
+import { findHolds } from '../../../src/forge/hold.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { fetchIssue } from '../../../src/watch/intake/read-issue.ts';
@@ -275,6 +277,44 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     ]);
     const details = await Promise.all(checks.slice(-1).map((check) => reviews.fetchFailureDetails(check)));
     expect(details).toMatchObject([{ log: null, annotations: [] }]);
+  });
+
+  test('a reply on a later commit stands at the remark, or quotes it', async () => {
+    await using world = await start();
+    const { reviews, number, server } = await openPull(world);
+    await world.commentOnLine(number, 'Why?');
+    const head = await world.commit(branch);
+    await waitFor('the push', async () => (await reviews.fetchPull(number)).head === head);
+    const [{ id: thread = 0 } = {}] = await reviews.listLineComments(number);
+    await reviews.replyInThread(number, thread, 'Because.');
+    const quote = `> Why? (${world.logins.writer}, on line 1 of an earlier commit)\n\n`;
+    const body = `${server.name === 'GitHub' ? '' : quote}Because.`;
+    expect((await reviews.listLineComments(number)).at(-1)).toMatchObject({ thread, body });
+  });
+
+  test('a hold turns auto-merge off and makes a draft, and the mesh can undo both', async () => {
+    await using world = await start();
+    const { reviews, tracker, head, number } = await openPull(world);
+    const untilMergeable = () =>
+      waitFor('the search for conflicts', async () => (await reviews.fetchPull(number)).isMergeable === true);
+    await world.requireCheck('test');
+    await untilMergeable();
+    await reviews.enableAutoMerge(number, head, false);
+    const forge = new PullRequestForge(world.forge);
+    for (const _ of ['first', 'again']) await forge.hold(number, { commit: head, reason: 'it fails.', mayDraft: true });
+    expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true, isAutoMergeEnabled: false });
+    const conversation = await tracker.listComments(number);
+    expect(conversation).toMatchObject([
+      { body: expect.stringMatching(/it fails.*auto-merge off and made this a draft/s) },
+    ]);
+
+    await forge.markReady(number);
+    await untilMergeable();
+    const { disabledAt } = await findHolds(new MeshComments(world.forge), conversation);
+    await reviews.enableAutoMerge(number, head, false, disabledAt);
+    expect(await reviews.fetchPull(number)).toMatchObject({ ...newPull, isDraft: false, isAutoMergeEnabled: true });
+    await reviews.editDescription(number, 'New.');
+    expect(await reviews.fetchPull(number)).toMatchObject({ title: newPull.title, body: 'New.' });
   });
 
   test('auto-merge is refused while no rule demands anything', async () => {

@@ -36,13 +36,7 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
       return { type: 'submitted', task: view.task.id };
     };
     const logged: unknown[] = [];
-    const mesh = new WatchedIssues(
-      world.context(env),
-      service,
-      noSpecialists,
-      (...line) => void logged.push(line),
-      null,
-    );
+    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, (...line) => void logged.push(line));
     const watcher = new RepositoryWatcher(watch, server.repository(watch), mesh, clock.now, () => {});
     const pollFor = async (ms: number): Promise<void> => {
       for (let passedMs = 0; passedMs < ms; passedMs += pollIntervalMs) {

@@ -11,6 +11,7 @@ export interface IssueEventState {
     | 'converted_to_discussion'
     | 'locked'
     | 'auto_merge_enabled'
+    | 'auto_merge_disabled'
     | 'added_to_merge_queue'
     | 'removed_from_merge_queue'
     | 'convert_to_draft';

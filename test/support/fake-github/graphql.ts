@@ -27,6 +27,15 @@ export async function answerGraphql(
   find: (slug: string) => RepositoryState | null,
   all: readonly RepositoryState[],
 ): Promise<{ readonly body: unknown; readonly faults: readonly string[] }> {
+  const mutation =
+    (change: (repository: RepositoryState, pull: PullState) => void) =>
+    ({ input }: { readonly input: { readonly pullRequestId: string } }) => {
+      const repository = all.find(({ pulls }) => pulls.some((one) => nodeIdOf(one) === input.pullRequestId));
+      const pull = repository?.pulls.find((one) => nodeIdOf(one) === input.pullRequestId);
+      if (repository === undefined || pull === undefined) throw new Error('Could not resolve to a node');
+      change(repository, pull);
+      return { pullRequest: { isDraft: pull.draft } };
+    };
   const rootValue = {
     repository: ({ owner, name }: { readonly owner: string; readonly name: string }) => {
       const repository = find(`${owner}/${name}`);
@@ -39,12 +48,18 @@ export async function answerGraphql(
         }
       );
     },
-    markPullRequestReadyForReview: ({ input }: { readonly input: { readonly pullRequestId: string } }) => {
-      const pull = all.flatMap(({ pulls }) => pulls).find((one) => nodeIdOf(one) === input.pullRequestId);
-      if (pull === undefined) throw new Error('Could not resolve to a node');
+    markPullRequestReadyForReview: mutation((_, pull) => {
       pull.draft = false;
-      return { pullRequest: { isDraft: false } };
-    },
+    }),
+    convertPullRequestToDraft: mutation((repository, { number }) => {
+      if (!repository.hasDrafts) throw new Refusal('Draft pull requests are not supported in this repository.');
+      repository.changeIssue('convert_to_draft', number, 'mesh-bot');
+    }),
+    disablePullRequestAutoMerge: mutation((repository, pull) => {
+      if (!pull.autoMerge) throw new Refusal("Can't disable auto-merge for this pull request.");
+      pull.autoMerge = null;
+      repository.changeIssue('auto_merge_disabled', pull.number, 'mesh-bot');
+    }),
     mergePullRequest: ({ input }: { readonly input: AutoMergeInput }) => {
       const repository = all.find(({ pulls }) => pulls.some((one) => nodeIdOf(one) === input.pullRequestId));
       const pull = repository?.pulls.find((one) => nodeIdOf(one) === input.pullRequestId);

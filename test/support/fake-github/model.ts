@@ -33,7 +33,7 @@ export interface PullState {
   title: string;
   /** Whether its base has got the same change. */
   isEmpty?: boolean;
-  readonly body: string | null;
+  body: string | null;
   readonly author: string;
   /** Branches. */
   readonly head: string;

@@ -102,7 +102,9 @@ export const operations: Readonly<Record<string, Operation>> = {
   'pulls/create': createPull,
   'pulls/get': getPull,
   'pulls/update': (call) => {
-    call.repository.pull(Number(call.params.pull_number)).title = String(call.body.title);
+    const pull = call.repository.pull(Number(call.params.pull_number));
+    if (call.body.title !== undefined) pull.title = String(call.body.title);
+    if (call.body.body !== undefined) pull.body = String(call.body.body);
     return getPull(call);
   },
   'pulls/update-branch': ({ repository, params }) => {

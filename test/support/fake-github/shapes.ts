@@ -147,7 +147,7 @@ export class Shapes {
       user: { login: home.owner },
       repo: this.#repositoryFields(home),
     });
-    const ended = pull.state === 'open' ? null : '2026-01-02T00:00:00Z';
+    const ended = pull.state === 'open' ? null : (pull.mergedAt ?? '2026-01-02T00:00:00Z');
     return fill(this.description, form === 'simple' ? 'pull-request-simple' : 'pull-request', {
       number: pull.number,
       title: pull.title,

@@ -42,7 +42,7 @@ export class Followed implements AsyncDisposable {
       forge: pollingForge(env, now).repository(name),
       now,
       canRequestWork: async (login) => login === 'anna' || login === 'mesh-bot',
-      isWorkRequest: (body) => body.startsWith('/peer '),
+      isWorkRequest: ({ body }) => body.startsWith('/peer '),
       handleCommand: async () => false,
       isStopped: () => false,
       lastResumedAt: () => null,
@@ -50,6 +50,7 @@ export class Followed implements AsyncDisposable {
       mesh: {
         isFull: () => false,
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
+        findWork: () => null,
         listFollowUps: () => this.tasks,
         submitFollowUp: async (_, draft) => {
           if (this.isBudgetSpent) return 'budget-spent';

@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { ForgeError } from '../../../src/forge/errors.ts';
+import type { ForgeRepository } from '../../../src/forge/server.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
@@ -31,6 +33,7 @@ let others: readonly number[] = [];
 /** Happens after GitHub has answered, and before the follower decides. */
 let meanwhile = (): void => {};
 let follower: Follower;
+let forge: ForgeRepository;
 
 const now = (): WallMs => wallMs(nowMs);
 const look = (): Promise<void> => follower.poll(name);
@@ -52,6 +55,7 @@ beforeEach(async () => {
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
   const mesh: FollowUpMesh = {
     isFull: () => false,
+    findWork: () => null,
     listFollowUps: () => tasks,
     listMeshPulls: () =>
       [...others, pull].map((number) => ({ number, task: 'first' as TaskId, issue, acknowledgedCommentIds: heard })),
@@ -68,7 +72,7 @@ beforeEach(async () => {
       told = pulls;
     },
   };
-  const forge = pollingForge(env, now).repository({ owner: 'acme', name: 'widgets' });
+  forge = pollingForge(env, now).repository({ owner: 'acme', name: 'widgets' });
   // The checks are the last thing that is read of a pull request.
   const read = forge.reviews.listChecks;
   meanwhile = () => {};
@@ -80,7 +84,7 @@ beforeEach(async () => {
   const asked = {
     isStopped: () => isStopped,
     lastResumedAt: () => continuedAt,
-    isWorkRequest: (body: string) => body.startsWith('/peer '),
+    isWorkRequest: ({ body }: { body: string }) => body.startsWith('/peer '),
     listAdoptedPulls: () => [],
     handleCommand: async () => false,
   };
@@ -257,18 +261,12 @@ describe('an open pull request of the mesh', () => {
     expect(tasks).toHaveLength(1);
   });
 
-  test('gets an answer to what was said on its issue while the agent was at work, unless the agent has heard it', async () => {
+  test('gets an answer to what was said on its issue, unless the agent has heard it', async () => {
     issue = { number: 7, askedAt: now() };
-    // The pull request of this test is opened after the work.
-    github.comment(7, 'anna', '/peer start');
     nowMs += minute;
     heard = [github.comment(7, 'anna', '/peer use French')];
     github.comment(7, 'anna', 'just so');
     nowMs += minute;
-    git(gitDir, 'update-ref', 'refs/heads/other', head);
-    pull = github.openPull({ title: 'Work', head: 'other', base: 'main' });
-    nowMs += minute;
-    github.comment(7, 'anna', '/peer more');
     nowMs += 3 * minute;
     await look();
     expect(tasks).toEqual([]);
@@ -328,10 +326,13 @@ describe('an open pull request of the mesh', () => {
 
   test('is followed even if another one cannot be read', async () => {
     others = [999];
+    const { fetchPull } = forge.reviews;
+    const refusal = new ForgeError('forbidden', 'it is hidden', 'ask', 403);
+    forge.reviews.fetchPull = (number) => (number === 999 ? Promise.reject(refusal) : fetchPull(number));
     await look();
     await look();
     expect(told).toMatchObject([{ number: pull, state: 'open' }]);
-    expect(warnings).toEqual([expect.stringMatching(/^999: GitHub shows no .*404/)]);
+    expect(warnings).toEqual(['999: it is hidden: ask']);
   });
 
   test('gets nothing more once a person has stopped the work on its issue, until somebody continues it', async () => {

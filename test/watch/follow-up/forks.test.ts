@@ -78,6 +78,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
       isFull: () => false,
 
       listMeshPulls: () => [],
+      findWork: () => null,
       listFollowUps: () => tasks,
       broadcastPulls: async () => {},
       cancelFollowUps: async () => {},

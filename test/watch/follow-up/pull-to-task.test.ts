@@ -21,6 +21,8 @@ const pull: OpenPull = {
   title: 'Add a file',
   author: 'mesh-bot',
   isEmpty: false,
+  body: '',
+  conversation: [],
   areChecksComplete: true,
   isDraft: false,
   isAutoMergeEnabled: false,

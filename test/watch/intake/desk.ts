@@ -78,6 +78,7 @@ export class FakeDesk implements EventContext {
   async wasOpen(_pull: number, at: WallMs): Promise<boolean> {
     return at < day(17);
   }
+  isFollowed = (): boolean => true;
   async reply(_trigger: TriggerEvent, text: string): Promise<void> {
     this.answers.push(text);
   }

@@ -152,7 +152,7 @@ describe('an issue whose work was stopped after it had opened a pull request', (
   test.each([
     ['`/peer` continues it', comment(owner), 0],
     ['the label continues it', labeled(owner), 0],
-    ['`/peer` with an instruction starts another task', comment(owner, '/peer use the old client'), 1],
+    ['`/peer` with an instruction continues it too', comment(owner, '/peer use the old client'), 0],
     ['the label starts another task once the pull request is merged', labeled(owner, day(18)), 1],
   ])('%s', async (_, event, count) => {
     const desk = new FakeDesk([done]);

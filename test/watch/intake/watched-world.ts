@@ -94,6 +94,7 @@ export class WatchedWorld implements AsyncDisposable {
       },
       sendNote: async () => {},
       listMeshPulls: () => [],
+      findWork: () => null,
       listFollowUps: () => [],
       submitFollowUp: async () => 'done',
       broadcastPulls: async () => {},

@@ -4,8 +4,11 @@ import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { DeclineGroup } from '../../../src/protocol/causes.ts';
 import { initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
+import type { TaskJson } from '../../../src/view/task-json.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
 import { formatProgress } from '../../../src/watch/report/progress-text.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
+import { commit, failed, followUp, pushed, step } from '../../view/steps.ts';
 
 const worker = 'w' as PeerId;
 const startedAt = wallMs(Date.parse('2026-01-02T03:04:05Z'));
@@ -20,6 +23,8 @@ const result = (verified: boolean | null = null) => ({
 const busy: DeclineGroup = { why: { code: 'busy', running: 1, capacity: 1 }, until: null, count: 2, names: ['a', 'b'] };
 const lacks: DeclineGroup = { ...busy, why: { code: 'requires', missing: ['rust'] } };
 const noToken: DeclineGroup = { ...busy, why: { code: 'no-token' } };
+
+const workOf = (...tasks: TaskJson[]) => piecesOfWork(tasks)[0] ?? expect.unreachable();
 
 const taskIn = (phase: TaskState['phase'], stalled: TaskView['stalled'] = null) =>
   taskJson(makeView('x', { state: { ...initialState, phase, attempts, attemptsStarted: 2, spentUsd: 0.42 }, stalled }));
@@ -59,14 +64,37 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   const id = task.id.slice(0, 8);
   const whole = (text: string) =>
     `**issue-mesh** ${text.replace('ID', id)}\n\n<sub>task \`${id}\`, 2 attempts, $0.42</sub>`;
-  expect(formatProgress({ task, pull: null, failedFollowUps: [] }, null)).toBe(whole(publicText));
-  expect(formatProgress({ task, pull: null, failedFollowUps: [] }, () => 'desk')).toBe(whole(privateText));
+  expect(formatProgress(workOf(task), null)).toBe(whole(publicText));
+  expect(formatProgress(workOf(task), () => 'desk')).toBe(whole(privateText));
 });
 
-test('the result says if a person has stopped the work on the pull request', () => {
-  const task = taskIn({ name: 'done', result: result() });
-  const textWith = (isStopped: boolean) =>
-    formatProgress({ task, pull: { state: 'open', isStopped }, failedFollowUps: [] }, null);
-  expect(textWith(true)).toContain('is done: #12\n\nThe work on #12 was stopped. To continue it, ');
-  expect(textWith(false)).toContain('is done: #12\n\n<sub>');
+const conflict = `conflict:${commit(1)}`;
+
+test.each<[string, TaskJson[], string]>([
+  ['a stop', [step('a', 1, pushed(1, true, { stopped: true }))], 'is done: #2\n\nThe work on #2 was stopped. To cont'],
+  [
+    'a follow-up that fails its checks',
+    [step('a', 1, pushed(1, true)), followUp(conflict, 2, pushed(2, false))],
+    'is done, but its checks fail: #2\n\n<sub>',
+  ],
+  ['a fixed draft', [step('a', 1, pushed(1, false)), followUp(conflict, 2, pushed(2, true))], 'is done: #2\n\n<sub>'],
+  [
+    'a person’s push',
+    [step('a', 1, pushed(1, false, { head: commit(3) }))],
+    'is done: #2\n\nIts last commit is not checked by the mesh.',
+  ],
+  ['a failure of CI', [step('a', 1, pushed(1, true, { checks: 'failed' }))], 'is done, but CI fails: #2'],
+  [
+    'a request',
+    [step('a', 1, pushed(1, true, { requestWaiting: true }))],
+    'has published work: #2\n\nA request for a change waits',
+  ],
+  [
+    'a merge after a failed follow-up',
+    [step('a', 1, pushed(1, true, { state: 'merged' })), followUp(conflict, 2, failed)],
+    'is done: #2 is merged.\n\n<sub>',
+  ],
+  ['closing', [step('a', 1, pushed(1, true, { state: 'closed' }))], 'stopped: #2 was closed without a merge.'],
+])('the comment is true after %s', (_, tasks, text) => {
+  expect(formatProgress(workOf(...tasks), null)).toContain(`**issue-mesh** ${text}`);
 });

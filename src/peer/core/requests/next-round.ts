@@ -22,7 +22,9 @@ export type RetryCommand = Extract<Command, { type: 'retry' }>;
  */
 export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, question: string | null): Draft {
   const { task, state } = entry;
-  const draft = draftOf(task);
+  const { source } = task.body;
+  const { trigger } = command;
+  const draft = { ...draftOf(task), ...(trigger && source.type === 'issue' && { source: { ...source, trigger } }) };
   const plan = findPlan(entry);
   if (plan !== null && question !== null) return answerPlan(draft, command, question, plan, notesWithText(state));
   if (state.phase.name === 'failed') return applyRetry(draft, command, question, notesWithText(state));

@@ -5,7 +5,7 @@ import type { Generation } from '../../../protocol/generation.ts';
 import type { Advert, DaySpend, Hello } from '../../../protocol/mesh/hello.ts';
 import type { MemberListEntry, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
 import type { Gossip, Message, MessageOf, SubmitReply } from '../../../protocol/messages.ts';
-import type { Draft, Repository, Sign, Task } from '../../../protocol/record.ts';
+import type { Draft, Repository, Sign, Task, Trigger } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
@@ -150,6 +150,8 @@ export type Command =
       readonly words?: string;
       /** Approves the task's plan. */
       readonly approve?: boolean;
+      /** The comment on the issue that has the answer. */
+      readonly trigger?: Trigger;
     }
   /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }

@@ -33,6 +33,7 @@ import {
   unlessPerformed,
   waitStep,
 } from './state.ts';
+import { isHeld, planVerdict } from './verdict.ts';
 
 /**
  * Maximum number of follow-ups per pull request. Otherwise a bot that reviews every commit would cause an endless,
@@ -45,6 +46,7 @@ export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: Wall
   const input = { ...snapshot, cache, now };
   const context = buildFollowUpContext(input);
   const step =
+    planVerdict(input) ??
     planMergeBlockerQuery(input) ??
     (input.isStopped
       ? planCancel(input)
@@ -83,13 +85,13 @@ const needsBranchUpdate = ({ canAutoMerge, pull: { isAutoMergeEnabled, isBehind,
 
 function planMerge(input: PlanInput, { checkFixCount }: FollowUpContext): PullAction | null {
   const { head, checks, isDraft, isEmpty, isAutoMergeEnabled } = input.pull;
-  if (!input.canAutoMerge || isDraft || isEmpty) return null;
+  if (!input.canAutoMerge || isDraft || isEmpty || isHeld(input)) return null;
   if (isAutoMergeEnabled)
     return needsBranchUpdate(input) && !input.isAnotherPullNext
       ? unlessPerformed(input, { type: 'update-branch', id: `update ${head}` })
       : null;
   // The id includes the head and the checks, so a rejected attempt is retried only after they change.
-  const id = `auto-merge ${head} ${checks.map(({ name, jobId, state }) => `${name} ${jobId} ${state}`).join()}`;
+  const id = `auto-merge ${head} ${input.holds.disabledAt} ${checks.map(({ name, jobId, state }) => `${name} ${jobId} ${state}`).join()}`;
   return unlessPerformed(input, { type: 'auto-merge', id, hasFixedChecks: checkFixCount > 0 });
 }
 
@@ -111,15 +113,20 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
   if (threadStep !== undefined) return threadStep;
   const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
   const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep);
-  // Reviews are debounced. Search again with a far-future `now` to find a review that is still in its debounce period.
-  // Keep polling if there is one.
-  const upcomingNeed = findNeed(pullWithUnhandledComments, { ...context, now: wallMs(Number.MAX_SAFE_INTEGER) });
-  return (
-    step ??
-    (upcomingNeed?.kind === 'reviews' && upcomingNeed.key !== findNeed(pullWithUnhandledComments, context)?.key
-      ? waitStep
-      : null)
-  );
+  // Reviews are debounced, so keep polling while one waits.
+  return step ?? (isDebouncing(input, context) ? waitStep : null);
+}
+
+function isDebouncing(input: PlanInput, context: FollowUpContext): boolean {
+  const request = findWaitingRequest(input);
+  return request !== null && request.key !== findNeed(withoutHandledComments(input), context)?.key;
+}
+
+/** Returns what people have asked for and no task has yet, however recent it is. */
+export function findWaitingRequest(input: PlanInput): FollowUpNeed | null {
+  const context = { ...buildFollowUpContext(input), now: wallMs(Number.MAX_SAFE_INTEGER) };
+  const need = findNeed(withoutHandledComments(input), context);
+  return need?.kind === 'reviews' ? need : null;
 }
 
 const exhaustedThreadText = (path: string): string =>

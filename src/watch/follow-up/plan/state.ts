@@ -1,5 +1,8 @@
+import type { Hold, PastHolds } from '../../../forge/hold.ts';
 import type { MergeRules, PullCheck, QueueRemoval, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
+import type { VerdictSection } from '../../../forge/text/description.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { Work } from '../../../view/work.ts';
 import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
 
@@ -12,6 +15,9 @@ export interface PullSnapshot {
    * reads, and the comments that it answered would look unanswered.
    */
   readonly tasks: readonly FollowUpTask[];
+  /** The piece of work, with the verdict of `pull.head`. Null if the mesh has no task on the pull request. */
+  readonly work: Work | null;
+  readonly holds: PastHolds;
   readonly mergeRules: MergeRules;
   readonly queueState: QueueState;
   /** The logins of the participants who have write access. */
@@ -64,6 +70,9 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'retitle'; readonly title: string }
   | { readonly type: 'auto-merge'; readonly hasFixedChecks: boolean }
   | { readonly type: 'update-branch' }
+  | { readonly type: 'hold'; readonly hold: Hold }
+  | { readonly type: 'ready' }
+  | { readonly type: 'describe'; readonly section: VerdictSection }
 );
 
 /**

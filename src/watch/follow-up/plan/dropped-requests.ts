@@ -1,0 +1,19 @@
+import type { Pull } from '../../../forge/reviews.ts';
+import { linkRequests } from '../../../forge/text/replies.ts';
+import { listOpenRequests, requestIdsOf } from '../pull-to-task.ts';
+import { buildFollowUpContext, withoutHandledComments } from './context.ts';
+import { formatCodeSpans, type PlanInput } from './state.ts';
+
+/** Lists the requests that had no answer when the pull request ended. Returns null if there are none. */
+export function describeDroppedRequests(input: PlanInput, { state, url, endedAt }: Pull): string | null {
+  const { threadRequests, reviews } = listOpenRequests(withoutHandledComments(input), buildFollowUpContext(input));
+  const isInTime = ({ at }: { readonly at: number }): boolean => at <= (endedAt ?? at);
+  const lineComments = threadRequests.map(({ request }) => request).filter(isInTime);
+  const items = [
+    ...linkRequests({ url, ...requestIdsOf(reviews.filter(isInTime)) }).map(({ link }) => link),
+    ...lineComments.map(({ by, path, position }) => `what ${by} wrote on ${formatCodeSpans([path])}, ${position}`),
+  ];
+  if (items.length === 0) return null;
+  const list = items.map((item) => `- ${item}`).join('\n');
+  return `This pull request was ${state} first, so **issue-mesh** has not carried out:\n\n${list}\n\nIf you still want that, ask for it on an open issue.`;
+}

@@ -1,0 +1,15 @@
+import { formatCheckTable } from '../../view/check-text.ts';
+import type { Head } from '../../view/work.ts';
+
+const headlines: Readonly<Record<Head['verdict'], string>> = {
+  passed: 'Verified: its checks pass.',
+  failed: '**Not ready: its checks fail.**',
+  unverified: 'Not verified: its checks prove nothing.',
+  unchecked: 'Not checked by the mesh.',
+};
+
+/** Says for a description what every PC knows about the head commit. Only the worker has the logs. */
+export function describeHead({ verdict, checkedBy }: Head): string {
+  const { checks = [], omittedChecks } = checkedBy?.result ?? {};
+  return `${headlines[verdict]}\n\n${formatCheckTable(checks, omittedChecks)}`.trim();
+}

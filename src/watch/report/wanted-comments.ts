@@ -1,0 +1,82 @@
+/**
+ * Says which comments a repository should have about the mesh's work. Each issue has one progress comment. A forge
+ * notifies nobody of an edit, so a question or a failure also gets a comment of its own, called a notice.
+ */
+import type { RepositoryInfo } from '../../forge/code-host.ts';
+import type { RepositoryName } from '../../forge/names.ts';
+import { onceMarker, progressMarker } from '../../forge/text/marker.ts';
+import { parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
+import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded } from '../../view/task-text.ts';
+import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
+import { type Answer, formatNotice, formatPastNotice, formatProgress, type ReportedTask } from './progress-text.ts';
+
+/** Older changes are assumed to have been reported, by whichever PC polled the repository then. */
+const maxChangeAgeMs = 24 * 3_600_000;
+
+export type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
+
+export interface WantedComment {
+  readonly issue: number;
+  readonly marker: string;
+  readonly work: Work;
+  /** Set if the comment is only corrected, and not posted. */
+  readonly isOptional?: boolean;
+  formatBody(repository: Pick<RepositoryInfo, 'isPrivate' | 'defaultBranch'>): string;
+}
+
+export function listWantedComments(
+  repository: WatchedRepository,
+  tasks: readonly ReportedTask[],
+  nameOf: (peer: string) => string,
+  now: number,
+): readonly WantedComment[] {
+  const byId = new Map(tasks.map((reported) => [reported.task.id, reported]));
+  const isRecent = (time: string): boolean => now - Date.parse(time) < maxChangeAgeMs;
+  const pieces = piecesOfWork(tasks.map(({ task }) => task));
+  // A person may submit an issue and also label it. That is one task, without a trigger if the submit came first.
+  const wasAskedHere = ({ trigger, createdAt }: TaskJson): boolean =>
+    trigger !== null || Date.parse(createdAt) >= repository.since;
+
+  const progressOf = (work: Work): readonly WantedComment[] => {
+    const { origin, current, pull, changedAt, steps } = work;
+    const issue = parseIssueKey(origin.key);
+    const isActive = !isEnded(current) || pull?.state === 'open' || isRecent(changedAt);
+    const isAsked = steps.some((step) => step.key === origin.key && wasAskedHere(step));
+    if (issue?.repository !== watchKeyOf(repository) || !isAsked || !isActive) return [];
+    const base = byId.get(origin.id)?.base;
+    const formatBody: WantedComment['formatBody'] = ({ isPrivate, defaultBranch }) =>
+      `${progressMarker}\n${formatProgress(work, isPrivate ? nameOf : null, base === defaultBranch ? null : base)}`;
+    return [{ issue: issue.number, marker: progressMarker, work, formatBody }];
+  };
+
+  const noticeOf = (work: Work, step: TaskJson): readonly WantedComment[] => {
+    const place = parseTaskKey(step.key);
+    if (place === null || place.type === 'prompt' || place.repository !== watchKeyOf(repository)) return [];
+    if (step.state !== 'failed' || (place.type === 'issue' && !wasAskedHere(step))) return [];
+    const isOpen = work.failures.includes(step);
+    const next = work.steps.find(({ key, round }) => key === step.key && round === step.round + 1);
+    const answer = findAnswer(byId.get(step.id), next && byId.get(next.id));
+    const marker = onceMarker(`notice ${step.id}`);
+    const formatBody = () => `${marker}\n${isOpen ? formatNotice(step) : formatPastNotice(step, answer)}`;
+    const isNews = isOpen ? isRecent(lastChangeTimeOf(step)) : answer !== null && isRecent(next?.createdAt ?? '');
+    return [{ issue: place.number, marker, work, formatBody, isOptional: !isNews }];
+  };
+
+  const latestByKey = new Map(pieces.map((work) => [work.origin.key, work]));
+  const recent = pieces.filter(({ changedAt }) => isRecent(changedAt));
+  return [
+    ...[...latestByKey.values()].flatMap(progressOf),
+    ...recent.flatMap((work) => work.steps.flatMap((step) => noticeOf(work, step))),
+  ];
+}
+
+/** Returns the answer that started the `next` round, unless it stands on the issue already. */
+function findAnswer(asking?: ReportedTask, next?: ReportedTask): Answer | null {
+  const last = next?.answers?.at(-1);
+  if (asking === undefined || next === undefined || last?.question !== asking.task.question) return null;
+  const isOnIssue = next.task.trigger?.at !== asking.task.trigger?.at;
+  const isInherited = JSON.stringify(next.answers) === JSON.stringify(asking.answers);
+  return isOnIssue || isInherited ? null : { text: last.answer, isApproval: next.isApproved === true };
+}

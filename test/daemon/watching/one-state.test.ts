@@ -1,0 +1,210 @@
+import { describe, expect, test } from 'vitest';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import { formatSection } from '../../../src/forge/text/description.ts';
+import { planQuestion } from '../../../src/protocol/plan.ts';
+import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { pullKey } from '../../../src/protocol/values/task-key.ts';
+import { name } from '../../forge/github/setup.ts';
+import { alpha, makeView } from '../../peer/control/fake-service.ts';
+import { git } from '../../support/repository.ts';
+import { watchedMesh } from './polling-pc.ts';
+
+const branch = 'peer/issue-7';
+const issues = [{ number: 7, title: 'Fix it' }];
+const oldBody =
+  'Closes #7.\n\nVerified: 3 checks pass.\n\n| check | result |\n| --- | --- |\n| `a` | passes |\n\n### Summary by the agent\n\nI fixed it.';
+
+/** Issue 7 has a verified pull request, which an older PC has opened, and auto-merge is on. */
+async function published() {
+  const mesh = await watchedMesh(issues, undefined, true);
+  const { service, clock, bare, github } = mesh;
+  const number = mesh.publish(7, oldBody, true);
+  const poll = mesh.start('alpha');
+  await poll();
+  const push = (): CommitId => {
+    const commit = git(bare, 'commit-tree', 'main^{tree}', '-p', branch, '-m', 'more') as CommitId;
+    git(bare, 'update-ref', `refs/heads/${branch}`, commit);
+    return commit;
+  };
+  /** A follow-up on an older PC pushes, and touches nothing else. */
+  const followUp = (verified: boolean): CommitId => {
+    const commit = push();
+    const source = { type: 'pull' as const, number, url: 'u', branch, why: 'conflict' as const, threads: [] };
+    const key = pullKey(name, number, { kind: 'conflict', id: commit });
+    const view = makeView('More', {}, { key, source, repository: { type: 'github', ...name } }, clock.now());
+    const result = { branch, commit, verified, pullRequest: { number, url: 'u', state: 'open' } } as const;
+    const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
+    service.change({ ...view, state });
+    return commit;
+  };
+  const settle = async (): Promise<void> => {
+    for (let polls = 0; polls < 3; polls += 1) await poll();
+  };
+  const pull = () => github.pulls()[0] ?? expect.unreachable();
+  const said = (issue = number) =>
+    github.comments(issue).flatMap(({ author, body }) => (author === 'anna' ? [] : body));
+  const status = () => service.tasks()[0]?.pull;
+  return { ...mesh, number, poll, settle, push, followUp, pull, said, status };
+}
+
+describe('the poller', () => {
+  test('holds a failing commit of an older PC, and releases only a later head that passes', async () => {
+    await using mesh = await published();
+    const { pull, settle, said, github } = mesh;
+    expect(pull()).toMatchObject({ autoMerge: 'merge', body: oldBody });
+    mesh.followUp(false);
+    await settle();
+    expect(pull()).toMatchObject({ autoMerge: null, draft: true });
+    expect(pull().body).toMatch(
+      /^Closes #7\.\n\n<!--.*\n\n\*\*Not ready[^|]*-->\n\n### Summary by the agent\n\nI fixed it\.$/,
+    );
+    expect(said()).toEqual([expect.stringContaining('its checks fail')]);
+    expect(said(7)).toEqual([expect.stringContaining('but its checks fail')]);
+
+    mesh.push();
+    await settle();
+    expect(pull()).toMatchObject({ autoMerge: null, draft: true, body: expect.stringContaining('Not checked') });
+
+    await mesh.forge.reviews.editDescription(mesh.number, `Mine.\r\n${pull().body}\r\nAlso mine.`);
+    mesh.followUp(true);
+    await settle();
+    expect(pull()).toMatchObject({ autoMerge: 'merge', draft: false });
+    expect(pull().body).toMatch(/^Mine\.\r\n.*Verified: its checks pass.*\r\nAlso mine\.$/s);
+
+    const before = github.requests.length;
+    await mesh.start('beta')();
+    expect(github.requests.slice(before).filter(({ method }) => method !== 'GET')).toEqual([]);
+  });
+
+  test('leaves what a person has switched, before or after a hold', async () => {
+    await using mesh = await published();
+    const { github, number, settle } = mesh;
+    github.keepOpen(number);
+    github.change('auto_merge_disabled', number, 'mesh-bot');
+    mesh.followUp(false);
+    await settle();
+    await mesh.forge.reviews.markReady(number, mesh.clock.now());
+    await settle();
+    expect(mesh.pull()).toMatchObject({ autoMerge: null, draft: false });
+    mesh.followUp(true);
+    await settle();
+    expect(mesh.pull()).toMatchObject({ autoMerge: null, draft: false });
+    github.change('convert_to_draft', number, 'mesh-bot');
+    mesh.followUp(true);
+    await settle();
+    expect(mesh.pull().draft).toBe(true);
+  });
+
+  test('keeps the section that the worker wrote, with its logs', async () => {
+    await using mesh = await published();
+    const section = { commit: mesh.followUp(false), verdict: 'failed', text: 'log\n<!-- issue-mesh:end -->' } as const;
+    await new PullRequestForge(mesh.forge).describe(mesh.number, section);
+    await mesh.settle();
+    expect(mesh.pull().body).toContain(formatSection(section));
+    mesh.push();
+    await mesh.settle();
+    expect(mesh.pull().body?.match(/log|issue-mesh:end/g)).toEqual(['issue-mesh:end']);
+  });
+
+  test('takes a deleted pull request for a closed one', async () => {
+    await using mesh = await published();
+    mesh.github.plan('pulls/get', { type: 'answer', status: 404 });
+    await mesh.poll();
+    expect(mesh.status()?.state).toBe('closed');
+  });
+});
+
+describe('a request on the issue', () => {
+  test('waits visibly, and then goes to the open pull request', async () => {
+    await using mesh = await published();
+    const ids = ['/peer make it longer', '/peer\nAnd bolder.'].map((body) => mesh.github.comment(7, 'anna', body));
+    await mesh.poll();
+    expect(mesh.status()?.hasRequest).toBe(true);
+    expect(mesh.said(7)).toEqual([expect.stringContaining('A request for a change waits')]);
+    for (const _ of ['first', 'second']) await mesh.settle();
+    await mesh.start('beta')();
+    expect(mesh.submitted()).toMatchObject([{ type: 'pull', comments: ids, onIssue: { number: 7, comments: ids } }]);
+    expect(mesh.status()).not.toHaveProperty('hasRequest');
+  });
+
+  test('without words opens no second pull request', async () => {
+    await using mesh = await published();
+    mesh.github.comment(7, 'anna', '/peer');
+    await mesh.settle();
+    expect(mesh.submitted()).toEqual([]);
+    expect(mesh.said(7).at(-1)).toContain(`#${mesh.number} is open already`);
+  });
+
+  test('that a merge overtakes is named as not carried out, once', async () => {
+    await using mesh = await published();
+    const id = mesh.github.comment(7, 'anna', '/peer make it longer');
+    await mesh.poll();
+    mesh.github.mergePull(mesh.number);
+    await mesh.settle();
+    await mesh.start('beta')();
+    expect(mesh.submitted()).toEqual([]);
+    expect(mesh.said()).toEqual([expect.stringMatching(`(?s:was merged first.*issues/7#issuecomment-${id})`)]);
+    expect(mesh.said(7)).toEqual([expect.stringContaining(`#${mesh.number} is merged`)]);
+  });
+});
+
+test.each(['+1', 'Ship it!'])('the review %j starts no follow-up', async (body) => {
+  await using mesh = await published();
+  mesh.github.discussion().review({ pull: mesh.number, author: 'anna', state: 'COMMENTED', body });
+  for (const _ of ['first', 'second']) await mesh.settle();
+  expect(mesh.submitted()).toEqual([]);
+});
+
+describe('after a question', () => {
+  async function asked(label: string, question: string) {
+    const mesh = await watchedMesh(issues);
+    const { github, service, clock } = mesh;
+    await clock.pass(1_000);
+    github.label(7, label, 'anna');
+    const poll = mesh.start('alpha');
+    await poll();
+    const outcome: Outcome = { type: 'failed', reason: 'asks', final: true, question };
+    const first = service.tasks()[0] ?? expect.unreachable();
+    service.change({ ...first, state: endAttempt(assign(initialState, alpha, clock.now()), outcome, clock.now()) });
+    await poll();
+    const { reply } = service;
+    service.reply = (command) =>
+      command.type === 'retry' ? { type: 'submitted', task: first.task.id } : reply(command);
+    const answerOnPage = (answer: string): void =>
+      service.change(
+        makeView('Fix it', {}, { ...first.task.body, round: 2, answers: [{ question, answer }] }, clock.now()),
+      );
+    const commands = (type: string) => service.commands.filter((command) => command.type === type);
+    return { ...mesh, poll, answerOnPage, commands };
+  }
+
+  test('a correction and an approval within one poll both count', async () => {
+    await using mesh = await asked('peer:plan', planQuestion);
+    mesh.github.comment(7, 'anna', '/peer keep the importer');
+    const comment = mesh.github.comment(7, 'anna', '/peer approve');
+    await mesh.poll();
+    expect(mesh.commands('retry')).toMatchObject([
+      { approve: true, answer: 'keep the importer', trigger: { comment } },
+    ]);
+  });
+
+  test('the issue shows it once, with its list, and then an answer from the page', async () => {
+    await using mesh = await asked('peer', 'Which one?\n\n- red\n- blue');
+    const texts = () => mesh.github.comments(7).map(({ body }) => body);
+    expect(texts()).toEqual([expect.not.stringContaining('Which'), expect.stringMatching(/> - red\n> - blue/)]);
+    mesh.answerOnPage('Blue, @eve.');
+    await mesh.poll();
+    expect(texts()).toHaveLength(2);
+    expect(texts()[1]).toMatch(/Answered on the page.*> Blue, @\u200Beve\..*Which one/s);
+  });
+
+  test('a comment that an answer from the page overtakes reaches the agent', async () => {
+    await using mesh = await asked('peer', 'Which one?');
+    mesh.github.comment(7, 'anna', '/peer use dark colours');
+    await mesh.clock.pass(1_000);
+    mesh.answerOnPage('Blue.');
+    await mesh.poll();
+    expect(mesh.commands('note')).toMatchObject([{ note: { text: 'use dark colours' } }]);
+  });
+});
