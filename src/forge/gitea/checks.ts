@@ -46,6 +46,8 @@ export async function listChecks(api: GiteaApi, path: string, commit: CommitId):
 
 function stateOf({ status, description }: z.infer<typeof statusSchema>): PullCheck['state'] {
   if (status === 'pending') return 'running';
+  // Forgejo does not merge on a warning, and no log says what to fix.
+  if (status === 'warning') return 'stopped';
   if (status !== 'failure' && status !== 'error') return 'passed';
   // Nothing else tells a cancelled job from a failed one. Gitea does not translate this text.
   return description === 'Has been cancelled' ? 'stopped' : 'failed';

@@ -1,10 +1,11 @@
 import { z } from 'zod';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { CodeHost, PermissionReport, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound, nullOn } from '../errors.ts';
 import { listFolder, mergesSchema } from '../folder.ts';
 import { download } from '../http.ts';
-import { encodePath, type GiteaApi } from './api.ts';
-import { branchSchema, repositorySchema } from './schemas.ts';
+import { encodePath, type GiteaApi, pageSize } from './api.ts';
+import { branchSchema, listOf, repositorySchema } from './schemas.ts';
 
 const infoSchema = repositorySchema.extend({
   default_branch: z.string(),
@@ -21,6 +22,8 @@ const infoSchema = repositorySchema.extend({
 /** A folder is a list of its entries. */
 const contentSchema = z.union([z.array(z.unknown()), z.object({ type: z.string() })]);
 
+const commitsSchema = listOf(z.object({ sha: z.string() }));
+
 const templatePaths = ['', '.forgejo/', '.gitea/', '.github/'].flatMap((folder) => [
   `${folder}PULL_REQUEST_TEMPLATE.md`,
   `${folder}pull_request_template.md`,
@@ -29,6 +32,8 @@ const templatePaths = ['', '.forgejo/', '.gitea/', '.github/'].flatMap((folder) 
 export class GiteaCodeHost implements CodeHost {
   readonly #api: GiteaApi;
   readonly #path: string;
+  /** The commits of a merged pull request never change. */
+  readonly #mergedCommits = new Map<string, z.infer<typeof commitsSchema>>();
 
   constructor(api: GiteaApi, path: string) {
     this.#api = api;
@@ -96,17 +101,27 @@ export class GiteaCodeHost implements CodeHost {
     return listFolder(folder, {
       getContent: (schema, path) => this.#api.get(schema, `${this.#path}/contents/${encodePath(path)}`, { ref }),
       listCommits: (schema, path) => this.#api.get(schema, `${this.#path}/commits`, { ...commitsQuery, path }),
-      // Gitea cannot look up a commit's pull request. This finds a recent one that ends with the commit.
-      listPulls: async (commit) => {
-        const pulls = await this.#api.list(
-          mergesSchema,
-          `${this.#path}/pulls`,
-          { state: 'closed', sort: 'recentupdate' },
-          1,
-        );
-        return pulls.filter(({ head }) => head.sha === commit);
-      },
+      listPulls: (commit, committedAt) => this.#listMergesOf(commit, committedAt),
     });
+  }
+
+  /** Gitea cannot look up a commit's pull request. This searches those that have changed last. */
+  async #listMergesOf(commit: string, committedAt: number): Promise<z.infer<typeof mergesSchema>> {
+    const pulls = await this.#api.list(
+      mergesSchema,
+      `${this.#path}/pulls`,
+      { state: 'closed', sort: 'recentupdate' },
+      1,
+    );
+    for (const pull of pulls.filter(({ merged_at }) => Date.parse(merged_at ?? '') >= committedAt)) {
+      const path = `${this.#path}/pulls/${pull.number}/commits`;
+      const query = { verification: 'false', files: 'false' };
+      const commits =
+        this.#mergedCommits.get(path) ?? (await nullIfNotFound(this.#api.list(commitsSchema, path, query, 5))) ?? [];
+      setBounded(this.#mergedCommits, path, commits, 2 * pageSize);
+      if (commits.some(({ sha }) => sha === commit)) return [pull];
+    }
+    return [];
   }
 
   async findPullTemplate(): Promise<string | null> {

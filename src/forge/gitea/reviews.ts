@@ -1,12 +1,13 @@
 import { z } from 'zod';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
-import { ForgeError, nullIfNotFound } from '../errors.ts';
+import { ForgeError, nullIfNotFound, nullOn } from '../errors.ts';
 import type { MergeRules, NewPull, Pull, PullCheck, Reviews, ThreadStatus } from '../reviews.ts';
 import { encodePath, type GiteaApi } from './api.ts';
 import { fetchFailureDetails, listChecks } from './checks.ts';
 import { Fingerprints } from './fingerprints.ts';
-import { branchSchema, type GiteaPull, hasOwnBranch, listOf, pullSchema, timelineSchema } from './schemas.ts';
+import { branchSchema, type GiteaPull, hasOwnBranch, listOf, pullSchema } from './schemas.ts';
 import { Threads } from './threads.ts';
+import { fetchTimeline, type Timeline } from './timeline.ts';
 
 /** A pull request is a draft if its title starts like this. */
 const draftPrefix = /^(?:WIP:|\[WIP\])\s*/i;
@@ -158,8 +159,11 @@ export class GiteaReviews implements Reviews {
     if (isMergeable === false) return false;
     if (isMergeable === null) throw new ForgeError('network', 'Gitea still looks for conflicts', 'wait', 405);
     const { default_merge_style: style } = await this.#api.get(mergeStyleSchema, this.#path);
-    const request = { Do: style, merge_when_checks_succeed: true, head_commit_id: head };
-    await this.#api.write('POST', `${this.#path}/pulls/${number}/merge`, request);
+    const merge = (options: object) =>
+      this.#api.write('POST', `${this.#path}/pulls/${number}/merge`, { Do: style, head_commit_id: head, ...options });
+    // Forgejo looks at a scheduled merge only after the next status or review. This is refused unless all rules are met.
+    if ((await nullOn(['invalid'], merge({}))) !== null) return true;
+    await merge({ merge_when_checks_succeed: true });
     return false;
   }
 
@@ -213,8 +217,8 @@ export class GiteaReviews implements Reviews {
     return nullIfNotFound(this.#api.get(branchSchema, `${this.#path}/branches/${encodePath(name)}`));
   }
 
-  #fetchTimeline(pull: number): Promise<z.infer<typeof timelineSchema>> {
-    return this.#api.get(timelineSchema, `${this.#path}/issues/${pull}/timeline`);
+  #fetchTimeline(pull: number): Promise<Timeline> {
+    return fetchTimeline(this.#api, this.#path, pull);
   }
 
   #threadsOf(pull: number): Threads {

@@ -54,25 +54,6 @@ export const issueSchema = z.object({
   repository: z.object({ owner: z.string(), name: z.string() }),
 });
 
-/** A whole timeline, oldest first. Ask for it without a page: Gitea drops entries from a page after it has cut it. */
-export const timelineSchema = listOf(
-  z
-    .object({
-      id: z.int(),
-      type: z.string(),
-      user: accountSchema,
-      body: z.string(),
-      created_at: timeSchema,
-      label: z.object({ name: z.string() }).nullish(),
-      old_title: z.string(),
-      new_title: z.string(),
-      ref_action: z.string(),
-      ref_issue: issueSchema.nullish(),
-    })
-    // Gitea cannot show some entries, such as a reference from a deleted issue.
-    .nullable(),
-).transform((entries) => entries.filter((entry) => entry !== null));
-
 export const pullSchema = z.object({
   number: z.int().positive(),
   title: z.string(),

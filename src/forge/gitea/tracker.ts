@@ -1,19 +1,11 @@
 import { z } from 'zod';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { ForgeError, nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
+import { ForgeError, nullIfInaccessible, nullIfNotFound, nullIfRefused, nullOn } from '../errors.ts';
 import { slugOf } from '../names.ts';
 import type { Account, ClosingPull, Comment, Issue, IssueEvent, Tracker } from '../tracker.ts';
 import { encodePath, type GiteaApi } from './api.ts';
-import {
-  accountSchema,
-  commentSchema,
-  hasOwnBranch,
-  issueSchema,
-  listOf,
-  loginSchema,
-  pullSchema,
-  timelineSchema,
-} from './schemas.ts';
+import { accountSchema, commentSchema, hasOwnBranch, issueSchema, listOf, loginSchema, pullSchema } from './schemas.ts';
+import { fetchTimeline, type Timeline } from './timeline.ts';
 
 type GiteaIssue = z.infer<typeof issueSchema>;
 type GiteaComment = z.infer<typeof commentSchema>;
@@ -25,8 +17,12 @@ const closingDelayMs = 60_000;
 
 const labelsSchema = listOf(z.object({ name: z.string() }));
 const permissionSchema = z.object({ permission: z.string() });
-const teamsSchema = listOf(z.object({ name: z.string(), units_map: z.record(z.string(), z.string()).nullish() }));
+const teamsSchema = listOf(
+  z.object({ id: z.int(), name: z.string(), units_map: z.record(z.string(), z.string()).nullish() }),
+);
 const allowsWriting = (access = ''): boolean => ['write', 'admin', 'owner'].includes(access);
+type Team = z.infer<typeof teamsSchema>[number];
+const mayPush = ({ units_map }: Team): boolean => allowsWriting(units_map?.['repo.code']);
 
 export class GiteaTracker implements Tracker {
   readonly #api: GiteaApi;
@@ -91,20 +87,29 @@ export class GiteaTracker implements Tracker {
   }
 
   /**
-   * Only an administrator of the repository may ask for a user's access. A writer can list the possible assignees. Those
-   * are the writers, but also the members of teams that may only read.
+   * Only an administrator of the repository may ask for a user's access, and the answer is `read` for a member of a team
+   * that has its rights unit by unit. A writer can list the possible assignees. Those are the writers, but also the
+   * members of teams that may only read.
    */
   async hasWriteAccess(login: string): Promise<boolean> {
-    const permissionPath = `${this.#path}/collaborators/${encodeURIComponent(login)}/permission`;
-    const answer = await nullIfInaccessible(this.#api.get(permissionSchema, permissionPath));
-    if (answer !== null) return allowsWriting(answer.permission);
+    const user = encodeURIComponent(login);
+    const answer = await nullIfInaccessible(
+      this.#api.get(permissionSchema, `${this.#path}/collaborators/${user}/permission`),
+    );
+    if (allowsWriting(answer?.permission)) return true;
     // Gitea refuses this request for the repository of a person, which has no teams.
-    const teams = await nullOn(['invalid'], this.#api.get(teamsSchema, `${this.#path}/teams`));
-    const readers = teams?.find(({ units_map }) => !allowsWriting(units_map?.['repo.code']));
+    const teams = (await nullOn(['invalid'], this.#api.get(teamsSchema, `${this.#path}/teams`))) ?? [];
+    const readers = teams.find((team) => !mayPush(team));
     const isAssignable = (await this.#api.get(listOf(loginSchema), `${this.#path}/assignees`)).some(
       (assignee) => assignee.toLowerCase() === login.toLowerCase(),
     );
     if (readers === undefined) return isAssignable;
+    if (answer !== null) {
+      // This needs the scope read:organization. Without it, nobody counts as a member.
+      const findMember = ({ id }: Team) =>
+        nullIfInaccessible(this.#api.get(accountSchema, `/teams/${id}/members/${user}`));
+      return isAssignable && (await Promise.all(teams.filter(mayPush).map(findMember))).some((one) => one !== null);
+    }
     // An administrator gets no answer only for an unknown account.
     if (!isAssignable && (await this.findAccount(login)) === null) return false;
     const problem = `Gitea does not tell this login who may write, because the team ${readers.name} may only read`;
@@ -157,6 +162,7 @@ export class GiteaTracker implements Tracker {
 
   async createLabel(name: string, description: string, color: string): Promise<boolean> {
     if (hasLabel(await this.#api.list(labelsSchema, `${this.#path}/labels`), name)) return false;
+    if (hasLabel(await this.#listOrganizationLabels(), name)) return false;
     await this.#api.write('POST', `${this.#path}/labels`, { name, description, color });
     return true;
   }
@@ -170,8 +176,14 @@ export class GiteaTracker implements Tracker {
     if (missing.length > 0) await add();
   }
 
-  #fetchTimeline(issue: number): Promise<z.infer<typeof timelineSchema>> {
-    return this.#api.get(timelineSchema, `${this.#path}/issues/${issue}/timeline`);
+  /** Those of a private organization need the scope read:organization. A person has none. */
+  async #listOrganizationLabels(): Promise<z.infer<typeof labelsSchema>> {
+    const list = (api: GiteaApi) => nullIfRefused(api.list(labelsSchema, `/orgs/${this.#path.split('/')[2]}/labels`));
+    return (await list(this.#api)) ?? (await list(this.#api.withoutToken())) ?? [];
+  }
+
+  #fetchTimeline(issue: number): Promise<Timeline> {
+    return fetchTimeline(this.#api, this.#path, issue);
   }
 
   async #toClosingPull({ repository, number }: GiteaIssue): Promise<ClosingPull> {
@@ -233,7 +245,7 @@ const hasLabel = (labels: readonly { readonly name: string }[], label: string): 
   labels.some(({ name }) => name.toLowerCase() === label.toLowerCase());
 
 /** Returns each pull request that says `Closes #N`, once. Gitea changes `ref_action` if an edit removes these words. */
-function closingPullsIn(timeline: z.infer<typeof timelineSchema>): readonly GiteaIssue[] {
+function closingPullsIn(timeline: Timeline): readonly GiteaIssue[] {
   const pulls = timeline.flatMap(({ ref_action, ref_issue }) =>
     ref_action === 'closes' && ref_issue?.pull_request != null ? [ref_issue] : [],
   );

@@ -47,6 +47,17 @@ test('a check that links to another server gets no request', async () => {
   expect(other.logins).toEqual([]);
 });
 
+test('a timeline is read to its end, also where it comes in pages of which one is empty', async () => {
+  const label = { type: 'label', body: '1', label: { name: 'peer' }, created_at: '2026-01-01T00:00:00Z' };
+  const entry = (id: number) => ({ ...label, id, old_title: '', new_title: '', ref_action: 'none' });
+  const pages = [[entry(1)], null, [entry(2)]];
+  const { forge } = await serve(({ url = '' }, response) => {
+    const page = pages[Number(/page=(\d+)/.exec(url)?.[1] ?? 1) - 1] ?? null;
+    response.setHeader('x-total-count', page?.length ?? 0).end(JSON.stringify(page));
+  });
+  expect(await forge.repository(widgets).tracker.listEvents(7)).toMatchObject([{ id: 'event 1' }, { id: 'event 2' }]);
+});
+
 test('a failed read is repeated, and a failed write is not', async () => {
   const { forge, logins } = await serve((_, response) => response.writeHead(502).end());
   await expect(forge.fetchLoginName()).rejects.toMatchObject({ code: 'network' });

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
@@ -134,6 +134,42 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     await repository.protect('main', {});
     await expect(reviews.enableAutoMerge(number, head, false)).rejects.toMatchObject({ code: 'forbidden' });
     expect(await repository.timeline(number)).not.toContain('pull_scheduled_merge');
+  });
+
+  test('a pull request that meets all rules is merged on a server that, like Forgejo, only notes a scheduled merge', async () => {
+    const { repository, number, head, reviews, untilMergeable } = await start();
+    await repository.protect('main', { required_approvals: 1 });
+    await untilMergeable();
+    const { fetch } = globalThis;
+    using _ = vi
+      .spyOn(globalThis, 'fetch')
+      .mockImplementation(async (url, init) =>
+        String(init?.body).includes('merge_when_checks_succeed') ? new Response('', { status: 201 }) : fetch(url, init),
+      );
+    // Not even an owner's token gets around the rule.
+    expect(await clientOf(gitea, repository, gitea.ann).reviews.enableAutoMerge(number, head, false)).toBe(false);
+    await repository.review(number, { event: 'APPROVED' });
+    expect(await reviews.enableAutoMerge(number, head, false)).toBe(true);
+    expect(await repository.pull(number)).toMatchObject({ merged: true });
+  });
+
+  test('a warning has not passed, because Forgejo does not merge on it', async () => {
+    const { repository, head, reviews } = await start();
+    await repository.setStatus(head, 'lint', 'warning');
+    expect((await reviews.listChecks(head)).checks).toMatchObject([{ name: 'lint', state: 'stopped' }]);
+  });
+
+  test('a file has changed when its pull request was merged, also if a later commit ends that', async () => {
+    const { repository, number, untilMergeable } = await start();
+    await repository.commit('topic', 'docs/a.md', 'a\n');
+    const later = Date.now() + 1_000;
+    const head = await repository.commit('topic', 'b.md', 'b\n');
+    await waitFor('the last commit', async () => (await repository.pull(number)).head.sha === head);
+    await untilMergeable();
+    await waitFor('the next second', () => Date.now() > later);
+    await repository.merge(number);
+    const [file] = await clientOf(gitea, repository).host.listFolder('docs', 'main');
+    expect((await file?.read())?.changedAt).toBeGreaterThan(later - 1_000);
   });
 
   test('auto-merge stays off after a person has turned it off', async () => {

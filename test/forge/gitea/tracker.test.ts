@@ -53,6 +53,38 @@ describe.skipIf(lacksGitea)(onGitea('issues on Gitea'), () => {
     expect(answers).toEqual([false, true, false]);
   });
 
+  test('a member of a team that may push unit by unit is a writer, whatever the rank of the mesh’s account', async () => {
+    const repository = await GiteaRepository.create(gitea, {});
+    const { ann, bot } = gitea;
+    const addTeam = async (login: string, access: string) => {
+      await gitea.addUser(login);
+      const units_map = { 'repo.code': access, 'repo.pulls': access, 'repo.wiki': 'read' };
+      const { id } = await ann.post<{ id: number }>('/orgs/acme/teams', {
+        name: `of-${login}`,
+        permission: 'read',
+        units_map,
+      });
+      await ann.send('PUT', `/teams/${id}/members/${login}`);
+      await ann.send('PUT', `/teams/${id}/repos/${repository.slug}`);
+    };
+    const ask = (user: typeof ann, ...logins: readonly string[]) =>
+      Promise.all(logins.map((login) => clientOf(gitea, repository, user).tracker.hasWriteAccess(login)));
+    await addTeam('dave', 'write');
+    await repository.grant(bot, 'admin');
+    expect(await bot.get(`${repository.path}/collaborators/dave/permission`)).toMatchObject({ permission: 'read' });
+    expect(await ask(bot, 'dave', 'mallory')).toEqual([true, false]);
+    await addTeam('rose', 'read');
+    expect(await ask(ann, 'dave', 'rose', 'mallory')).toEqual([true, false, false]);
+  });
+
+  test('a label of the organization gets no twin', async () => {
+    const repository = await GiteaRepository.create(gitea, {}, { private: true });
+    await gitea.ann.post('/orgs/acme/labels', { name: 'shared', color: '00aa00' });
+    const { tracker } = clientOf(gitea, repository);
+    expect(await tracker.createLabel('Shared', '', 'ededed')).toBe(false);
+    expect(await tracker.createLabel('own', '', 'ededed')).toBe(true);
+  });
+
   test('events in quick succession are all found, and stay in the list', async () => {
     const repository = await GiteaRepository.create(gitea, {});
     const { tracker } = clientOf(gitea, repository);
