@@ -28,7 +28,9 @@ export function readFrontMatter(fileText: string): FrontMatter | ParseProblem | 
   // Replace tabs in the indentation: YAML forbids them, but users cannot tell tabs from spaces.
   const yamlLines = lines
     .slice(start + 1, end)
-    .map((line) => line.replace(/^\s+/, (space) => space.replaceAll('\t', ' ')));
+    .map((line) => line.replace(/^\s+/, (space) => space.replaceAll('\t', ' ')))
+    // YAML wants quotes around `@daily`, but crontabs have none.
+    .map((line) => line.replace(/^(cron: +)([@*][^'#]*?) *(?:#.*)?$/, "$1'$2'"));
   if (yamlLines.join('\n').length > maxFrontMatterLength)
     return { line: start + 1, message: `the front matter is longer than ${maxFrontMatterLength} characters` };
   return { ...parseFields(yamlLines, start + 2), body: lines.slice(end + 1).join('\n') };
@@ -53,11 +55,11 @@ function toFields(parsed: ParsedYaml): Fields | null {
 }
 
 /**
- * Matches a line that starts a field of Claude Code's subagent format, or of a schedule. Only known field names
- * match, because a description may contain lines such as `user: "Fix it"`.
+ * Matches a line that starts a field of Claude Code's subagent format. Only known field names match,
+ * because a description may contain lines such as `user: "Fix it"`.
  */
 const fieldStartPattern =
-  /^\s?(?:name|description|tools|disallowedTools|model|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt|cron|timezone)[:：]/;
+  /^\s?(?:name|description|tools|disallowedTools|model|permissionMode|maxTurns|skills|mcpServers|hooks|memory|background|effort|isolation|color|initialPrompt)[:：]/;
 
 interface FieldBlock {
   readonly startLine: number;

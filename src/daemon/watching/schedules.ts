@@ -20,9 +20,12 @@ export function watchSchedules({ env }: ProcessContext, service: PeerService, se
       service
         .view()
         .tasks()
-        .flatMap(({ task: { body }, state }) => {
+        .flatMap(({ task: { body }, state, resolution }) => {
           const run = body.key.startsWith(prefix) ? scheduledRunOf(body) : null;
-          return run === null ? [] : { slot: run.slot, createdAt: body.createdAt, isOpen: !isTerminal(state) };
+          if (run === null) return [];
+          const known = { slot: run.slot, createdAt: body.createdAt, isOpen: !isTerminal(state) };
+          if (state.phase.name !== 'failed' || resolution !== null) return known;
+          return { ...known, problem: state.phase.question ? 'asked' : 'failed' } as const;
         }),
     async submitRun({ owner, name, base, budgetUsd }, key, schedule, prompt) {
       const flags = { priority: 'normal', ...(base && { base }), ...(budgetUsd !== null && { budgetUsd }) } as const;

@@ -6,6 +6,7 @@ import type { Watch } from '../../protocol/watch.ts';
 import {
   type BrokenSchedule,
   findDueSlot,
+  findRestReason,
   formatNextSlot,
   hasSlotBetween,
   type KnownRun,
@@ -65,8 +66,10 @@ export class SchedulePoller {
   async list(watch: Watch, now: number): Promise<ScheduleStatus[]> {
     const describe = async (schedule: Schedule): Promise<ScheduleStatus> => {
       const { name, timezone } = schedule;
-      const next = formatNextSlot(schedule, this.#mesh.listRuns(keyOf(watch, name)), now);
-      return { name, next, timezone, restsFor: await this.#findOpenPull(name) };
+      const runs = this.#mesh.listRuns(keyOf(watch, name));
+      const mistake = findRestReason(schedule, runs);
+      if (mistake !== null) return { name, mistake };
+      return { name, next: formatNextSlot(schedule, runs, now), timezone, restsFor: await this.#findOpenPull(name) };
     };
     return Promise.all((await this.#read(watch)).map((one) => ('mistake' in one ? one : describe(one))));
   }
@@ -85,8 +88,14 @@ export class SchedulePoller {
     if (base === null) return [];
     const version = `${base.commit} ${watch.since}`;
     if (this.#cache?.version === version) return this.#cache.schedules;
-    const files = (await host.listFolder(folder, base.name)).filter(({ name }) => /\.md$/i.test(name));
-    const schedules: (Schedule | BrokenSchedule)[] = [];
+    const allFiles = (await host.listFolder(folder, base.name)).filter(({ name }) => !name.startsWith('.'));
+    const { files = [], others = [] } = Object.groupBy(allFiles, ({ name }) =>
+      /\.md$/i.test(name) ? 'files' : 'others',
+    );
+    const schedules: (Schedule | BrokenSchedule)[] = others.map(({ name }) => ({
+      name,
+      mistake: 'end its name in .md',
+    }));
     for (const [index, file] of files.entries()) {
       const name = file.name.slice(0, -'.md'.length);
       const content = index < maxSchedules ? await file.read() : null;

@@ -32,17 +32,21 @@ export interface KnownRun {
   readonly slot: string;
   readonly createdAt: number;
   readonly isOpen: boolean;
+  /** Set if it has ended like this, and nobody has dismissed it. */
+  readonly problem?: 'failed' | 'asked';
 }
 
 const hourMs = 3_600_000;
 /** A little under an hour. Otherwise each run of an hourly schedule would start later than the one before. */
 const minPauseMs = 55 * 60_000;
 
+const maxFailuresInRow = 3;
+
 const example = 'such as `cron: 0 9 * * 1`';
 const timezoneAdvice = 'timezone: give a name, such as Europe/Berlin';
 const fieldsSchema = z.strictObject(
   {
-    cron: z.string(`cron: give five fields, ${example}`),
+    cron: z.string(`cron: give five fields in valid YAML, ${example}`),
     timezone: z.string(timezoneAdvice).refine(isTimeZone, timezoneAdvice).default('UTC'),
   },
   'only cron and timezone may stand in the front matter',
@@ -81,6 +85,8 @@ const toClockTime = (at: number, timeZone: string): Date =>
   new Date(`${new Date(at).toLocaleString('sv-SE', { timeZone }).replace(' ', 'T')}Z`);
 
 function isTimeZone(name: string): boolean {
+  // Most abbreviations do not mean what people think: `BST` is Dhaka, and `EST` has no summer time.
+  if (/^[a-z]{3}$/i.test(name)) return /^(?:UTC|GMT|[CEW]ET|PST|JST)$/i.test(name);
   try {
     return Boolean(toClockTime(0, name));
   } catch {
@@ -104,10 +110,21 @@ function findMissedSlot({ cron, timezone, since }: Schedule, runs: readonly Know
 export const hasSlotBetween = ({ cron, timezone }: Schedule, from: number, to: number): boolean =>
   Number(cron.nextRun(toClockTime(from, timezone)) ?? Infinity) <= Number(toClockTime(to, timezone));
 
+/** Says why the schedule waits for a person. Otherwise each slot would pay for the same question or failure. */
+export function findRestReason({ since }: Schedule, runs: readonly KnownRun[]): string | null {
+  // An answer or a retry is a later task for the same slot.
+  const bySlot = new Map(runs.toSorted((a, b) => a.createdAt - b.createdAt).map((run) => [run.slot, run]));
+  const lastRuns = [...bySlot.values()].slice(-maxFailuresInRow);
+  if (lastRuns.at(-1)?.problem === 'asked') return 'its last task waits for your answer: answer it, or dismiss it';
+  const failures = lastRuns.filter(({ problem, createdAt }) => problem === 'failed' && createdAt >= since);
+  if (failures.length < maxFailuresInRow) return null;
+  return `its last ${maxFailuresInRow} tasks have failed: retry or dismiss the last one, or change the file`;
+}
+
 /** Returns the slot to start now, or null. */
 export function findDueSlot(schedule: Schedule, runs: readonly KnownRun[], now: number): string | null {
   if (runs.some(({ isOpen, createdAt }) => isOpen || Math.abs(now - createdAt) < minPauseMs)) return null;
-  const missed = findMissedSlot(schedule, runs, now);
+  const missed = findRestReason(schedule, runs) === null ? findMissedSlot(schedule, runs, now) : null;
   return missed && toSlot(missed);
 }
 

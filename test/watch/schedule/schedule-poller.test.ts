@@ -25,28 +25,35 @@ it('spends no quota in an idle hour', async () => {
   expect(server.quota?.latestRateLimit).toMatchObject({ remaining });
 });
 
-it('starts a slot at its minute, also between two polls', async () => {
-  const start = Date.UTC(2026, 5, 1, 9, 25);
+const start = Date.UTC(2026, 5, 1, 9, 25);
+const watch = { owner: 'acme', name: 'widgets', id: 1, label: 'peer', since: wallMs(start), bots: [], budgetUsd: null };
+
+/** A repository whose folder has the same schedule under each name. */
+function forgeWith(...names: readonly string[]): ForgeRepository {
   const content = { bytes: Buffer.from('---\ncron: 26 * * * *\n---\nUpdate.'), changedAt: start };
-  const forge = {
+  return {
     host: {
       fetchInfo: async () => ({ id: 1, defaultBranch: 'main' }),
       findBranch: async () => ({ name: 'main', commit: 'a' }),
-      listFolder: async () => [{ name: 'deps.md', read: async () => content }],
+      listFolder: async () => names.map((name) => ({ name, read: async () => content })),
     },
     reviews: { listOpenPulls: async () => [], listPullsFrom: async () => [] },
   } as unknown as ForgeRepository;
+}
+
+it('says why a file does not run', async () => {
+  const listRuns = () =>
+    ['1', '2', '3'].map((slot) => ({ slot, createdAt: start, isOpen: false, problem: 'failed' as const }));
+  const poller = new SchedulePoller(forgeWith('.gitkeep', 'deps.md', 'tidy.yml'), { listRuns, submitRun: vi.fn() });
+  expect(await poller.list(watch, start)).toEqual([
+    { name: 'tidy.yml', mistake: 'end its name in .md' },
+    { name: 'deps', mistake: expect.stringContaining('its last 3 tasks have failed') },
+  ]);
+});
+
+it('starts a slot at its minute, also between two polls', async () => {
   const submitRun = vi.fn();
-  const poller = new SchedulePoller(forge, { listRuns: () => [], submitRun });
-  const watch = {
-    owner: 'acme',
-    name: 'widgets',
-    id: 1,
-    label: 'peer',
-    since: wallMs(start),
-    bots: [],
-    budgetUsd: null,
-  };
+  const poller = new SchedulePoller(forgeWith('deps.md'), { listRuns: () => [], submitRun });
   const counts: number[] = [];
   for (const seconds of [0, 50, 60, 70]) {
     await poller.poll(watch, start + seconds * 1_000);

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { findDueSlot, formatNextSlot, parseSchedule, type Schedule } from '../../../src/watch/schedule/schedule.ts';
+import {
+  findDueSlot,
+  findRestReason,
+  formatNextSlot,
+  parseSchedule,
+  type Schedule,
+} from '../../../src/watch/schedule/schedule.ts';
 
 const parse = (text: string | Uint8Array, since = '2026-01-01T00:00Z', name = 'deps') =>
   parseSchedule(name, Buffer.from(text), Date.parse(since));
@@ -38,6 +44,10 @@ describe('a file', () => {
     [file('cron: * 9 * * 1'), 'at most once an hour'],
     [file('cron: 0 9 30 2 *'), 'never comes'],
     [file('cron: 0 9 * * 1\ntimezone: Berlin'), 'such as Europe/Berlin'],
+    [file('cron: 0 9 * * 1\ntimezone: BST'), 'such as Europe/Berlin'],
+    [file('cron: @daily\nenabled: false'), 'only cron and timezone'],
+    [file('enabled: false\ncron: @daily # at night'), 'only cron and timezone'],
+    [file('cron: @daily\nenabled false'), 'valid YAML'],
     [file('cron: 0 9 * * 1\ntime-zone: Europe/Berlin'), 'only cron and timezone'],
   ])('%j has a mistake: %s', (text, mistake) => {
     expect(parse(text)).toEqual({ name: 'deps', mistake: expect.stringContaining(mistake) });
@@ -90,5 +100,35 @@ describe('a slot', () => {
     ['0 9 * 1,7 1-5', '2026-06-15', '202601300900'],
   ])('of %s is found across months', (cron, now, slot) => {
     expect(findDueSlot(scheduleOf(cron), [], Date.parse(`${now}${now.includes('T') ? '' : 'T00:00'}Z`))).toBe(slot);
+  });
+});
+
+describe('a schedule rests', () => {
+  const now = Date.parse('2026-02-09T12:00Z');
+  const daily = scheduleOf('0 9 * * *');
+  const failed = (day: number) => ({
+    ...ended(`2026020${day}0900`, `2026-02-0${day}T08:00Z`),
+    problem: 'failed' as const,
+  });
+
+  it('while its last task waits for an answer', () => {
+    const asked = { ...failed(1), problem: 'asked' } as const;
+    expect([findDueSlot(daily, [asked], now), findRestReason(daily, [asked])]).toEqual([
+      null,
+      expect.stringContaining('your answer'),
+    ]);
+    expect(findDueSlot(daily, [ended(asked.slot, '2026-02-02T08:00Z'), asked], now)).toBe('202602090900');
+  });
+
+  it('after three failures in a row, until a task succeeds or the file changes', () => {
+    const failures = [1, 2, 3].map(failed);
+    expect([findDueSlot(daily, failures, now), findRestReason(daily, failures)]).toEqual([
+      null,
+      expect.stringContaining('last 3 tasks have failed'),
+    ]);
+    const retry = ended('202602030900', '2026-02-04T08:00Z');
+    for (const runs of [failures.slice(1), [...failures, retry], [...failures, retry, failed(5), failed(6)]])
+      expect(findDueSlot(daily, runs, now)).toBe('202602090900');
+    expect(findDueSlot(scheduleOf('0 9 * * *', '2026-02-04T00:00Z'), failures, now)).toBe('202602090900');
   });
 });
