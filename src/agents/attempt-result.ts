@@ -1,5 +1,5 @@
 import { messageOf } from '../base/exit.ts';
-import { oneLine } from '../base/lines.ts';
+import { clip, oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
 import { ForgeError, type ForgeErrorCode } from '../forge/errors.ts';
 import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
@@ -44,6 +44,13 @@ export function unchangedResult(
  * PC.
  */
 export const refusedResult = (cause: Cause): AttemptResult => ({ type: 'refused', why: cause });
+
+/** Adds the agent's last message to finished work. Every PC stores it, so a long one is cut. */
+export const withSummary = <Result extends { readonly type: string }>(
+  result: Result,
+  summary: string | null,
+): Result =>
+  result.type === 'done' && summary !== null ? { ...result, summary: clip(summary, Limits.reason) } : result;
 
 export const stoppedResult = (costUsd: number | null): AttemptResult =>
   costUsd === null ? { type: 'stopped' } : { type: 'stopped', costUsd };

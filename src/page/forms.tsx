@@ -4,7 +4,6 @@ import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/
 import type { TaskJson } from '../view/task-json.ts';
 import { isEnded } from '../view/task-text.ts';
 import { call } from './api.ts';
-import { awaitsApproval } from './overview.tsx';
 import { Line } from './text.tsx';
 
 /** Runs one action at a time, and shows the sentence that it returns or throws. */
@@ -45,6 +44,8 @@ function follow(reply: SubmitReplyJson): string {
   return reply.type === 'noted' ? 'The agent has your note.' : 'The agent will get your note.';
 }
 
+const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;
+
 function replyWords(task: TaskJson): readonly [label: string, button: string] | null {
   if (awaitsApproval(task)) return ['Or correct the plan', 'Send correction'];
   if (task.status === 'needs-answer') return ['Your answer', 'Send answer'];
@@ -53,10 +54,10 @@ function replyWords(task: TaskJson): readonly [label: string, button: string] | 
   return isEnded(task) ? null : ['A note for the agent', 'Send note'];
 }
 
-export function TaskActions({ task }: { task: TaskJson }) {
+export function TaskActions({ task, workId }: { task: TaskJson; workId: string }) {
   const { id, status } = task;
   const { run, outcome } = useAction();
-  const draft = useDraft(id);
+  const draft = useDraft(workId);
   // The task may end while a person types.
   const [label, button] = replyWords(task) ?? (draft.text === '' ? [] : ['Your message', 'Send']);
   const goOn = (body: RetryRequest) =>

@@ -3,11 +3,13 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { pluralize } from '../base/console-text.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { createNameLookup } from '../view/task-text.ts';
+import { piecesOfWork, workWithStep } from '../view/work.ts';
 import { canAct, signIn } from './api.ts';
 import { NewTask, useAction } from './forms.tsx';
 import { useMesh } from './live.ts';
-import { Peers, TaskList } from './overview.tsx';
-import { TaskPage } from './task.tsx';
+import { useNews } from './news.ts';
+import { Peers, WorkList } from './overview.tsx';
+import { WorkPage } from './task.tsx';
 
 /** The part of the address after `#`: `/`, `/new` or `/tasks/ID`. */
 function usePath(): string {
@@ -17,25 +19,28 @@ function usePath(): string {
 }
 
 /** Moves the focus to a view that has opened, or back to its row. Keeps it on a row that moves to another group. */
-function useFocus(path: string, taskId: string | undefined): void {
+function useFocus(path: string, workId: string | undefined): void {
   const focusedId = document.activeElement?.id ?? '';
-  const lastTaskId = useRef('');
+  const lastWorkId = useRef('');
   useLayoutEffect(() => document.getElementById(focusedId)?.focus({ preventScroll: true }));
   useLayoutEffect(() => {
-    if (path === '/') return document.getElementById(lastTaskId.current)?.focus();
-    lastTaskId.current = taskId ?? '';
+    if (path === '/') return document.getElementById(lastWorkId.current)?.focus();
+    lastWorkId.current = workId ?? '';
     document.querySelector<HTMLElement>('main h2')?.focus({ preventScroll: true });
     scrollTo(0, 0);
-  }, [path, taskId]);
+  }, [path, workId]);
 }
 
 function App() {
   const { status, connection } = useMesh();
   const path = usePath();
   const task = status?.tasks.find(({ id }) => path === `/tasks/${id}`);
-  useFocus(path, task?.id);
-  document.title = task?.title ?? status?.mesh ?? 'issue-mesh';
-  if (status === null)
+  const pieces = status && piecesOfWork(status.tasks);
+  const work = task && workWithStep(pieces ?? [], task.duplicateOf ?? task.id);
+  const news = useNews(pieces, work);
+  useFocus(path, work?.id);
+  document.title = work?.origin.title ?? status?.mesh ?? 'issue-mesh';
+  if (status === null || pieces === null)
     return (
       <main class="gate">
         <h1>issue-mesh</h1>
@@ -48,7 +53,7 @@ function App() {
         )}
       </main>
     );
-  const { mesh, peers, spend, tasks } = status;
+  const { mesh, peers, spend } = status;
   return (
     <>
       <header class="row">
@@ -69,18 +74,18 @@ function App() {
         {connection === 'lost' && <p role="alert">No connection to the PC. This is how it was.</p>}
       </header>
       <div class={path === '/' ? 'panes' : 'panes opened'}>
-        <TaskList tasks={tasks} openId={task?.id} />
+        <WorkList status={status} pieces={pieces} news={news} openId={work?.id} />
         <main>
           {path === '/' ? (
             <Peers status={status} />
           ) : (
             <a href="#/" class="back">
-              ‹ All tasks
+              ‹ All work
             </a>
           )}
           {path === '/new' && canAct() && <NewTask status={status} />}
-          {task && <TaskPage key={task.id} task={task} nameOf={createNameLookup(status)} />}
-          {path.startsWith('/tasks/') && !task && <p>This PC does not know the task yet.</p>}
+          {work && <WorkPage key={work.id} work={work} nameOf={createNameLookup(status)} />}
+          {path.startsWith('/tasks/') && !work && <p>This PC does not know the task yet.</p>}
         </main>
       </div>
     </>

@@ -1,19 +1,18 @@
 import { formatElapsed } from '../base/console-text.ts';
 import type { StatusJson } from '../peer/control/schemas.ts';
+import { formatUsd } from '../protocol/values/money.ts';
+import { joinWords } from '../view/cause-text.ts';
 import { taskSubjectOf } from '../view/follow-ups.ts';
-import { groupHeadings, groupTasks, lastChangeTimeOf } from '../view/groups.ts';
+import { groupHeadings, groupWork } from '../view/groups.ts';
 import { lostPeerText, peerActivity, titlesByWorker } from '../view/peer-text.ts';
-import type { Tone } from '../view/status-label.ts';
+import { stateTexts, type Tone } from '../view/status-label.ts';
 import type { Status } from '../view/statuses.ts';
-import type { TaskJson } from '../view/task-json.ts';
-import { failureText, isEnded, pullStateOrUnknownText } from '../view/task-text.ts';
-import { formatWaitReason, isWaitingForUser } from '../view/wait-reason.ts';
+import { createNameLookup, failureText, type PeerNameLookup } from '../view/task-text.ts';
+import type { Work } from '../view/work.ts';
 import { Line } from './text.tsx';
 
-/** Enough for the tasks of one night. */
-const maxEndedTasks = 50;
-
-export const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;
+/** Enough for the work of one night. */
+const maxEndedRows = 50;
 
 const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
   waiting: ['Waiting', 'quiet'],
@@ -29,63 +28,101 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
   newer: ['Unknown', 'quiet'],
 };
 
-function badgeOf(task: TaskJson): readonly [string, Tone] {
-  if (awaitsApproval(task)) return ['Plan', 'warn'];
-  if (task.result?.nothingToDo) return ['Nothing to do', 'good'];
-  if (task.status === 'in-review' && task.result?.verified === false) return ['Checks fail', 'act'];
-  return isWaitingForUser(task) ? ['Blocked', 'act'] : badges[task.status];
+function badgeOf({ status, waitsFor, head, current }: Work): readonly [string, Tone] {
+  if (waitsFor === 'approval') return ['Plan', 'warn'];
+  if (waitsFor === 'help') return ['Blocked', 'act'];
+  if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
+  return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 
-/** A task's status, where it belongs, and when it last changed. */
-export function Facts({ task }: { task: TaskJson }) {
-  const [text, tone] = badgeOf(task);
+export const ago = (at: string): string => `${formatElapsed(Date.now() - Date.parse(at))} ago`;
+
+/** The status of a piece of work, where it belongs, what it has cost, and when it last changed. */
+export function Facts({ work }: { work: Work }) {
+  const [text, tone] = badgeOf(work);
   return (
     <span class="facts">
       <span class={`badge ${tone}`}>{text}</span>
-      <span class="clipped">{taskSubjectOf(task).replace(/^\/.*\//, '')}</span>
-      <span>{formatElapsed(Date.now() - Date.parse(lastChangeTimeOf(task)))} ago</span>
+      <span class="clipped">{taskSubjectOf(work.origin).replace(/^\/.*\//, '')}</span>
+      {work.costUsd !== null && <span>{formatUsd(work.costUsd)}</span>}
+      <span>{ago(work.changedAt)}</span>
     </span>
   );
 }
 
-export function summaryOf(task: TaskJson): string {
-  const { status, waiting, progress, result } = task;
-  if (awaitsApproval(task)) return 'The plan waits for your approval.';
-  if (!isEnded(task)) return (waiting ? formatWaitReason(waiting) : progress?.text) ?? '';
-  if (result?.pullRequest) return pullStateOrUnknownText(result.pullRequest);
-  return status === 'dismissed' ? '' : (failureText(task) ?? '');
+export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
+  const { waitsFor, status, current, pull } = work;
+  if (waitsFor === 'approval') return 'The plan waits for your approval.';
+  if (waitsFor === null && status === 'cancelled') return failureText(current) ?? '';
+  const progress = waitsFor === 'agent' && current.progress?.text;
+  return [pull && `PR #${pull.number}`, ...stateTexts(work, nameOf, Date.now()), progress].filter(Boolean).join(' · ');
 }
 
-export function TaskList({ tasks, openId }: { tasks: readonly TaskJson[]; openId: string | undefined }) {
+interface WorkListProps {
+  readonly status: StatusJson;
+  readonly pieces: readonly Work[];
+  readonly news: ReadonlySet<string>;
+  readonly openId: string | undefined;
+}
+
+export function WorkList({ status, pieces, news, openId }: WorkListProps) {
+  const nameOf = createNameLookup(status);
+  const toRow = (work: Work) => (
+    <a key={work.id} id={work.id} href={`#/tasks/${work.id}`} class="card" aria-current={work.id === openId}>
+      <strong>
+        {news.has(work.id) && <span class="new">New</span>}
+        <Line text={work.origin.title} />
+      </strong>
+      <span class="clipped">
+        <Line text={stateLineOf(work, nameOf)} />
+      </span>
+      <Facts work={work} />
+    </a>
+  );
   return (
-    <nav aria-label="Tasks">
-      {tasks.length === 0 && <p class="quiet">No tasks yet.</p>}
-      {groupTasks(tasks, Date.now()).flatMap(({ name, tasks: members }) => [
-        <h2 key={name}>
-          {groupHeadings[name]} <span class="quiet">{members.length}</span>
-        </h2>,
-        ...members.slice(0, name === 'merged' || name === 'ended' ? maxEndedTasks : undefined).map((task) => (
-          <a key={task.id} id={task.id} href={`#/tasks/${task.id}`} class="card" aria-current={task.id === openId}>
-            <strong>
-              <Line text={task.title} />
-            </strong>
-            <span class="clipped">
-              <Line text={summaryOf(task)} />
-            </span>
-            <Facts task={task} />
-          </a>
-        )),
-      ])}
+    <nav aria-label="Work">
+      {troublesOf(status).map((text) => (
+        <p key={text} class="trouble warn">
+          <Line text={text} />
+        </p>
+      ))}
+      {pieces.length === 0 && <p class="quiet">No work yet.</p>}
+      {groupWork(pieces, Date.now()).flatMap(({ name, pieces: members }) => {
+        const newCount = members.filter(({ id }) => news.has(id)).length;
+        const isFolded = name === 'merged' || name === 'ended';
+        const heading = (
+          <h2 key={name}>
+            {groupHeadings[name]} <span class="quiet">{members.length}</span>
+            {isFolded && newCount > 0 && <span class="new">{newCount} new</span>}
+          </h2>
+        );
+        if (!isFolded) return [heading, ...members.map(toRow)];
+        return (
+          <details key={name}>
+            <summary>{heading}</summary>
+            {members.slice(0, maxEndedRows).map(toRow)}
+          </details>
+        );
+      })}
     </nav>
   );
 }
 
-export function Peers({ status: { peers, lost, problems, tasks } }: { status: StatusJson }) {
+/** What is wrong with the mesh itself. It stands above the work, because a phone shows the PCs only far below. */
+function troublesOf({ peers, versions, names, problems }: StatusJson): readonly string[] {
+  // `versions` has the PCs of the last 30 days, whereas `lost` forgets a PC long before the morning.
+  const missing = Object.keys(versions)
+    .filter((id) => !peers.some(({ peer, connected }) => peer === id && connected))
+    .map((id) => names[id] ?? id);
+  const missingText = `${joinWords(missing, 'and')} ${missing.length === 1 ? 'is' : 'are'} not connected.`;
+  return [...(missing.length === 0 ? [] : [missingText]), ...problems.map(({ text }) => text)];
+}
+
+export function Peers({ status: { peers, lost, tasks } }: { status: StatusJson }) {
   const titles = titlesByWorker(tasks, ({ title }) => title);
   const rows = [
     ...peers.map((peer) => ({ name: peer.name, ...peerActivity(peer, titles.get(peer.peer), Date.now()) })),
     ...lost.map((peer) => ({ name: peer.name, text: lostPeerText(peer, Date.now()), tone: 'warn' })),
-    ...problems.map(({ text }) => ({ name: 'Problem', text, tone: 'act' })),
   ];
   return (
     <>

@@ -2,74 +2,113 @@ import parseDiff from 'parse-diff';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
+import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import { checkResultText } from '../view/check-text.ts';
+import { checkResultText, foldChecks } from '../view/check-text.ts';
+import { followUpCauseOf } from '../view/follow-ups.ts';
+import { verdictText } from '../view/status-label.ts';
 import type { TaskJson } from '../view/task-json.ts';
-import { isEnded, type PeerNameLookup } from '../view/task-text.ts';
+import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/task-text.ts';
 import { testProblemText } from '../view/test-problem-text.ts';
+import { type Head, lastChangeTimeOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
 import { pause } from './live.ts';
-import { Facts, summaryOf } from './overview.tsx';
+import { ago, Facts, stateLineOf } from './overview.tsx';
 import { Line, Prose, visible } from './text.tsx';
 
-export function TaskPage({ task, nameOf }: { task: TaskJson; nameOf: PeerNameLookup }) {
-  const { id, attempt, costUsd, worker } = task;
-  const result = task.result?.nothingToDo ? null : task.result;
-  const question = task.plan ?? task.question ?? task.answered;
-  const summary = question ? '' : summaryOf(task);
-  const commit = result?.commit ?? task.attempts.flatMap(({ checkpoints }) => checkpoints).at(-1)?.commit;
-  const successor = task.retriedAs ?? task.duplicateOf;
+export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) {
+  const { origin, current, steps, status, published, pull, head } = work;
+  const question = status === 'needs-answer' ? (current.plan ?? current.question) : null;
+  const summary = origin.summary ?? published?.summary;
+  const changed = commitOf(current) ? current : published;
+  const commit = changed && commitOf(changed);
   return (
     <>
       <h2 tabIndex={-1}>
-        <Line text={task.title} />
+        <Line text={origin.title} />
       </h2>
-      <Facts task={task} />
-      <p class="row quiet">
-        {worker && <span>On {nameOf(worker)}</span>}
-        {costUsd !== null && <span>{formatUsd(costUsd)}</span>}
-        <WebLink url={task.issueUrl}>Issue</WebLink>
-        <WebLink url={result?.pullRequest?.url}>Pull request #{result?.pullRequest?.number}</WebLink>
-        {result?.pullRequest === null && <code>{result.branch}</code>}
-        {task.retryOf && <a href={`#/tasks/${task.retryOf}`}>Earlier round</a>}
-        {successor && <a href={`#/tasks/${successor}`}>Latest round</a>}
+      <Facts work={work} />
+      <p class={status === 'working' ? 'clipped' : ''}>{!question && <Line text={stateLineOf(work, nameOf)} />}</p>
+      <p class="row">
+        <WebLink url={pull?.url} isMain={status === 'in-review'}>
+          Pull request #{pull?.number}
+        </WebLink>
+        <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
       </p>
-      {summary && (
-        <p class={task.status === 'working' ? 'clipped' : ''}>
-          <Line text={summary} />
-        </p>
-      )}
-      {question && (
-        <section class="card">
-          <h3 class="quiet">{task.plan ? 'The plan' : 'The agent asks'}</h3>
-          <Prose text={question} />
-        </section>
-      )}
-      {result && <Checks result={result} />}
-      {commit && task.status !== 'cancelled' && (
-        <Fold title="Changes" isOpen={task.status === 'in-review'}>
-          <Diff id={id} commit={commit} />
+      {question && <AgentText title={current.plan ? 'The plan' : 'The agent asks'} text={question} />}
+      {summary && <AgentText title="What it does" text={summary} />}
+      {head && <Checks head={head} />}
+      {commit && status !== 'cancelled' && (
+        <Fold title={head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes'} isOpen={status === 'in-review'}>
+          <Diff id={changed.id} commit={commit} />
         </Fold>
       )}
-      {canAct() && <TaskActions task={task} />}
-      {!canAct() && task.status === 'needs-answer' && (
+      {canAct() && (
+        <TaskActions task={work.waitsFor === 'request' ? current : { ...current, status }} workId={work.id} />
+      )}
+      {!canAct() && status === 'needs-answer' && (
         <p class="quiet">
           To answer here, sign in with a link from <code>peer status --link --write</code>.
         </p>
       )}
-      {attempt > 0 && (
-        <Fold title="Log" isOpen={!isEnded(task) || task.status === 'failed'}>
-          <Log key={attempt} id={id} attempt={attempt} />
-        </Fold>
-      )}
+      <h3 class="quiet">Steps</h3>
+      {steps.map((step) => (
+        <Step key={step.id} step={step} work={work} nameOf={nameOf} />
+      ))}
     </>
   );
 }
 
-const WebLink = ({ url, children }: { url: string | null | undefined; children: ComponentChildren }) =>
+const commitOf = ({ result, attempts }: TaskJson): string | undefined =>
+  result?.nothingToDo
+    ? undefined
+    : (result?.commit ?? attempts.flatMap(({ checkpoints }) => checkpoints).at(-1)?.commit);
+
+const AgentText = ({ title, text }: { title: string; text: string }) => (
+  <section class="card">
+    <h3 class="quiet">{title}</h3>
+    <Prose text={text} />
+  </section>
+);
+
+/** One task of the work, with what its agent said, unless that stands above, and its log. */
+function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: PeerNameLookup }) {
+  const { id, attempt, worker, costUsd, continues } = step;
+  const isCurrent = step === work.current;
+  const name = followUpCauseOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : 'task');
+  const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
+  const isShownAbove = step.result ? text === (work.origin.summary ?? work.published?.summary) : isCurrent;
+  const facts = [
+    stepStatusWord(step),
+    worker && nameOf(worker),
+    costUsd && formatUsd(costUsd),
+    ago(lastChangeTimeOf(step)),
+  ];
+  const title = (
+    <>
+      <span class="step">{name}</span> <span class="quiet">{facts.filter(Boolean).join(' · ')}</span>
+    </>
+  );
+  return (
+    <Fold title={title} isOpen={isCurrent && (!isEnded(step) || step.status === 'failed')}>
+      {text && !isShownAbove && <Prose text={text} />}
+      {attempt > 0 ? <Log key={attempt} id={id} attempt={attempt} /> : <p class="quiet">No agent has started.</p>}
+    </Fold>
+  );
+}
+
+const WebLink = ({
+  url,
+  isMain,
+  children,
+}: {
+  url: string | null | undefined;
+  isMain?: boolean;
+  children: ComponentChildren;
+}) =>
   url && /^https?:\/\//.test(url) ? (
-    <a href={url} target="_blank" rel="noreferrer">
+    <a href={url} target="_blank" rel="noreferrer" class={isMain ? 'button primary' : 'button'}>
       {children}
     </a>
   ) : null;
@@ -88,19 +127,30 @@ function Fold(props: { title: ComponentChildren; isOpen: boolean; children: Comp
 
 const checkTones: Readonly<Record<string, string>> = { passed: 'good', failed: 'act', removed: 'act' };
 
-function Checks({ result }: { result: NonNullable<TaskJson['result']> }) {
-  const { checks = [], omittedChecks, verified, testProblem } = result;
+function Checks({ head }: { head: Head }) {
+  const { checks = [], omittedChecks, testProblem } = head.checkedBy?.result ?? {};
+  const { shown, folded, summary } = foldChecks(checks, omittedChecks);
+  const toRow = ({ command, result, reason, tests }: CheckRow) => (
+    <p key={command} class="row check">
+      <code>{visible(command)}</code>
+      <span class={checkTones[result] ?? 'quiet'}>{checkResultText(result, reason, tests)}</span>
+    </p>
+  );
   return (
-    <Fold title={verified === null ? 'Not verified' : verified ? 'Checks pass' : 'Checks fail'} isOpen={true}>
-      {checks.map(({ command, result: outcome, reason }) => (
-        <p key={command} class="row check">
-          <code>{visible(command)}</code>
-          <span class={checkTones[outcome] ?? 'quiet'}>{checkResultText(outcome, reason)}</span>
-        </p>
-      ))}
-      {omittedChecks && <p class="quiet">The log has {omittedChecks} more.</p>}
-      {testProblem ? <Line text={testProblemText(testProblem)} /> : checks.length === 0 && 'No checks are listed.'}
-    </Fold>
+    <section class="card">
+      <h3>
+        <span class={`verdict ${checkTones[head.verdict] ?? 'warn'}`}>{verdictText(head)}</span>{' '}
+        <code class="quiet">{head.commit?.slice(0, 7)}</code>
+      </h3>
+      {shown.map(toRow)}
+      {testProblem && <Line text={testProblemText(testProblem)} />}
+      {summary && (
+        <Fold title={summary} isOpen={false}>
+          {folded.map(toRow)}
+          {omittedChecks && <p class="quiet">The log has {omittedChecks} more.</p>}
+        </Fold>
+      )}
+    </section>
   );
 }
 

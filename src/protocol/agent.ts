@@ -110,6 +110,8 @@ export type AgentReport =
       readonly costUsd: number | null;
       /** Set if this PC turned out to lack an executable that the repository's tests need. */
       readonly cannotTest?: Cause;
+      /** What the change does, in the agent's words. */
+      readonly summary?: string;
     }
   | {
       readonly type: 'failed';

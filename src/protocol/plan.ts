@@ -1,6 +1,7 @@
 /**
  * A plan is a question with more room. Older peers reject a state with a long text, but every version stores and
  * forwards a task's history. So the worker adds the plan to the history in parts, and its outcome has the length.
+ * The summary of finished work travels in the same parts, which every released version keeps out of sight.
  */
 import type { TaskState } from './state.ts';
 import type { TaskHistoryEvent } from './summary.ts';
@@ -22,9 +23,19 @@ export function planLengthOf({ attempts }: TaskState): number | null {
   return (outcome?.type === 'failed' && outcome.planLength) || null;
 }
 
-/** Returns the plan with which the task has ended. Returns null if there is none, or if this peer lacks a part. */
-export function findPlan({ state, story }: { state: TaskState; story: readonly TaskHistoryEvent[] }): string | null {
-  const parts = story.filter((event) => isPlanPart(event) && event.attempt === state.attemptsStarted);
-  const plan = parts.map(({ detail }) => detail).join('');
-  return plan.length === planLengthOf(state) ? plan : null;
+interface Told {
+  readonly state: TaskState;
+  readonly story: readonly TaskHistoryEvent[];
 }
+
+const joinParts = ({ state, story }: Told): string =>
+  story.flatMap((event) => (isPlanPart(event) && event.attempt === state.attemptsStarted ? event.detail : [])).join('');
+
+/** Returns the plan with which the task has ended. Returns null if there is none, or if this peer lacks a part. */
+export function findPlan(task: Told): string | null {
+  const plan = joinParts(task);
+  return plan.length === planLengthOf(task.state) ? plan : null;
+}
+
+/** Returns the agent's summary of a task that is done. Null if it wrote none, or if this peer has missed it. */
+export const findSummary = (task: Told): string | null => (task.state.phase.name === 'done' && joinParts(task)) || null;

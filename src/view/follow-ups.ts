@@ -3,6 +3,12 @@ import type { TaskJson } from './task-json.ts';
 
 const followUpLabels = { review: 'review', checks: 'failed checks', conflict: 'merge conflict' } as const;
 
+/** Returns what a follow-up reacts to, such as `failed checks`. Null for other tasks. */
+export function followUpCauseOf({ key }: Pick<TaskJson, 'key'>): string | null {
+  const followUp = parsePullKey(key);
+  return followUp && followUpLabels[followUp.event.kind];
+}
+
 /**
  * Returns what a task is about: an issue (`acme/widgets#7`), a follow-up (`acme/widgets PR #12: failed checks`), or
  * just the repository for a free-text task.

@@ -1,15 +1,10 @@
 import { formatElapsed, formatLocalTime } from '../base/console-text.ts';
-import { type GroupName, lastChangeTimeOf } from './groups.ts';
+import { followUpCauseOf } from './follow-ups.ts';
+import type { GroupName } from './groups.ts';
 import type { TaskJson } from './task-json.ts';
-import {
-  isEnded,
-  nextRoundText,
-  type PeerNameLookup,
-  pullStateOrUnknownText,
-  splitQuestion,
-  statusWord,
-} from './task-text.ts';
+import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
+import type { Head, Work } from './work.ts';
 
 /**
  * How to style a label. `act`: the user must act. `warn`: a problem that may resolve itself. `good`: going well.
@@ -22,50 +17,58 @@ export interface StatusLabel {
   readonly tone: Tone;
 }
 
-/** Returns the short status that is shown next to a task's title in the given group. */
-export function taskStatusLabel(task: TaskJson, group: GroupName, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
-  switch (group) {
-    case 'person':
-      return { text: userActionText(task), tone: 'act' };
-    case 'review':
-      return { text: reviewText(task), tone: task.result?.pullRequest?.checks === 'failed' ? 'act' : 'plain' };
-    case 'working':
-      return { text: runningTaskText(task, nameOf, nowMs), tone: 'good' };
-    case 'waiting':
-      return {
-        text: shortWaitText(task) ?? (isEnded(task) ? pendingWorkText(task) : 'looking for a PC'),
-        tone: 'quiet',
-      };
-    case 'merged':
-    case 'ended':
-      return { text: `${endText(task)} · ${formatLocalTime(lastChangeTimeOf(task), nowMs)}`, tone: 'quiet' };
+const groupTones: Readonly<Record<GroupName, Tone>> = {
+  person: 'act',
+  review: 'plain',
+  working: 'good',
+  waiting: 'quiet',
+  merged: 'quiet',
+  ended: 'quiet',
+};
+
+/** Returns the short status that stands next to the title of a piece of work in the given group. */
+export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
+  const { pull, waitsFor, changedAt } = work;
+  const isPast = group === 'merged' || group === 'ended';
+  const parts = isPast
+    ? [endText(work), formatLocalTime(changedAt, nowMs)]
+    : [pull && `PR #${pull.number}`, ...stateTexts(work, nameOf, nowMs)];
+  return { text: parts.filter(Boolean).join(' · '), tone: waitsFor === 'fix' && !isPast ? 'act' : groupTones[group] };
+}
+
+/** Says what open work waits for, most important first, such as `approved, CI passed` and `reviewed by codex`. */
+export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
+  const { current, waitsFor, pull, head, published } = work;
+  if (waitsFor === null) return [];
+  if (waitsFor === 'request') return ['a request waits for an agent'];
+  if (waitsFor !== 'review' && waitsFor !== 'fix') {
+    const texts = [followUpCauseOf(current), stepText(work, nameOf, nowMs), pull?.requestWaiting && 'a request waits'];
+    return texts.filter((text) => typeof text === 'string');
   }
+  const agentReview = head?.checkedBy?.result?.secondLook;
+  return [
+    pull === null && `branch ${published?.result?.branch}`,
+    // A row names only the verdicts that call for a closer look.
+    (head?.verdict === 'failed' || head?.verdict === 'unchecked') && verdictText(head),
+    pull && pullStateOrUnknownText(pull),
+    agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),
+  ].flatMap((text) => text || []);
 }
 
-const pendingWorkText = (task: TaskJson): string => `${pullRequestLabel(task)} · has more work to do`;
-
-const shortWaitText = ({ waiting }: TaskJson): string | null => waiting && formatWaitReason(waiting, true);
-
-function userActionText(task: TaskJson): string {
-  if (task.question !== null) return `asks: ${splitQuestion(task.question).questionText}`;
-  return task.status === 'failed' ? `failed: ${task.reason}` : (shortWaitText(task) ?? 'its checks fail');
+export function verdictText({ verdict, checkedBy }: Head): string {
+  const result = checkedBy?.result;
+  if (verdict !== 'failed')
+    return { passed: 'its checks pass', unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
+  if (result?.testProblem?.code === 'removed') return 'it removes tests';
+  const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
+  return `its checks fail${result?.testProblem ? ' without it too' : place}`;
 }
 
-const pullRequestLabel = ({ result }: TaskJson): string | null =>
-  result?.pullRequest == null ? null : `PR #${result.pullRequest.number}`;
-
-/** Summarizes a result that awaits review, such as `PR #12 · approved, CI passed · reviewed by codex`. */
-function reviewText(task: TaskJson): string {
-  const pull = task.result?.pullRequest;
-  if (pull == null) return `branch ${task.result?.branch}`;
-  const agentReview = task.result?.secondLook;
-  const agentReviewText =
-    agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`);
-  const testsText =
-    task.result?.verified === false && `its checks fail${task.result.testProblem ? ' without it too' : ''}`;
-  return [pullRequestLabel(task), testsText, nextRoundText(task), pullStateOrUnknownText(pull), agentReviewText]
-    .filter(Boolean)
-    .join(' · ');
+function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: number): string {
+  if (current.question !== null) return `asks: ${splitQuestion(current.question).questionText}`;
+  if (waitsFor === 'retry') return `failed: ${current.reason}`;
+  if (waitsFor === 'agent') return runningTaskText(current, nameOf, nowMs);
+  return current.waiting === null ? 'looking for a PC' : formatWaitReason(current.waiting, true);
 }
 
 function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
@@ -81,16 +84,15 @@ function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number):
     .join(' · ');
 }
 
-function endText(task: TaskJson): string {
-  const pull = pullRequestLabel(task);
-  switch (task.status) {
+function endText({ status, pull, current }: Work): string {
+  switch (status) {
     // The group heading already says "Merged".
     case 'merged':
     case 'in-review':
-      return pull ?? 'done';
+      return pull === null ? 'done' : `PR #${pull.number}`;
     case 'closed':
-      return pull === null ? 'branch deleted' : `${pull} closed`;
+      return pull === null ? 'branch deleted' : `PR #${pull.number} closed`;
     default:
-      return nextRoundText(task) ?? statusWord(task);
+      return nextRoundText(current) ?? statusWord(current);
   }
 }

@@ -1,6 +1,7 @@
 import { formatElapsed, formatLocalTime, sanitizeName } from '../base/console-text.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { explainPlacement } from './placement-reason.ts';
+import { verdictText } from './status-label.ts';
 import type { TaskJson } from './task-json.ts';
 import {
   checkpointsText,
@@ -8,24 +9,33 @@ import {
   isEnded,
   mayRunTwice,
   modelsText,
+  nextRoundWord,
   nextStepText,
   type PeerNameLookup,
   resultText,
   statusWord,
 } from './task-text.ts';
 import { explainWait } from './wait-reason.ts';
+import type { Work } from './work.ts';
 
 /** One line of a task's details. `text` is null if the detail does not apply to the task. */
 export type DetailRow = readonly [label: string, text: string | null];
 
 /**
  * Returns a task's labelled details, so that every UI uses the same wording. The most important come first, because
- * callers may truncate the list.
+ * callers may truncate the list. The task is a step of `work`.
  */
-export function taskDetails(task: TaskJson, nameOf: PeerNameLookup, nowMs: number = Date.now()): readonly DetailRow[] {
-  const { id, result, cancelPending, retriedAs, answered, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
+export function taskDetails(
+  task: TaskJson,
+  work: Work | null,
+  nameOf: PeerNameLookup,
+  nowMs: number = Date.now(),
+): readonly DetailRow[] {
+  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
+  const head = work?.head;
   return [
     ['result', result && resultText(task)],
+    ['head', head?.commit && head.checkedBy?.id !== id ? `${head.commit.slice(0, 10)}: ${verdictText(head)}` : null],
     resolutionRow(task, nowMs),
     ['next', nextStepText(task, nameOf)],
     [statusWord(task), explainWait(task)],
@@ -35,7 +45,7 @@ export function taskDetails(task: TaskJson, nameOf: PeerNameLookup, nowMs: numbe
         ? `pending until most of the PCs that store it are back; \`peer adopt ${id.slice(0, 8)}\` withdraws it`
         : null,
     ],
-    [answered === undefined ? 'retried' : 'goes on', retriedAs && `as ${retriedAs.slice(0, 8)}`],
+    [nextRoundWord(task), retriedAs && `as ${retriedAs.slice(0, 8)}`],
     [
       'now',
       isEnded(task) ? null : progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`,
@@ -45,7 +55,7 @@ export function taskDetails(task: TaskJson, nameOf: PeerNameLookup, nowMs: numbe
     ['cost', costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd)],
     ['model', modelsText(task)],
     ['twice?', mayRunTwice(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
-    ['retry of', retryOf?.slice(0, 8) ?? null],
+    ['follows', retryOf?.slice(0, 8) ?? null],
     ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
   ];
 }

@@ -175,7 +175,14 @@ export const taskJsonSchema = z.object({
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
       /** The checks, those that did not pass first. docs/testing.md lists the results and the reasons. */
       checks: z
-        .array(z.object({ command: z.string(), result: z.string(), reason: z.string().nullable() }))
+        .array(
+          z.object({
+            command: z.string(),
+            result: z.string(),
+            reason: z.string().nullable(),
+            tests: z.int().exactOptional(),
+          }),
+        )
         .exactOptional(),
       /** The number of further checks. The pull request and the task's log have them all. */
       omittedChecks: z.int().exactOptional(),
@@ -190,6 +197,8 @@ export const taskJsonSchema = z.object({
   question: z.string().nullable(),
   /** The agent's whole plan, in Markdown. It waits for approval while `question` is set. */
   plan: z.string().exactOptional(),
+  /** What the agent says about its finished work, in Markdown. A long text is cut. */
+  summary: z.string().exactOptional(),
   /** Set if a user has marked the task as needing no further work. */
   dismissed: z.literal(true).exactOptional(),
   /**

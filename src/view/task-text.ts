@@ -78,6 +78,9 @@ export function statusWord({ status, state, waiting, answered, resolution, resul
   }
 }
 
+/** Like `statusWord`, but for a list of steps: a merge is the state of the work, not of each of its steps. */
+export const stepStatusWord = (step: TaskJson): string => (step.result ? 'done' : statusWord(step));
+
 /**
  * Returns why a task failed: the agent's question if it ended with one (answered or not), or else the failure reason.
  */
@@ -86,11 +89,17 @@ export function failureText({ question, answered, reason }: TaskJson): string | 
   return finalQuestion == null ? reason : splitQuestion(finalQuestion).questionText;
 }
 
-/**
- * Points to the next round: `retried as 3f9a01c2`, or `goes on as …` after an answer. Returns null if there is none.
- */
-export const nextRoundText = ({ retriedAs, answered }: Pick<TaskJson, 'retriedAs' | 'answered'>): string | null =>
-  retriedAs && `${answered === undefined ? 'retried' : 'goes on'} as ${retriedAs.slice(0, 8)}`;
+/** Only work that failed or was cancelled is `retried`. After an answer, a result or a takeover, it `goes on`. */
+export const nextRoundWord = ({ result, answered, resolution }: TaskJson): string =>
+  result === null && answered === undefined && resolution?.state !== 'taken' ? 'retried' : 'goes on';
+
+/** Points to the next round, such as `retried as 3f9a01c2`. Returns null if there is none. */
+export const nextRoundText = (task: TaskJson): string | null =>
+  task.retriedAs && `${nextRoundWord(task)} as ${task.retriedAs.slice(0, 8)}`;
+
+/** Whether the task's pull request has moved on, so that the task's verdict is history. */
+export const hasNewerCommits = ({ result }: Pick<TaskJson, 'result'>): boolean =>
+  result?.pullRequest?.head !== undefined && result.pullRequest.head !== result.commit;
 
 /**
  * Splits an agent's message into the introductory lines and the question. The question starts at the first line with a
@@ -163,7 +172,7 @@ export function resultText({ id, repository, result, attempts }: TaskJson): stri
   const lossSuffix = attempts.some(({ lostSession }) => lostSession)
     ? ', the conversation was lost and the agent started a new one'
     : '';
-  const suffix = `${testsSuffix}${reviewSuffix}${lossSuffix}`;
+  const suffix = `${hasNewerCommits({ result }) ? '' : testsSuffix + reviewSuffix}${lossSuffix}`;
   if (pullRequest === null) return `branch ${branch}${suffix}; see it with \`${gitShowCommand(repository, branch)}\``;
   const statusText = pullStateOrUnknownText(pullRequest);
   return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${suffix}`;

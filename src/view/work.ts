@@ -29,6 +29,8 @@ export interface Head {
 }
 
 export interface Work {
+  /** The id of the first step. It stays the same while the work goes on. */
+  readonly id: string;
   /** The step that names the work: its title, key and trigger are those of the work. */
   readonly origin: TaskJson;
   /** The step that `status` is about, and that a person's answer, retry or cancellation goes to. */
@@ -76,6 +78,7 @@ export function piecesOfWork(tasks: Iterable<TaskJson>): readonly Work[] {
     const costs = allSteps.flatMap((step) => [step, ...(duplicates.get(step.id) ?? [])]).flatMap(costOf);
     const work = {
       ...stateOf(group),
+      id: allSteps[0]?.id ?? '',
       steps: allSteps,
       costUsd: costs.length === 0 ? null : costs.reduce((sum, usd) => addUsd(sum, usd)),
     };
@@ -84,6 +87,9 @@ export function piecesOfWork(tasks: Iterable<TaskJson>): readonly Work[] {
   }
   return [...pieces];
 }
+
+export const workWithStep = (pieces: readonly Work[], id: string): Work | undefined =>
+  pieces.find(({ steps }) => steps.some((step) => step.id === id));
 
 const costOf = ({ costUsd }: TaskJson): readonly number[] => (costUsd === null ? [] : [costUsd]);
 
@@ -110,7 +116,7 @@ export const lastChangeTimeOf = ({ resolution, attempts, createdAt }: TaskJson):
   resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
 
 /** `steps` share one place, and there is at least one. */
-function stateOf(steps: readonly TaskJson[]): Omit<Work, 'steps' | 'costUsd'> {
+function stateOf(steps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costUsd'> {
   const last = steps.at(-1) as TaskJson;
   const origin = steps.findLast((step) => !addsToBranch(step)) ?? steps[0] ?? last;
   const published = steps.findLast(({ result }) => result !== null) ?? null;

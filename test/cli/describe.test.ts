@@ -13,6 +13,7 @@ import type { WatchKey } from '../../src/protocol/watch.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { messages } from '../protocol/samples.ts';
+import { commit, followUp, pushed, step } from '../view/steps.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -138,7 +139,7 @@ it('an attempt that was refused before it started has its number too', () => {
   expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(/ working +\S+ +2 +\d/);
 });
 
-it('a task that was retried is shown with its result, too', () => {
+it('a task whose work went on is shown with its result, too', () => {
   const pullRequest = { number: 4, url: 'https://github.com/acme/widgets/pull/4', state: 'merged' } as const;
   const result = {
     branch: 'peer/x',
@@ -148,9 +149,9 @@ it('a task that was retried is shown with its result, too', () => {
   };
   const retriedAs = '4dbe5269'.padEnd(64, '0') as TaskJson['id'];
   const task = { ...taskJson(makeView('Fix it')), state: 'done', result, retriedAs } as const;
-  expect(describeTasks([task], nameOf, 0)).toMatch(/ Fix it +PR #4 merged, retried as 4dbe5269$/);
+  expect(describeTasks([task], nameOf, 0)).toMatch(/ Fix it +PR #4 merged, goes on as 4dbe5269$/);
   const onBranch = { ...task, result: { ...result, pullRequest: null } };
-  expect(describeTasks([onBranch], nameOf, 0)).toMatch(/ Fix it +peer\/x, retried as 4dbe5269$/);
+  expect(describeTasks([onBranch], nameOf, 0)).toMatch(/ Fix it +peer\/x, goes on as 4dbe5269$/);
 });
 
 it('a task that ended with a question says so, with the command that answers it', () => {
@@ -280,23 +281,35 @@ it('a pull request that no PC has seen for a while is not said to wait for a rev
   expect(shown(now, null)).toMatch(/PR #4$/m);
 });
 
-it('a task lists the later follow-ups on its pull request, the oldest first', () => {
-  const of = (key: string, title: string, createdAt: string) => ({ ...taskJson(makeView(title)), key, createdAt });
-  const url = 'https://github.com/acme/widgets/pull/12';
-  const pullRequest = { number: 12, url, state: 'merged', checks: 'passed', review: 'approved' } as const;
-  const result = { branch: 'peer/issue-7', commit: null, pullRequest, verified: true };
-  const tasks = [
-    of('github:acme/widgets!12:conflict:b:c', 'Merge main', '2026-06-03T09:00:00.000Z'),
-    of('github:acme/widgets!12:checks:a', 'Fix the checks', '2026-06-01T11:00:00.000Z'),
-    of('github:acme/widgets!1:checks:a', 'Another one', '2026-06-01T11:00:00.000Z'),
-  ];
-  vi.stubEnv('TZ', 'Asia/Kolkata');
-  const shown = (createdAt: string): string =>
-    describeTask({ ...taskJson(makeView('x')), repository: 'Acme/widgets', result, createdAt }, nameOf, null, tasks);
-  expect(shown('2026-06-01T10:00:00.000Z')).toMatch(
-    /\n\nFOLLOW-UP .*\n\S+ +16:30:00 .* Fix the checks\n\S+ +Jun 03 14:30 .* Merge main$/,
-  );
-  expect(shown('2026-06-03T09:00:00.000Z')).not.toContain('FOLLOW-UP');
+describe('a task whose work has more steps', () => {
+  const issueUrl = 'https://gitea.example.org/acme/widgets/issues/1';
+  const draft = (pull = {}) => step('Fix it', 1, { issueUrl, summary: 'Greets by name.', ...pushed(1, false, pull) });
+  const shown = (task: TaskJson, ...others: readonly TaskJson[]): string =>
+    describeTask(task, nameOf, null, [task, ...others], false);
+
+  it('lists them, the oldest first', () => {
+    vi.stubEnv('TZ', 'Asia/Kolkata');
+    const others = [followUp('conflict:b', 3), followUp('checks:a', 2), step('other', 2, { key: 'prompt:other' })];
+    expect(shown(draft(), ...others)).toMatch(
+      /\n\nSTEP .*\n\S+ +06:30:00 +done .* Fix it\n\S+ +07:30:00 .* checks 2\n\S+ +08:30:00 .* conflict 3$/,
+    );
+    expect(shown(draft())).not.toContain('STEP');
+  });
+
+  it('gives the verdict of the head, not that of its own commit', () => {
+    expect(shown(draft({ head: commit(1) }))).toContain('not ready');
+    const fixed = shown(draft({ head: commit(2) }), followUp('review:9', 2, pushed(2, true)));
+    expect(fixed).toMatch(/^result +\S+pull\/2\nhead +2222222222: its checks pass$/m);
+    expect(shown(draft({ head: commit(7) }))).toMatch(/^head +7777777777: not checked by the mesh$/m);
+    expect(describeTasks([draft({ head: commit(7) })], nameOf, 0)).toContain('done, has newer commits');
+  });
+
+  it('has the summary and the address of the issue, and its key only if verbose', () => {
+    expect(shown(draft())).toContain(`issue      ${issueUrl}`);
+    expect(shown(draft())).toContain('| Greets by name.');
+    expect(shown(draft())).not.toContain('github:');
+    expect(describeTask(draft(), nameOf)).toContain('key        github:acme/widgets#1');
+  });
 });
 
 it('what happened to a task is shown on the reader’s clock, with the date if that was on a later day', () => {
@@ -319,6 +332,6 @@ it('shows the checks of a result as a table, also those that only a later versio
   const task = taskJson(makeView('Fix it', { state: endedAs({ type: 'done', result }) }));
   expect(task.result?.checks?.[1]).toEqual({ command: 'scan', result: 'ci-only', reason: 'action' });
   expect(describeTask(task, nameOf)).toMatch(
-    /^CHECK +RESULT\nnpm run lint +fails\nscan +only CI can run it: it is an action\nx +only a later version.*\n2 more +see `peer logs/m,
+    /^CHECK +RESULT\nnpm run lint +fails\nx +only a later version.*\nscan +only CI can run it: it is an action\n2 more +see `peer logs/m,
   );
 });

@@ -299,7 +299,7 @@ describe('the outcome of `peer submit`', () => {
     printSubmission(world.context(), { type: 'submitted', task: view.task.id, view: open }, { json: true });
     expect(JSON.parse(world.stdout[0] ?? '')).toEqual({
       id: open.id,
-      key: 'prompt:one',
+      key: expect.stringMatching(/^prompt:/),
       state: 'open',
       stalled: null,
       electors: [alpha, beta],

@@ -30,7 +30,7 @@ describe('a task that was retried', () => {
     expect(await world.run(['task', old])).toBe(0);
     expect(world.stdout.pop()).toMatch(new RegExp(`^retried    as ${next}$`, 'm'));
     expect(await world.run(['task', next])).toBe(0);
-    expect(world.stdout.pop()).toMatch(new RegExp(`^retry of   ${old}$`, 'm'));
+    expect(world.stdout.pop()).toMatch(new RegExp(`^follows    ${old}$`, 'm'));
   });
 
   it('cannot be dismissed, because only its retry may need somebody', async () => {

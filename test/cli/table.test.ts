@@ -54,7 +54,7 @@ describe('the list of tasks', () => {
     const tasks = [done(true), done(undefined, 'acme/app#7')].map((view) => taskJson(view));
     const [first, ...others] = tasks.map((task) => ({ ...task, retriedAs: null }));
     const text = describeTasks([{ ...first, retriedAs: first?.id } as TaskJson, ...others], () => 'desktop', 5_000, 80);
-    expect(text).toMatch(/ done +desktop .* shop#7 The checkout.*\n +PR #101, retried as [0-9a-f]{8}$/m);
+    expect(text).toMatch(/ done +desktop .* shop#7 The checkout.*\n +PR #101, goes on as [0-9a-f]{8}$/m);
     expect(text).toMatch(/ done, not tested +desktop .* app#7 The checkout.*\n +PR #101$/m);
   });
 
@@ -144,7 +144,9 @@ describe('`peer status | cat`', () => {
   });
 
   it('shows what is open after a night, and how many others there are', () => {
-    const old = Array.from({ length: 300 }, (_, index) => done(true, `acme/shop#${index + 10}`));
+    const old = Array.from({ length: 300 }, (_, index) =>
+      makeView(`old ${index}`, { state: endedAs({ type: 'failed', reason: 'no', final: true }) }),
+    );
     const text = describeStatus(statusJson(new FakeService(...old, makeView('the one that matters'))), 5_000);
     expect(text.split('\n').length).toBeLessThan(80);
     expect(text).toMatch(/^Waiting 1\n[0-9a-f]{8} {2}the one that matters/m);

@@ -23,7 +23,7 @@ const plan = `## What I will change
 
 const agent = `prompt=$(cat)
 case "$prompt" in
-  *'Use Hello'*|*'plan is approved'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js ;;
+  *'Use Hello'*|*'plan is approved'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js; echo 'It now says **Hello** before the name.' ;;
   *'by name'*) echo '${plan}' ;;
   *'Nest deeply'*) cat "$0.plan" ;;
   *'Print much'*) yes "$(printf '%0999d' 0)" | head -n 5000; echo 'The last line'; sleep 300 ;;
@@ -178,7 +178,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     expect(await page.getByLabel('A note for the agent').inputValue()).toBe('Mind the cache');
     await inspect(page, 'working');
 
-    await press(page, 'link', viewport === phone ? 'All tasks' : await page.innerText('h1'));
+    await press(page, 'link', viewport === phone ? 'All work' : await page.innerText('h1'));
     await page.getByRole('link', { name: 'Should it say' }).waitFor();
     expect(await page.getByRole('heading', { level: 2 }).first().innerText()).toBe('Needs you 2');
     await inspect(page, 'list');
@@ -284,5 +284,31 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await page.clock.fastForward('08:00:00');
     await page.getByText('Fix the greeting at night').first().waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
+  });
+
+  // This test stops a PC, so it comes last.
+  it('shows in the morning what is new, what it does, and which PC is missing', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const [link, id] = await Promise.all([linkOf(), submit('Fix the greeting overnight')]);
+    const page = await signIn(context, link);
+    const rows = page.getByRole('navigation').getByRole('link', { name: 'overnight' });
+    await rows.getByText('Should it say').waitFor();
+    await page.goto('about:blank');
+    await peer.done((await peer.json<{ id: string }>(['answer', id, 'Use Hello'])).id);
+    await mesh.peer('laptop').end('SIGTERM');
+
+    await page.goto(new URL('/', link).href);
+    await page.getByText('laptop is not connected').waitFor();
+    expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^New.*Ready/s)]);
+    expect(await page.locator('nav .new').count()).toBe(1);
+    expect(await page.locator('nav details a:visible').count()).toBe(0);
+    await inspect(page, 'morning');
+    await rows.click();
+    await page.getByRole('main').getByText('It now says Hello before the name.').waitFor();
+    expect(await page.locator('main summary:has(.step)').allInnerTexts()).toEqual([
+      expect.stringContaining('answered'),
+      expect.stringContaining('done'),
+    ]);
+    expect(await page.locator('nav .new').count()).toBe(0);
   });
 });

@@ -225,7 +225,7 @@ it('its pull request is looked after until it is merged, though each of three PC
   expect(scene.pullsFor(firstIssue)).toBe(1);
   const first = (await tasksFor(living[0]?.name ?? '', firstIssue)).find(({ state }) => state === 'done');
   const told = await living[0]?.cli(['task', first?.id ?? '']);
-  expect(told?.stdout).toMatch(/FOLLOW-UP .*\n.* done .*checks.* done .*conflict/is);
+  expect(told?.stdout).toMatch(/STEP .*\n.* done .*checks.* done .*conflict/is);
   expect(scene.github.violations()).toEqual([]);
 });
 

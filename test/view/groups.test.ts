@@ -2,17 +2,19 @@ import { expect, it } from 'vitest';
 import { formatLocalTime } from '../../src/base/console-text.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
-import { allocateLines, type GroupName, groupTasks } from '../../src/view/groups.ts';
+import { allocateLines, type GroupName, groupWork } from '../../src/view/groups.ts';
 import { withStatus } from '../../src/view/status.ts';
-import { taskStatusLabel } from '../../src/view/status-label.ts';
+import { workLabel } from '../../src/view/status-label.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { splitQuestion } from '../../src/view/task-text.ts';
+import { piecesOfWork } from '../../src/view/work.ts';
 import { makeView } from '../peer/control/fake-service.ts';
+import { at, commit, failed, followUp, pushed, step } from './steps.ts';
 
 const nowMs = Date.parse('2026-03-04T12:00:00Z');
-const at = (hour: number): string => `2026-03-04T0${hour}:00:00.000Z`;
 const task = (title: string, hour: number, more: Partial<TaskJson> = {}): TaskJson => ({
   ...taskJson(makeView(title)),
+  key: `prompt:${title}`,
   createdAt: at(hour),
   repository: 'acme/widgets',
   ...more,
@@ -25,16 +27,17 @@ const pulled = (title: string, hour: number, number: number, more: Partial<Pull>
   const pullRequest = { number, url, state: 'open', checks: null, review: null, ...more } as const;
   return task(title, hour, { state: 'done', result: { branch: 'peer/x', commit: null, pullRequest, verified } });
 };
-const followUp = (title: string, hour: number, number: number, more: Partial<TaskJson> = {}): TaskJson =>
-  task(title, hour, { key: `github:acme/widgets!${number}:checks:${hour}`, ...more });
 
 const namesIn = (...tasks: readonly TaskJson[]): Readonly<Record<string, readonly string[]>> =>
   Object.fromEntries(
-    groupTasks(tasks.map(withStatus), nowMs).map((group) => [group.name, group.tasks.map(({ title }) => title)]),
+    groupWork(piecesOfWork(tasks.map(withStatus)), nowMs).map((group) => [
+      group.name,
+      group.pieces.map(({ origin }) => origin.title),
+    ]),
   );
 const notesIn = (...tasks: readonly TaskJson[]): readonly string[] =>
-  groupTasks(tasks.map(withStatus), nowMs).flatMap((group) =>
-    group.tasks.map((one) => taskStatusLabel(one, group.name, () => 'desktop', nowMs).text),
+  groupWork(piecesOfWork(tasks.map(withStatus)), nowMs).flatMap((group) =>
+    group.pieces.map((one) => workLabel(one, group.name, () => 'desktop', nowMs).text),
   );
 
 it('a pull request is to be reviewed until it is merged or closed', () => {
@@ -47,14 +50,14 @@ it('a branch without a pull request is to be reviewed until a person has merged 
   const branch = (title: string, more: Partial<NonNullable<TaskJson['result']>> = {}): TaskJson =>
     task(title, 1, {
       state: 'done',
-      result: { branch: 'peer/x', commit: null, pullRequest: null, verified: null, ...more },
+      result: { branch: `peer/${title}`, commit: null, pullRequest: null, verified: null, ...more },
     });
   const [open, merged] = [branch('open'), branch('merged', { branchState: 'merged' })];
   const deleted = branch('deleted', { branchState: 'deleted', verified: false });
   expect(namesIn(open, merged, deleted)).toEqual({ review: ['open'], merged: ['merged'], ended: ['deleted'] });
   expect(notesIn(deleted)).toEqual([expect.stringMatching(/^branch deleted · /)]);
   const list = describeTasks([open, merged, deleted], () => 'desktop', nowMs);
-  expect(list.match(/peer\/x.*$/gm)).toEqual(['peer/x', 'peer/x merged', 'peer/x deleted']);
+  expect(list.match(/peer\/.*$/gm)).toEqual(['peer/open', 'peer/merged merged', 'peer/deleted deleted']);
 });
 
 it('a pull request stays to be reviewed when its task is retried, and when its tests failed long ago', () => {
@@ -64,7 +67,7 @@ it('a pull request stays to be reviewed when its task is retried, and when its t
   expect(namesIn(first, again({ state: 'cancelled' }))).toEqual({ review: ['first'], ended: ['again'] });
   expect(namesIn(first, again({ state: 'assigned' }))).toEqual({ review: ['first'], working: ['again'] });
   expect(namesIn(first, { ...pulled('second', 2, 2), round: 2 })).toEqual({ review: ['second', 'first'] });
-  expect(namesIn({ ...pulled('draft', 1, 1, {}, false), retriedAs })).toEqual({ review: ['draft'] });
+  expect(namesIn({ ...pulled('draft', 1, 1, {}, false), retriedAs })).toEqual({ person: ['draft'] });
   expect(namesIn({ ...pulled('old draft', 1, 1, {}, false), createdAt: '2026-02-01T00:00:00.000Z' })).toEqual({
     review: ['old draft'],
   });
@@ -73,7 +76,10 @@ it('a pull request stays to be reviewed when its task is retried, and when its t
 });
 
 it('a pull request that nobody has looked at for two weeks is not to be reviewed any more', () => {
-  const unknown = (day: string) => pulled(day, 1, Number(day.slice(-2)), { unknownSince: `${day}T13:00:00.000Z` });
+  const unknown = (day: string) => ({
+    ...pulled(day, 1, Number(day.slice(-2)), { unknownSince: `${day}T13:00:00.000Z` }),
+    createdAt: `${day}T12:00:00.000Z`,
+  });
   expect(namesIn(unknown('2026-02-19'), unknown('2026-02-17'))).toEqual({
     review: ['2026-02-19'],
     ended: ['2026-02-17'],
@@ -82,7 +88,9 @@ it('a pull request that nobody has looked at for two weeks is not to be reviewed
 
 it('an issue that was tried again is listed once', () => {
   const again = task('again', 2, { round: 2, state: 'assigned' });
-  expect(namesIn(task('first', 1, { state: 'failed', retriedAs: again.id }), again)).toEqual({ working: ['again'] });
+  expect(namesIn(task('first', 1, { key: again.key, state: 'failed', retriedAs: again.id }), again)).toEqual({
+    working: ['again'],
+  });
 });
 
 it('a merge is shown with its own time', () => {
@@ -111,35 +119,48 @@ it.each([
 
 it('the line of a draft says that its checks fail', () => {
   const draft = pulled('old draft', 1, 8, { checks: 'passed' }, false);
-  expect(notesIn({ ...draft, createdAt: '2026-02-01T00:00:00.000Z' })).toEqual(['PR #8 · its checks fail · CI passed']);
+  expect(notesIn({ ...draft, createdAt: '2026-02-01T00:00:00.000Z' })).toEqual([
+    'PR #8 · its checks fail in the mesh · CI passed',
+  ]);
 });
 
-it('a pull request has one line, named by its issue, however many follow-ups it had', () => {
-  const done = (state: Pull['state']) => {
-    const { result } = pulled('x', 0, 1, { state });
-    return [pulled('issue', 1, 1, { state }), followUp('checks', 2, 1, { state: 'done', result })];
-  };
-  expect(namesIn(...done('open'))).toEqual({ review: ['issue'], ended: ['checks'] });
-  expect(namesIn(...done('merged'))).toEqual({ merged: ['issue'], ended: ['checks'] });
+it('a pull request has one row, named by its issue, whatever its follow-ups do', () => {
+  const rowsOf = (...tasks: readonly TaskJson[]) => [namesIn(...tasks), ...notesIn(...tasks)];
+  const issue = step('issue', 1, pushed(1, true));
+  const fix = (more: Partial<TaskJson>) => followUp(`checks:${commit(1)}`, 2, more);
+  expect(rowsOf(issue, fix({}))).toEqual([{ waiting: ['issue'] }, 'PR #2 · failed checks · looking for a PC']);
+  expect(rowsOf(issue, fix({ state: 'assigned' }))).toEqual([
+    { working: ['issue'] },
+    'PR #2 · failed checks · desktop',
+  ]);
+  expect(rowsOf(issue, fix(failed))).toEqual([
+    { person: ['issue'] },
+    'PR #2 · failed checks · failed: the agent gave up',
+  ]);
+  expect(rowsOf(issue, fix(pushed(2, true)))).toEqual([{ review: ['issue'] }, 'PR #2']);
+  const merged = pushed(1, true, { state: 'merged' });
+  expect(namesIn(step('issue', 1, merged), fix(merged))).toEqual({ merged: ['issue'] });
 });
 
-it('a pull request is not to be reviewed while it is worked on, or needs an answer', () => {
-  const issue = pulled('issue', 1, 1);
-  expect(namesIn(issue, followUp('checks', 2, 1))).toEqual({ waiting: ['checks', 'issue'] });
-  expect(namesIn(issue, followUp('checks', 2, 1, { state: 'failed' }))).toEqual({
-    person: ['checks'],
-    waiting: ['issue'],
-  });
+it('a row says what is true of the head', () => {
+  const draft = (pull = {}) => step('issue', 1, pushed(1, false, pull));
+  const fix = (verified: boolean) => followUp(`conflict:${commit(1)}`, 2, pushed(2, verified, { checks: 'passed' }));
+  expect(namesIn(draft())).toEqual({ person: ['issue'] });
+  expect(notesIn(draft(), fix(true))).toEqual(['PR #2 · CI passed']);
+  expect(notesIn(draft({ head: commit(7), checks: 'passed' }))).toEqual([
+    'PR #2 · not checked by the mesh · CI passed',
+  ]);
+  expect(namesIn(step('issue', 1, pushed(1, true)), fix(false))).toEqual({ person: ['issue'] });
+  expect(namesIn(step('issue', 1, pushed(1, true, { checks: 'failed' })))).toEqual({ person: ['issue'] });
 });
 
-it('a draft whose tests fail needs a person, until later work has fixed it', () => {
-  const draft = pulled('draft', 1, 1, {}, false);
-  expect(namesIn(draft)).toEqual({ person: ['draft'] });
-  const { result } = pulled('x', 0, 1);
-  expect(namesIn(draft, followUp('checks', 2, 1, { state: 'done', result }))).toEqual({
-    review: ['draft'],
-    ended: ['checks'],
-  });
+it('a pull request is not to be reviewed while a request waits', () => {
+  const issue = step('issue', 1, pushed(1, true, { checks: 'passed', requestWaiting: true }));
+  expect(namesIn(issue)).toEqual({ waiting: ['issue'] });
+  expect(notesIn(issue)).toEqual(['PR #2 · a request waits for an agent']);
+  expect(notesIn(issue, followUp('review:9', 2, { state: 'assigned' }))).toEqual([
+    'PR #2 · review · desktop · a request waits',
+  ]);
 });
 
 it('what waits is in the order in which it starts', () => {
@@ -174,7 +195,7 @@ it('names an attempt by the number that `peer logs --attempt` takes', () => {
 it('each group shows a task; then what needs a person and what is worked on get their room, and last what is past', () => {
   const many = (name: GroupName, count: number) => ({
     name,
-    tasks: Array.from({ length: count }, (_, index) => task(`${index}`, 1)),
+    pieces: piecesOfWork(Array.from({ length: count }, (_, index) => task(`${index}`, 1))),
   });
   const groups = [many('person', 30), many('working', 2), many('merged', 300)];
   expect(allocateLines(groups, 12)).toEqual([7, 2, 0]);

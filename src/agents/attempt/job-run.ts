@@ -29,6 +29,7 @@ import {
   refusedResult,
   stoppedResult,
   toForgeCause,
+  withSummary,
 } from '../attempt-result.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
@@ -268,7 +269,7 @@ export class JobRun {
       fetchResult,
       review: workLoop.review,
     });
-    return withVerdict(result, outcome.verdict);
+    return withSummary(withVerdict(result, outcome.verdict), outcome.summary);
   }
 
   /** Installs the clone's dependencies, and gathers everything that the agent needs. */
@@ -395,7 +396,7 @@ export class JobRun {
   }
 
   async #endWithoutChanges(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<AttemptResult> {
-    return this.#withCost(await publisher.endWithoutChanges(summary, base.commit));
+    return this.#withCost(withSummary(await publisher.endWithoutChanges(summary, base.commit), summary));
   }
 
   #createPublisher(forge: Forge): Publisher {

@@ -42,7 +42,7 @@ export function addTaskCommand(program: Command, context: Context): void {
     .command('task')
     .description('show one task: what happened, and what you can do')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
-    .option('--verbose', 'also its bids, its checkpoints, and the PCs that store it')
+    .option('--verbose', 'also its key, its bids, its checkpoints, and the PCs that store it')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 3f9a\n  peer task 3f9a --json')
     .action(async (id: string, { json, verbose = false }: { json?: boolean; verbose?: boolean }) => {
@@ -53,7 +53,7 @@ export function addTaskCommand(program: Command, context: Context): void {
         client.peers(),
       ]);
       if (json === true) return context.out(JSON.stringify(task));
-      const allTasks = task.result?.pullRequest == null ? [] : await client.tasks();
+      const allTasks = await client.tasks();
       const { describeTask } = await import('../output/describe-task.ts');
       context.out(describeTask(task, createNameLookup(peers), context.columns, allTasks, verbose));
     });

@@ -1,22 +1,23 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { shorten } from '../../base/width.ts';
 import type { PeersJson } from '../../peer/control/schemas.ts';
-import { allocateLines, type GroupName, groupHeadings, groupTasks } from '../../view/groups.ts';
-import { taskStatusLabel } from '../../view/status-label.ts';
+import { allocateLines, type GroupName, groupHeadings, groupWork } from '../../view/groups.ts';
+import { workLabel } from '../../view/status-label.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { type PeerNameLookup, splitQuestion } from '../../view/task-text.ts';
 import { createTitleFormatter } from '../../view/titles.ts';
 import { explainWait } from '../../view/wait-reason.ts';
+import { piecesOfWork } from '../../view/work.ts';
 import { taskFootnotes } from './describe-tasks.ts';
 import { formatTable, joinSections } from './table.ts';
 
-/** Maximum number of lines for tasks and group headings. Tasks beyond this limit are omitted. */
+/** Maximum number of lines for rows and group headings. Further rows are omitted. */
 const maxLines = 40;
 /** Titles take at most this fraction of the terminal's width, to leave room for the status column. */
 const titleWidthRatio = 0.5;
 
 /**
- * Formats the task list of `peer status`, grouped by status. `alerts` are mesh problems that the user must fix. They
+ * Formats the list of `peer status`: one row for each piece of work. `alerts` are mesh problems that the user must fix. They
  * appear under "Needs you" (the `person` group). `terminalWidth` is null if the output is not a terminal.
  */
 export function describeGroups(
@@ -30,29 +31,29 @@ export function describeGroups(
   const alertsOnlySection = alerts.length === 0 ? [] : [`${groupHeadings.person} ${alerts.length}`, ...alertLines];
   if (tasks.length === 0) return joinSections(alertsOnlySection, ['no tasks yet: submit one with `peer submit`']);
   const titleOf = createTitleFormatter(tasks);
-  const groups = groupTasks(tasks, nowMs);
+  const groups = groupWork(piecesOfWork(tasks), nowMs);
   const rowsPerGroup = allocateLines(groups, maxLines);
-  const visibleTasks = groups.flatMap((group, index) =>
-    group.tasks.slice(0, rowsPerGroup[index]).map((task) => ({ group: group.name, task })),
+  const visibleWork = groups.flatMap((group, index) =>
+    group.pieces.slice(0, rowsPerGroup[index]).map((work) => ({ group: group.name, work })),
   );
   const titleWidth = terminalWidth === null ? Number.POSITIVE_INFINITY : Math.floor(terminalWidth * titleWidthRatio);
-  const rows = visibleTasks.map(({ group, task }) => [
-    task.id.slice(0, 8),
-    shorten(sanitizeLine(titleOf(task)), titleWidth),
-    (terminalWidth === null && isBlockedGroup(group) ? questionOrWaitReason(task) : null) ??
-      taskStatusLabel(task, group, nameOf, nowMs).text,
+  const rows = visibleWork.map(({ group, work }) => [
+    work.current.id.slice(0, 8),
+    shorten(sanitizeLine(titleOf(work.origin)), titleWidth),
+    (terminalWidth === null && isBlockedGroup(group) ? questionOrWaitReason(work.current) : null) ??
+      workLabel(work, group, nameOf, nowMs).text,
   ]);
   // Lay out all rows as one table, so that the columns align across groups.
   const [, ...lines] = formatTable(['', '', ''], rows, { terminalWidth }).split('\n');
-  const sections = groups.map(({ name, tasks: tasksInGroup }, index) => [
+  const sections = groups.map(({ name, pieces }, index) => [
     ...(name === 'person'
-      ? [`${groupHeadings[name]} ${tasksInGroup.length + alerts.length}`, ...alertLines]
-      : [`${groupHeadings[name]} ${tasksInGroup.length}`]),
+      ? [`${groupHeadings[name]} ${pieces.length + alerts.length}`, ...alertLines]
+      : [`${groupHeadings[name]} ${pieces.length}`]),
     ...lines.splice(0, rowsPerGroup[index]),
   ]);
-  const blockedTasks = visibleTasks.flatMap(({ group, task }) => (isBlockedGroup(group) ? [task] : []));
+  const blockedTasks = visibleWork.flatMap(({ group, work }) => (isBlockedGroup(group) ? [work.current] : []));
   const footnotes = terminalWidth === null ? [] : taskFootnotes(blockedTasks);
-  const truncationHint = groups.some((group, index) => group.tasks.length > (rowsPerGroup[index] ?? 0))
+  const truncationHint = groups.some((group, index) => group.pieces.length > (rowsPerGroup[index] ?? 0))
     ? [`\`peer tasks\` lists all ${tasks.length} tasks`]
     : [];
   return joinSections(groups.some(({ name }) => name === 'person') ? [] : alertsOnlySection, ...sections, [

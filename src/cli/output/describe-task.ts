@@ -1,7 +1,7 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
-import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { causeText } from '../../view/cause-text.ts';
-import { checkResultText } from '../../view/check-text.ts';
+import { checkResultText, foldChecks } from '../../view/check-text.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import {
@@ -13,14 +13,16 @@ import {
   peersText,
   splitQuestion,
   statusWord,
+  stepStatusWord,
   submitterText,
   triggerText,
 } from '../../view/task-text.ts';
+import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
- * Formats the output of `peer task`, starting with the outcome and the next step. `allTasks` is searched for follow-ups
- * on the task's pull request. `isVerbose` adds bids, checkpoints and electors. Pure.
+ * Formats the output of `peer task`, starting with the outcome and the next step. `allTasks` has the other steps
+ * of its work. `isVerbose` adds its key, bids, checkpoints and electors. Pure.
  */
 export function describeTask(
   task: TaskJson,
@@ -30,9 +32,12 @@ export function describeTask(
   isVerbose = true,
 ): string {
   const reason = failureText(task);
+  const work = workWithStep(piecesOfWork(allTasks), task.id) ?? null;
+  const steps = work !== null && work.steps.length > 1 ? work.steps : [];
+  const agentText = task.plan ?? task.summary;
   const details = [
     ...agentMessageRows(task),
-    ...taskDetails(task, nameOf),
+    ...taskDetails(task, work, nameOf),
     savedWorkRow(task),
     ...submissionRows(task, nameOf, isVerbose),
   ];
@@ -44,10 +49,10 @@ export function describeTask(
       wrapWithIndent(0),
     ),
     details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
-    task.plan === undefined ? [] : planLines(task.plan, columns),
-    formatTableSection(['CHECK', 'RESULT'], checkRows(task)),
+    agentText === undefined ? [] : planLines(agentText, columns),
+    formatTableSection(['CHECK', 'RESULT'], checkRows(task, isVerbose)),
     formatTableSection(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
-    formatTableSection(['FOLLOW-UP', 'AT', 'STATE', 'WORKER', ''], followUpRows(task, allTasks, nameOf)),
+    formatTableSection(['STEP', 'AT', 'STATE', 'WORKER', ''], steps.map(stepRow(task, nameOf))),
     formatTableSection(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
     formatTableSection(
       ['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''],
@@ -99,7 +104,8 @@ function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
 function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boolean): readonly DetailRow[] {
   const { key, round, createdAt, trigger, requires, requiresExplicit, requiresReason } = task;
   const details: readonly DetailRow[] = [
-    ['key', `${key}${round > 1 ? ` round ${round}` : ''}`],
+    ['issue', parseIssueKey(key) && task.issueUrl],
+    ['key', isVerbose ? `${key}${round > 1 ? ` round ${round}` : ''}` : null],
     ['submitted', `${formatDateTime(createdAt)} by ${submitterText(task, nameOf)}`],
     ['started', trigger && `by a ${triggerText(task)}, ${formatDateTime(trigger.at)}`],
   ];
@@ -120,10 +126,15 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
   ];
 }
 
-const checkRows = ({ id, result }: TaskJson): readonly (readonly string[])[] => [
-  ...(result?.checks ?? []).map((check) => [check.command, checkResultText(check.result, check.reason)]),
-  ...(result?.omittedChecks ? [[`${result.omittedChecks} more`, `see \`peer logs ${id.slice(0, 8)}\``]] : []),
-];
+function checkRows({ id, result }: TaskJson, isVerbose: boolean): readonly (readonly string[])[] {
+  const { shown, folded, summary } = foldChecks(result?.checks ?? [], result?.omittedChecks);
+  const rows = (isVerbose ? [...shown, ...folded] : shown).map((check) => [
+    check.command,
+    checkResultText(check.result, check.reason, check.tests),
+  ]);
+  const rest = isVerbose ? result?.omittedChecks && `${result.omittedChecks} more` : summary;
+  return rest ? [...rows, [rest, `see \`peer logs ${id.slice(0, 8)}\``]] : rows;
+}
 
 type Attempt = TaskJson['attempts'][number];
 
@@ -148,24 +159,13 @@ const checkpointRows =
       finished ? 'finished' : '',
     ]);
 
-/** Returns a row for each follow-up on the task's pull request, oldest first. */
-function followUpRows(originalTask: TaskJson, tasks: readonly TaskJson[], nameOf: PeerNameLookup) {
-  const { repository, result, createdAt } = originalTask;
-  const number = result?.pullRequest?.number;
-  if (number === undefined) return [];
-  const [owner = '', name = ''] = repository.split('/');
-  const prefix = pullKeyPrefix({ owner, name }, number);
-  return tasks
-    .filter((task) => task.key.startsWith(prefix) && task.createdAt > createdAt)
-    .toSorted((a, b) => a.createdAt.localeCompare(b.createdAt))
-    .map((task) => [
-      task.id.slice(0, 8),
-      formatTaskTime(originalTask, task.createdAt),
-      task.result ? 'done' : statusWord(task),
-      nameOf(task.worker),
-      task.title,
-    ]);
-}
+const stepRow = (shownTask: TaskJson, nameOf: PeerNameLookup) => (step: TaskJson) => [
+  step.id.slice(0, 8),
+  formatTaskTime(shownTask, step.createdAt),
+  stepStatusWord(step),
+  nameOf(step.worker),
+  step.title,
+];
 
 const bidRow =
   (nameOf: PeerNameLookup) =>

@@ -2,6 +2,7 @@ import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
   answerHint,
+  hasNewerCommits,
   nextRoundText,
   type PeerNameLookup,
   pullStateText,
@@ -59,6 +60,7 @@ export function describeTasks(
  */
 function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
+  if (hasNewerCommits(task)) return 'done, has newer commits';
   const { verified, secondLook } = task.result;
   if (verified === null) return 'done, not tested';
   return verified ? (secondLook?.remarks === null ? 'done, not reviewed' : 'done') : 'draft: checks fail';

@@ -15,7 +15,7 @@ import {
   submitterText,
 } from '../../view/task-text.ts';
 import type { PeerRow } from './rows.ts';
-import type { ScreenState } from './state.ts';
+import { type ScreenState, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
 
 const minLabelWidth = 10;
@@ -54,19 +54,24 @@ function fieldLines(fields: readonly DetailRow[], width: number, maxLinesPerFiel
 
 /** Renders a task's details, most important first, because the pane may cut off the last lines. */
 export const taskDetailLines = (
-  { nameOf, nowMs }: ScreenState,
+  state: ScreenState,
   task: TaskJson,
   width: number,
   maxLinesPerField: number,
 ): readonly Line[] =>
   fieldLines(
     [
-      ['task', formatTaskOrigin(task, nameOf, nowMs)],
+      ['task', formatTaskOrigin(task, state.nameOf, state.nowMs)],
       [statusWord(task), failureText(task)],
-      ...taskDetails(task, nameOf, nowMs),
+      ...taskDetails(task, selectedWork(state), state.nameOf, state.nowMs),
       ...task.attempts
         .toReversed()
-        .map((attempt, index): DetailRow => [index === 0 ? 'attempt' : '', attemptText(attempt, task, nameOf, nowMs)]),
+        .map(
+          (attempt, index): DetailRow => [
+            index === 0 ? 'attempt' : '',
+            attemptText(attempt, task, state.nameOf, state.nowMs),
+          ],
+        ),
     ],
     width,
     maxLinesPerField,

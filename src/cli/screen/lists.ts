@@ -2,7 +2,7 @@ import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings } from '../../view/groups.ts';
 import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/peer-text.ts';
-import { type StatusLabel, type Tone, taskStatusLabel } from '../../view/status-label.ts';
+import { type StatusLabel, type Tone, workLabel } from '../../view/status-label.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { fitSpan, highlightLine, type Line, type Span, type Style, span } from './terminal/text.ts';
@@ -138,8 +138,8 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
       span(` ${row.count}`, 'dim'),
     ];
   const titleWidth = Math.floor((width - 4) * titleWidthRatio);
-  const statusLabel = taskStatusLabel(row.task, row.group, state.nameOf, state.nowMs);
-  return [span('   '), fitSpan(span(state.titleOf(row.task)), titleWidth), span(' '), statusSpan(statusLabel)];
+  const statusLabel = workLabel(row.work, row.group, state.nameOf, state.nowMs);
+  return [span('   '), fitSpan(span(state.titleOf(row.work.origin)), titleWidth), span(' '), statusSpan(statusLabel)];
 }
 
 /** Styles for each tone of a status label. `act` means that the user must act. */

@@ -1,14 +1,15 @@
 import type { PeersJson } from '../../peer/control/schemas.ts';
-import { allocateLines, type Group, type GroupName, groupTasks } from '../../view/groups.ts';
+import { allocateLines, type Group, type GroupName, groupWork } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { PeerNameLookup } from '../../view/task-text.ts';
+import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { ListRow } from './list.ts';
 
-/** A row of the task list: a group heading (null id) or a task. */
+/** A row of the task list: a group heading (null id) or a piece of work. */
 export type TaskRow =
   | { readonly id: null; readonly group: GroupName; readonly count: number }
-  | { readonly id: string; readonly group: GroupName; readonly task: TaskJson };
+  | { readonly id: string; readonly group: GroupName; readonly work: Work };
 
 export function filterTaskGroups(
   tasks: Iterable<TaskJson>,
@@ -17,33 +18,34 @@ export function filterTaskGroups(
   nowMs: number,
 ): readonly Group[] {
   const words = splitFilterWords(filter);
-  const groups = groupTasks(tasks, nowMs);
+  const groups = groupWork(piecesOfWork(tasks), nowMs);
   if (words.length === 0) return groups;
-  return groups.flatMap(({ name, tasks: tasksInGroup }) => {
-    const matchingTasks = tasksInGroup.filter(({ id, title, key, repository, state, worker }) =>
-      matchesAllWords(words, [id, title, key, repository, state, nameOf(worker)]),
-    );
-    return matchingTasks.length === 0 ? [] : [{ name, tasks: matchingTasks }];
-  });
+  const isMatch = ({ steps, current }: Work): boolean =>
+    matchesAllWords(words, [
+      ...steps.flatMap(({ id, title, key }) => [id, title, key]),
+      current.repository,
+      current.state,
+      nameOf(current.worker),
+    ]);
+  return groups
+    .map(({ name, pieces }) => ({ name, pieces: pieces.filter(isMatch) }))
+    .filter(({ pieces }) => pieces.length > 0);
 }
 
-/**
- * Returns a heading row for each group, followed by its tasks. With `maxRows`, each group shows only its first tasks.
- */
+/** Returns a heading row for each group, followed by its work. With `maxRows`, each group shows only its first rows. */
 export function taskRows(groups: readonly Group[], maxRows = Number.POSITIVE_INFINITY): readonly TaskRow[] {
   const rowsPerGroup = maxRows === Number.POSITIVE_INFINITY ? [] : allocateLines(groups, maxRows);
-  return groups.flatMap(({ name: group, tasks }, index): readonly TaskRow[] => [
-    { id: null, group, count: tasks.length },
-    ...tasks.slice(0, rowsPerGroup[index]).map((task) => ({ id: task.id, group, task })),
+  return groups.flatMap(({ name: group, pieces }, index): readonly TaskRow[] => [
+    { id: null, group, count: pieces.length },
+    ...pieces.slice(0, rowsPerGroup[index]).map((work) => ({ id: work.id, group, work })),
   ]) satisfies readonly ListRow[];
 }
 
-/**
- * Returns the id of the task that the screen selects automatically: the task that has been running the longest. Falls
- * back to the first listed task.
- */
-export const autoSelectedTaskId = (groups: readonly Group[]): string | null =>
-  (groups.find(({ name }) => name === 'working') ?? groups[0])?.tasks[0]?.id ?? null;
+/** Returns the row that the screen selects by itself: the work that has been running the longest, or else the first. */
+export function autoSelectedTaskId(groups: readonly Group[]): string | null {
+  const work = (groups.find(({ name }) => name === 'working') ?? groups[0])?.pieces[0];
+  return work?.id ?? null;
+}
 
 export const splitFilterWords = (filter: string): readonly string[] =>
   filter.toLowerCase().split(/\s+/).filter(Boolean);

@@ -3,6 +3,7 @@ import type { Group } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded, type PeerNameLookup } from '../../view/task-text.ts';
 import type { TitleFormatter } from '../../view/titles.ts';
+import type { Work } from '../../view/work.ts';
 import type { Cursor } from './list.ts';
 import { endLineNumberOf, type LogBuffer } from './log-buffer.ts';
 import type { PeerRow, TaskRow } from './rows.ts';
@@ -59,8 +60,10 @@ export interface ScreenState {
   readonly peerRows: readonly PeerRow[];
 }
 
-export const selectedTask = ({ cursors, tasks }: ScreenState): TaskJson | null =>
-  tasks.get(cursors.tasks.id ?? '') ?? null;
+export const selectedWork = ({ cursors, groups }: ScreenState): Work | null =>
+  groups.flatMap(({ pieces }) => pieces).find(({ id }) => id === cursors.tasks.id) ?? null;
+
+export const selectedTask = (state: ScreenState): TaskJson | null => selectedWork(state)?.current ?? null;
 
 /** Returns the log that the current view should load, or null. */
 export function logToLoad(state: ScreenState): { readonly task: string; readonly attempt: number } | null {

@@ -1,19 +1,21 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
-import { taskSubjectOf } from '../../view/follow-ups.ts';
+import { followUpCauseOf, taskSubjectOf } from '../../view/follow-ups.ts';
+import { verdictText } from '../../view/status-label.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { answerHint, webUrlOf } from '../../view/task-text.ts';
-import { explainWait, isWaitingForUser } from '../../view/wait-reason.ts';
+import { answerHint } from '../../view/task-text.ts';
+import { explainWait } from '../../view/wait-reason.ts';
+import { isRequested, type Work } from '../../view/work.ts';
 
 /**
- * The task events that trigger a notification. Each is sent at most once per task, and only in this order. `failed`
- * also covers a question from the agent.
+ * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
+ * covers a question from the agent.
  */
 export const NoticeEvents = ['waiting', 'failed', 'finished', 'closed', 'merged'] as const;
 export type NoticeEvent = (typeof NoticeEvents)[number];
 
 /**
- * A notification about a task. Its strings contain no control characters. No string begins with untrusted text, because
+ * A notification about a piece of work. Its strings contain no control characters. No string begins with untrusted text, because
  * a command could parse such text as an option.
  */
 export interface Notice {
@@ -24,8 +26,9 @@ export interface Notice {
   readonly url: string | null;
   /** The task's address on the page. Null if this peer serves none. */
   readonly page: string | null;
+  /** The step that the work is at. */
   readonly task: string;
-  /** The task key, such as `github:acme/widgets#7`. */
+  /** The key of the work, such as `github:acme/widgets#7`. */
   readonly key: string;
   readonly repository: string;
 }
@@ -33,70 +36,80 @@ export interface Notice {
 const maxTitleLength = 100;
 const maxReasonLength = 300;
 
+/** What there is to say about a piece of work. */
+export interface News {
+  readonly event: NoticeEvent;
+  /** Names this state of the work, so that it is reported once. */
+  readonly topic: string;
+  /** The step that has brought the work into this state. */
+  readonly step: TaskJson;
+  readonly title: string;
+  readonly detail: string;
+  /** Set if the mesh often ends this state by itself. It is reported only if it lasts. */
+  readonly mayPass?: true;
+}
+
+/** Returns what needs the person, or that the work is ready or has ended. Null while the mesh is at work. */
+export function newsOf(work: Work): News | null {
+  const { current, status, waitsFor, pull, head, published } = work;
+  const about = (step: TaskJson) => ({ step, topic: step.id, detail: pull?.url ?? published?.result?.branch ?? '' });
+  const reason = clip(sanitizeLine(current.question ?? current.reason ?? ''), maxReasonLength);
+  const failure = (title: string, hint: string): News => {
+    const detail = `${[followUpCauseOf(current) ?? [], reason].flat().join(': ')}; ${hint}`;
+    return { ...about(current), event: 'failed', title, detail };
+  };
+  switch (waitsFor) {
+    case 'answer':
+    case 'approval':
+      return failure('An agent asks a question', answerHint(current));
+    case 'retry':
+      return failure('A task has failed', `see \`peer task ${current.id.slice(0, 8)}\``);
+    case 'help': {
+      const { waiting } = current;
+      // A user has paused a PC on purpose, or has switched PCs off.
+      if (waiting?.type !== 'declined' || waiting.declined.some(({ why }) => why.code === 'paused')) return null;
+      const detail = clip(explainWait(current) ?? '', maxReasonLength);
+      return { ...about(current), event: 'waiting', title: 'No PC can take a task', detail, mayPass: true };
+    }
+    case 'fix':
+    case 'review': {
+      const subject = pull === null ? 'A branch' : 'A pull request';
+      const news = { ...about(lastResultOfNote(work)), event: 'finished' } as const;
+      if (head?.verdict === 'failed') return { ...news, title: `${subject} needs you: ${verdictText(head)}` };
+      if (waitsFor === 'review') return { ...news, title: `${subject} is ready` };
+      const title = `${subject} needs you: CI fails`;
+      return { ...about(current), topic: `ci ${head?.commit}`, event: 'failed', title, mayPass: true };
+    }
+    default:
+      // Only a person merges or deletes a branch that has no pull request.
+      if ((status !== 'merged' && status !== 'closed') || pull === null) return null;
+      return { ...about(current), event: status, title: `A pull request was ${status}` };
+  }
+}
+
 /**
- * Returns the notification that is due for a task, or null. `lastSent` is the event of the task's previous
- * notification.
+ * Returns the last result that a person waits for: one that they asked for, or that turned the verdict. A conflict that
+ * the mesh resolves by itself leaves the work as ready as it was.
  */
-export function nextNotice(task: TaskJson, lastSent: NoticeEvent | null, page: string | null = null): Notice | null {
-  const event = eventOf(task);
-  if (event === null || (lastSent !== null && NoticeEvents.indexOf(event) <= NoticeEvents.indexOf(lastSent)))
-    return null;
-  const { title, detail } = describeEvent(event, task);
-  const url = webUrlOf(task) ?? page;
+function lastResultOfNote({ steps, current }: Work): TaskJson {
+  const results = steps.filter(({ result }) => result !== null);
+  const failedBefore = (index: number): boolean =>
+    results.slice(0, index).findLast(({ result }) => result?.verified !== null)?.result?.verified === false;
+  const isOfNote = (step: TaskJson, index: number): boolean =>
+    isRequested(step) || step.round > 1 || failedBefore(index) !== failedBefore(index + 1);
+  return results.findLast(isOfNote) ?? current;
+}
+
+export function toNotice({ origin, current, pull }: Work, { event, title, detail }: News, page: string | null): Notice {
+  const url = pull?.url ?? origin.issueUrl ?? page;
   return {
     event,
     title,
-    text: `"${clip(sanitizeLine(task.title), maxTitleLength)}" (${sanitizeLine(taskSubjectOf(task))}): ${sanitizeLine(detail)}`,
+    text: `"${clip(sanitizeLine(origin.title), maxTitleLength)}" (${sanitizeLine(taskSubjectOf(origin))}): ${sanitizeLine(detail)}`,
     url: url && sanitizeLine(url),
     page,
-    task: task.id,
-    key: sanitizeLine(task.key),
-    repository: sanitizeLine(task.repository),
+    task: current.id,
+    key: sanitizeLine(origin.key),
+    repository: sanitizeLine(origin.repository),
   };
-}
-
-function eventOf({ status, result, waiting }: TaskJson): NoticeEvent | null {
-  switch (status) {
-    case 'in-review':
-      return 'finished';
-    case 'merged':
-    case 'closed':
-      // Without a pull request, the user merged or deleted the branch by hand. Return the earlier event `finished`, so
-      // that the user is not notified of their own action.
-      return result?.pullRequest ? status : 'finished';
-    case 'failed':
-    case 'needs-answer':
-      return 'failed';
-    case 'waiting': {
-      if (waiting?.type !== 'declined') return null;
-      // Do not notify if a user has deliberately paused a PC.
-      const isPaused = waiting.declined.some(({ why }) => why.code === 'paused');
-      return isWaitingForUser({ waiting }) && !isPaused ? 'waiting' : null;
-    }
-    default:
-      return null;
-  }
-}
-
-function describeEvent(event: NoticeEvent, task: TaskJson): { readonly title: string; readonly detail: string } {
-  const { result, question } = task;
-  const pull = result?.pullRequest ?? null;
-  const detail = pull?.url ?? result?.branch ?? '';
-  switch (event) {
-    case 'waiting':
-      return { title: 'No PC can take a task', detail: clip(explainWait(task) ?? '', maxReasonLength) };
-    case 'failed': {
-      const reason = clip(sanitizeLine(question ?? task.reason ?? ''), maxReasonLength);
-      if (question !== null) return { title: 'An agent asks a question', detail: `${reason}; ${answerHint(task)}` };
-      return { title: 'A task has failed', detail: `${reason}; see \`peer task ${task.id.slice(0, 8)}\`` };
-    }
-    case 'finished': {
-      const isDraft = result?.verified === false;
-      const subject = pull === null ? 'A branch' : isDraft ? 'A draft' : 'A pull request';
-      return { title: `${subject} is ready${isDraft ? ', but its checks fail' : ''}`, detail };
-    }
-    case 'closed':
-    case 'merged':
-      return { title: `A pull request was ${event}`, detail };
-  }
 }

@@ -1,15 +1,18 @@
 import { messageOf } from '../../base/exit.ts';
 import { spawnJob } from '../../base/supervisor.ts';
-import { foundTaskJson } from '../../peer/control/json.ts';
+import { tasksJson } from '../../peer/control/json.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { endTimeOf } from '../../protocol/state.ts';
+import { activePhase, endTimeOf } from '../../protocol/state.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
+import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { Channel } from './channels.ts';
-import { type Notice, nextNotice } from './notice.ts';
+import { type News, newsOf, toNotice } from './notice.ts';
 import { openSentNotifications } from './sent-notifications.ts';
 
-/** Delay before a waiting task triggers a notification. Long enough for a PC to restart. */
+/** Tasks change in bursts, as when a PC catches up. One look at all work covers a burst. */
+const settleMs = 200;
+/** How long a state that may pass must last. Long enough for a PC to restart, and for a follow-up to start. */
 const defaultWaitNoticeDelayMs = 60_000;
 /** Delay before the first retry of a failed delivery. */
 const defaultRetryAfterMs = 30_000;
@@ -17,9 +20,9 @@ const maxRetryDurationMs = 10 * 60_000;
 
 /** The notification channels. A null channel is disabled. */
 export interface Channels {
-  /** Notifies about tasks that were submitted on this PC. */
+  /** Notifies about work that began on this PC. */
   readonly desktop: Channel | null;
-  /** The user's command or webhook. Notifies about all tasks of the mesh. */
+  /** The user's command or webhook. Notifies about all work of the mesh. */
   readonly custom: Channel | null;
 }
 
@@ -30,39 +33,46 @@ interface NotifierOptions {
   readonly log: Log;
   /** Returns a task's address on the page, if this peer serves one. */
   readonly pageOf?: (id: TaskId) => string | null;
-  /** How long a task must wait for a PC before it triggers a notification. */
+  /** Returns the account of this PC on the forge. */
+  readonly fetchLogin?: () => Promise<string>;
   readonly waitNoticeDelayMs?: number;
   readonly retryAfterMs?: number;
 }
 
-/** Sends notifications when tasks finish, fail or need the user. Returns a function that stops the notifier. */
+/** Sends notifications when work is ready, has ended or needs the user. Returns a function that stops the notifier. */
 export async function startNotifier(
   service: Pick<PeerService, 'self' | 'view' | 'subscribe'>,
   { path, channels, log, ...options }: NotifierOptions,
 ): Promise<() => void> {
   const sentNotifications = await openSentNotifications(path, Date.now());
   const shutdown = new AbortController();
-  const waitTimers = new Map<TaskId, NodeJS.Timeout>();
+  const timers = new Map<string | null, NodeJS.Timeout>();
   let sendQueue = Promise.resolve();
 
-  const send = async (notice: Notice, isSubmittedHere: boolean): Promise<void> => {
+  /** Whether the person who asked for the work has merged or closed it. The forge names them only for a watched issue. */
+  const isOwnDoing = async ({ origin, current }: Work): Promise<boolean> => {
+    const by = current.resolution?.by;
+    return by != null && by === (origin.trigger?.by ?? (await options.fetchLogin?.().catch(() => null)));
+  };
+
+  const send = async (work: Work, news: News): Promise<void> => {
     if (shutdown.signal.aborted) return;
     // Persist before sending: after a crash, a missed notification is better than a duplicate.
     await sentNotifications.save().catch((error) => log('warn', 'notify', { reason: messageOf(error) }));
+    if (await isOwnDoing(work)) return;
+    const notice = toNotice(work, news, options.pageOf?.(work.current.id) ?? null);
     const { desktop, custom } = channels;
     const [desktopError, customChannelError] = await Promise.all([
-      isSubmittedHere ? desktop?.(notice, shutdown.signal) : null,
+      work.origin.submitter === service.self ? desktop?.(notice, shutdown.signal) : null,
       custom?.(notice, shutdown.signal),
     ]);
     if (desktopError) log('debug', 'notify', { reason: `no notification on the desktop: ${desktopError}` });
     if (!customChannelError) return;
     log('warn', 'notify', { reason: `"notify" in config.json failed: ${customChannelError}` });
-    // Skip the retry if a newer notification about the task has superseded this one.
+    // Skip the retry if a newer notification on its topic has superseded this one.
     const retry = async (): Promise<void> => {
       const retryError =
-        sentNotifications.lastSent(notice.task as TaskId) === notice.event
-          ? await custom?.(notice, shutdown.signal)
-          : null;
+        sentNotifications.lastSent(news.topic) === notice.event ? await custom?.(notice, shutdown.signal) : null;
       if (retryError) throw new Error(retryError);
     };
     const retryUntil = AbortSignal.any([shutdown.signal, AbortSignal.timeout(maxRetryDurationMs)]);
@@ -72,37 +82,42 @@ export async function startNotifier(
     ).unref();
   };
 
-  const notifyIfDue = (id: TaskId, hasWaited = false): void => {
+  /** Sends what is due. The state `lastingTopic` was already there a while ago. */
+  const notify = (lastingTopic: string | null): void => {
     const view = service.view();
-    const taskView = view.task(id);
-    if (taskView === null) return;
-    const { body } = taskView.task;
-    if (!sentNotifications.isNotifiable(id, endTimeOf(body, taskView.state), Date.now())) return;
-    const task = foundTaskJson(view, { type: 'found', view: taskView });
-    const notice = nextNotice(task, sentNotifications.lastSent(id), options.pageOf?.(id));
-    if (notice === null) return;
-    if (notice.event === 'waiting' && !hasWaited) {
-      if (!waitTimers.has(id))
-        waitTimers.set(id, setTimeout(onWaitElapsed, options.waitNoticeDelayMs ?? defaultWaitNoticeDelayMs, id));
-      return;
+    for (const work of piecesOfWork(tasksJson(view))) {
+      const news = newsOf(work);
+      const step = news && view.task(news.step.id);
+      if (news === null || step === null) continue;
+      const { topic, event } = news;
+      if (!sentNotifications.isDue(topic, event, endTimeOf(step.task.body, step.state), Date.now())) continue;
+      if (news.mayPass && topic !== lastingTopic) {
+        notifyAfter(options.waitNoticeDelayMs ?? defaultWaitNoticeDelayMs, topic);
+        continue;
+      }
+      sentNotifications.record(topic, event);
+      const delivery = sendQueue.then(() => send(work, news));
+      spawnJob('sending a notification', () => delivery);
+      sendQueue = delivery.catch(() => {});
     }
-    sentNotifications.record(id, notice.event);
-    const delivery = sendQueue.then(() => send(notice, body.submitter === service.self));
-    spawnJob('sending a notification', () => delivery);
-    sendQueue = delivery.catch(() => {});
   };
-  const onWaitElapsed = (id: TaskId): void => {
-    waitTimers.delete(id);
-    spawnJob('sending a notification', () => notifyIfDue(id, true));
+  const notifyAfter = (delayMs: number, topic: string | null): void => {
+    const onElapsed = (): void => {
+      timers.delete(topic);
+      spawnJob('sending a notification', () => notify(topic));
+    };
+    if (!timers.has(topic)) timers.set(topic, setTimeout(onElapsed, delayMs));
   };
 
   const unsubscribe = service.subscribe((event) => {
-    if (event.type === 'task') notifyIfDue(event.task);
+    const state = event.type === 'task' ? service.view().task(event.task)?.state : undefined;
+    // A running agent reports every few seconds, and none of that is news.
+    if (state !== undefined && activePhase(state) === null) notifyAfter(settleMs, null);
   });
-  for (const { task } of service.view().tasks()) notifyIfDue(task.id);
+  notify(null);
   return () => {
     unsubscribe();
-    for (const timer of waitTimers.values()) clearTimeout(timer);
+    for (const timer of timers.values()) clearTimeout(timer);
     shutdown.abort();
   };
 }

@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
-import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { type NoticeEvent, NoticeEvents } from './notice.ts';
 
-/** `since` is when the file was created. `told` maps each task id to the event of its last notification. */
+/** `since` is when the file was created. `told` maps each topic, usually a task id, to the event of its last notification. */
 const fileSchema = z.object({ since: z.number(), told: z.record(z.string(), z.enum(NoticeEvents)) });
 
 /**
@@ -17,14 +17,14 @@ const maxAgeMs = 24 * 3_600_000;
 const maxEntries = 2_000;
 
 /**
- * Opens the file that records each task's last notification, which prevents duplicates after a restart. If the file is
+ * Opens the file that records each topic's last notification, which prevents duplicates after a restart. If the file is
  * missing or corrupt, tasks that ended before `nowMs` trigger no notification.
  */
 export async function openSentNotifications(path: string, nowMs: number) {
   const storedFile = parseJsonAs(fileSchema, (await tryReadFile(path)) ?? '');
   const { since, told: savedEvents } = storedFile ?? { since: nowMs, told: {} };
-  /** The last event sent for each task, newest last. */
-  const lastEventByTask = new Map<string, NoticeEvent>(Object.entries(savedEvents));
+  /** The last event sent for each topic, newest last. */
+  const lastEventByTopic = new Map<string, NoticeEvent>(Object.entries(savedEvents));
   /**
    * Writes the file.
    * @throws HomeError with the code `not-writable`.
@@ -32,16 +32,19 @@ export async function openSentNotifications(path: string, nowMs: number) {
   const save = (): Promise<void> =>
     writeAtomically(
       path,
-      JSON.stringify({ since, told: Object.fromEntries(lastEventByTask) } satisfies z.infer<typeof fileSchema>),
+      JSON.stringify({ since, told: Object.fromEntries(lastEventByTopic) } satisfies z.infer<typeof fileSchema>),
     );
   // Ignore a write error here: sending a notification saves again and logs the error.
   if (storedFile === null) await save().catch(() => {});
   return {
     save,
-    lastSent: (task: TaskId): NoticeEvent | null => lastEventByTask.get(task) ?? null,
-    /** Whether the task may still trigger a notification. `endedAt` is null if the task has not ended. */
-    isNotifiable: (task: TaskId, endedAt: WallMs | null, atMs: number): boolean =>
-      endedAt === null || lastEventByTask.has(task) || endedAt >= Math.max(since, atMs - maxAgeMs),
-    record: (task: TaskId, event: NoticeEvent): void => void setBounded(lastEventByTask, task, event, maxEntries),
+    lastSent: (topic: string): NoticeEvent | null => lastEventByTopic.get(topic) ?? null,
+    /** Whether the event is still to be reported. `endedAt` is the end of its task, or null if that has not ended. */
+    isDue(topic: string, event: NoticeEvent, endedAt: WallMs | null, atMs: number): boolean {
+      const lastEvent = lastEventByTopic.get(topic);
+      if (lastEvent !== undefined) return NoticeEvents.indexOf(event) > NoticeEvents.indexOf(lastEvent);
+      return endedAt === null || endedAt >= Math.max(since, atMs - maxAgeMs);
+    },
+    record: (topic: string, event: NoticeEvent): void => void setBounded(lastEventByTopic, topic, event, maxEntries),
   };
 }

@@ -1,7 +1,7 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
-import { unpackCheck } from '../../protocol/checks.ts';
+import { unpackChecks } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
-import { findPlan, isPlanPart } from '../../protocol/plan.ts';
+import { findPlan, findSummary, isPlanPart } from '../../protocol/plan.ts';
 import { existingBranchOf, formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
   type AttemptRecord,
@@ -49,6 +49,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
   const liveCostUsd = activePhase(view.state) === null ? null : (view.progress?.costUsd ?? null);
   const question = (phase.name === 'failed' && phase.question) || null;
   const plan = findPlan(view);
+  const summary = findSummary(view);
   const existing = existingBranchOf(body);
   const { resolution } = view;
   const isDismissed = resolution?.state === 'dismissed' || resolution?.state === 'taken';
@@ -93,6 +94,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     question: retriedAs === null && !isDismissed ? question : null,
     ...(retriedAs !== null && question !== null && { answered: question }),
     ...(plan !== null && { plan }),
+    ...(summary !== null && { summary }),
     ...(isDismissed && { dismissed: true as const }),
     ...(resolution && { resolution: { ...resolution, at: toIso(resolution.at) } }),
     stalled: view.stalled && stallText(view.stalled, toIsoTime),
@@ -339,7 +341,18 @@ const savedWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
 
 /** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
 const resultJson = (
-  { branch, commit, pullRequest, nothingToDo, verified, testProblem, checks, omittedChecks, secondLook }: TaskResult,
+  {
+    branch,
+    commit,
+    pullRequest,
+    nothingToDo,
+    verified,
+    testProblem,
+    checks,
+    testCounts,
+    omittedChecks,
+    secondLook,
+  }: TaskResult,
   endedAt: WallMs | null,
   pull: PullRequestStatus | null = null,
 ): NonNullable<TaskJson['result']> => ({
@@ -349,7 +362,7 @@ const resultJson = (
   ...(nothingToDo && { nothingToDo }),
   verified: verified ?? null,
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
-  ...(checks !== undefined && { checks: checks.map(unpackCheck) }),
+  ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts }) }),
   ...(omittedChecks !== undefined && { omittedChecks }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });

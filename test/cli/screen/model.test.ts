@@ -10,6 +10,7 @@ import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { withStatus } from '../../../src/view/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { followUp, pushed, step } from '../../view/steps.ts';
 
 const nowMs = Date.parse('2026-03-04T05:06:07Z');
 const status = statusJson(new FakeService());
@@ -26,7 +27,7 @@ const press = (state: ScreenState, ...keys: readonly string[]): ScreenState =>
   keys.reduce((before, key) => reduceScreen(before, { type: 'key', key }), state);
 const told = (state: ScreenState, ...inputs: readonly ScreenInput[]): ScreenState => inputs.reduce(reduceScreen, state);
 const titles = (state: ScreenState): readonly string[] =>
-  state.taskRows.map((row) => (row.id === null ? `${row.group} ${row.count}` : row.task.title));
+  state.taskRows.map((row) => (row.id === null ? `${row.group} ${row.count}` : row.work.origin.title));
 const text = (state: ScreenState): string => renderScreen(state).map(plainText).join('\n');
 const selected = (state: ScreenState): string | undefined => selectedTask(state)?.title;
 
@@ -56,44 +57,13 @@ describe('the tasks', () => {
     ]);
   });
 
-  it('that failed need nobody once later work on their pull request has replaced them, or it is closed', () => {
-    const at = (hour: number): Partial<TaskJson> => ({ createdAt: `2026-03-04T0${hour}:00:00.000Z` });
-    const followUp = (title: string, hour: number, need: string, more: Partial<TaskJson> = {}): TaskJson =>
-      task(title, { state: 'failed', ...at(hour), key: `github:acme/widgets!${need}`, ...more });
-    const pull = (number: number, state: 'open' | 'merged') => ({
-      branch: 'peer/x',
-      commit: null,
-      verified: false,
-      pullRequest: {
-        number,
-        state,
-        checks: null,
-        review: null,
-        url: `https://github.com/acme/widgets/pull/${number}`,
-      },
-    });
-    const result = (number: number, state: 'open' | 'merged'): Partial<TaskJson> => ({
-      state: 'done',
-      repository: 'Acme/widgets',
-      result: pull(number, state),
-      ...at(0),
-    });
-    const state = stateWith(
-      task('merged', result(4, 'merged')),
-      followUp('conflict of a merged one', 1, '4:conflict:a'),
-      task('draft', result(6, 'open')),
-      followUp('old conflict', 1, '6:conflict:a'),
-      followUp('unanswered review', 1, '6:review:1'),
-      followUp('question', 1, '6:checks:a', { question: 'Which?' }),
-      followUp('new conflict', 2, '6:1767225600000:conflict:b'),
-      followUp('cancelled', 3, '6:conflict:c', { state: 'cancelled' }),
-      task('draft without further work', result(8, 'open')),
-    );
-    const shown = titles(state);
-    expect(shown[0]).toBe('person 4');
-    expect(shown.slice(1, 5).toSorted()).toEqual([
-      ...['draft without further work', 'new conflict', 'question', 'unanswered review'],
-    ]);
+  it('of one piece of work share a row, which stays selected when the work goes on', () => {
+    const issue = step('issue', 4, pushed(1, true));
+    const state = press(stateWith(issue, begun('other')), 'up');
+    expect(selected(state)).toBe('issue');
+    const later = told(state, { type: 'tasks', tasks: [followUp('review:9', 5)] });
+    expect(titles(later)).toEqual(['working 1', 'other', 'waiting 1', 'issue']);
+    expect(selected(later)).toBe('review 5');
   });
 
   it('keep the selection when rows move, and pass it on when its row is gone', () => {

@@ -1,17 +1,26 @@
-import { expect, it } from 'vitest';
-import { nextNotice } from '../../../src/daemon/notify/notice.ts';
+import { describe, expect, it } from 'vitest';
+import { newsOf, toNotice } from '../../../src/daemon/notify/notice.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Cause, DeclineGroup } from '../../../src/protocol/causes.ts';
 import { initialState, type Phase } from '../../../src/protocol/state.ts';
 import type { TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import { withStatus } from '../../../src/view/status.ts';
+import type { TaskJson } from '../../../src/view/task-json.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
+import { commit, followUp, pushed, step } from '../../view/steps.ts';
 import { failed, pullRequest } from './phases.ts';
 
 const key = 'github:acme/widgets#7' as TaskKey;
 const json = (phase: Phase, more: Partial<TaskView> = {}, title = 'Fix the greeting') =>
   taskJson(makeView(title, { state: { ...initialState, phase }, ...more }, { key }));
+
+function noticeOf(task: TaskJson, page: string | null = null) {
+  const [work] = piecesOfWork([task]);
+  const news = work && newsOf(work);
+  return news ? toNotice(work, news, page) : null;
+}
 
 const group = (why: Cause): DeclineGroup => ({ why, until: null, names: ['alpha'], count: 1 });
 const waiting = (...causes: readonly Cause[]) =>
@@ -25,7 +34,7 @@ it.each([
   [
     'a draft',
     json({ name: 'done', result: result(false) }),
-    'A draft is ready, but its checks fail',
+    'A pull request needs you: its checks fail',
     `${what}: ${url}`,
   ],
   [
@@ -53,7 +62,7 @@ it.each([
     `${what}: alpha has no GitHub token (start the peer there with a GITHUB_TOKEN)`,
   ],
 ])('the user is notified of %s', (_, task, title, text) => {
-  expect(nextNotice(task, null)).toMatchObject({ title, text });
+  expect(noticeOf(task)).toMatchObject({ title, text });
 });
 
 it.each([
@@ -70,22 +79,12 @@ it.each([
   ['waits for reasons that this version does not know', waiting({ code: 'other' })],
   ['was retried', withStatus({ ...json(failed('no tests')), retriedAs: 'ab' as TaskId })],
 ])('the user is not notified of a task that %s', (_, task) => {
-  expect(nextNotice(task, null)).toBeNull();
-});
-
-it('each event is reported once, and never an earlier event after a later one', () => {
-  const open = json({ name: 'done', result: result(true) });
-  const merged = json({ name: 'done', result: { ...result(true), pullRequest: pullRequest('merged') } });
-  expect(nextNotice(open, 'waiting')?.event).toBe('finished');
-  expect(nextNotice(open, 'finished')).toBeNull();
-  expect(nextNotice(merged, 'finished')).toMatchObject({ event: 'merged', title: 'A pull request was merged', url });
-  // After a restart, a peer does not know yet that it was merged.
-  expect(nextNotice(open, 'merged')).toBeNull();
+  expect(noticeOf(task)).toBeNull();
 });
 
 it('a stranger’s title becomes one line of plain text', () => {
   const hostile = json(failed('\u001b[2Jx\ny'), {}, `@/etc/passwd\n\u001b]0;x\u0007\0${'z'.repeat(300)}`);
-  const text = nextNotice(hostile, null)?.text ?? '';
+  const text = noticeOf(hostile)?.text ?? '';
   expect(text).toMatch(/^"@\/etc\/passwd .*…" \(acme\/widgets#7\): x y; see/);
   expect(text).not.toMatch(/\p{Cc}/u);
 });
@@ -96,6 +95,38 @@ function result(verified: boolean) {
 
 it('a notice links to the page, and keeps the address of a pull request', () => {
   const page = 'https://mesh.example.org/#/tasks/abc';
-  expect(nextNotice(json(failed('no tests')), null, page)).toMatchObject({ page, url: page });
-  expect(nextNotice(json({ name: 'done', result: result(true) }), null, page)).toMatchObject({ page, url });
+  expect(noticeOf(json(failed('no tests')), page)).toMatchObject({ page, url: page });
+  expect(noticeOf(json({ name: 'done', result: result(true) }), page)).toMatchObject({ page, url });
+});
+
+describe('the news of a piece of work', () => {
+  const issue = (pull = {}) => step('issue', 1, pushed(1, true, pull));
+  const conflict = (verified: boolean) => followUp(`conflict:${commit(1)}`, 2, pushed(2, verified));
+  const newsIn = (...tasks: readonly TaskJson[]) => piecesOfWork(tasks).map(newsOf);
+
+  it('stays the same when the mesh resolves a conflict by itself', () => {
+    expect(newsIn(issue(), conflict(true))).toEqual(newsIn(issue()));
+  });
+
+  it('is new when the verdict turns, and when a request is done', () => {
+    const [broken, fix] = [conflict(false), followUp(`checks:${commit(2)}`, 4, pushed(3, true))];
+    const reply = followUp('review:9', 3, pushed(2, null));
+    expect(newsIn(issue(), broken)).toMatchObject([
+      { topic: broken.id, title: 'A pull request needs you: its checks fail' },
+    ]);
+    expect(newsIn(issue(), broken, reply)).toMatchObject([
+      { topic: reply.id, title: expect.stringContaining('needs you') },
+    ]);
+    expect(newsIn(issue(), broken, reply, fix)).toMatchObject([{ topic: fix.id, title: 'A pull request is ready' }]);
+  });
+
+  it('is a failure of CI only if no follow-up takes it up', () => {
+    const red = issue({ checks: 'failed' });
+    expect(newsIn(red)).toMatchObject([{ title: 'A pull request needs you: CI fails', mayPass: true }]);
+    expect(newsIn(red, followUp(`checks:${commit(1)}`, 2))).toEqual([null]);
+  });
+
+  it('is not that it is ready while a request waits', () => {
+    expect(newsIn(issue({ requestWaiting: true }))).toEqual([null]);
+  });
 });

@@ -3,18 +3,19 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createCustomChannel, createDesktopChannel } from '../../../src/daemon/notify/channels.ts';
 import type { Notice } from '../../../src/daemon/notify/notice.ts';
 import { type Channels, startNotifier } from '../../../src/daemon/notify/notifier.ts';
+import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { initialState } from '../../../src/protocol/state.ts';
-import type { PeerId } from '../../../src/protocol/values/ids.ts';
+import type { PeerId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { cleanEnv } from '../../support/cli.ts';
 import { standIn } from '../../support/stand-in.ts';
 import { waitFor } from '../../support/wait.ts';
-import { failed } from './phases.ts';
+import { failed, pullRequest } from './phases.ts';
 
 let folder: string;
 let file: string;
@@ -171,4 +172,51 @@ it('a notice that could not be delivered is sent again', async () => {
   service.change(failedNow('one'));
   await waitFor('the second try', () => sent.length === 2);
   expect(sent).toEqual(['failed', 'failed']);
+});
+
+describe('a pull request with a follow-up', () => {
+  const source = { type: 'issue', number: 7, url: 'u', author: 'anna', labels: [] as string[] } as const;
+  const trigger = { event: 'label', by: 'anna', at: wallMs(1) } as const;
+
+  function steps(state: 'open' | 'merged', by: string, isLabelled = true): readonly TaskView[] {
+    const result = { branch: 'peer/7', commit: null, pullRequest: pullRequest(state), verified: true };
+    const endedAt = wallMs(Date.now() + 1_000);
+    const end = {
+      state: { ...initialState, phase: { name: 'done', result } as const, endedAt },
+      resolution: state === 'open' ? null : { state, at: endedAt, by },
+    };
+    const key = 'github:acme/widgets#7' as TaskKey;
+    const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
+    return [
+      makeView('issue', end, { key, repository, source: { ...source, ...(isLabelled && { trigger }) } }),
+      makeView('fix', end, { key: 'github:acme/widgets!8:conflict:1' as TaskKey, repository }),
+    ];
+  }
+
+  /** Returns the events that the changes cause. A failure of other work marks the end of each change. */
+  async function eventsAfter(...changes: readonly (readonly TaskView[])[]): Promise<readonly string[]> {
+    const service = new FakeService();
+    const events: string[] = [];
+    const custom = async ({ event }: Notice) => (events.push(event) > 0 ? null : '');
+    const options = { path: join(folder, 'notifications.json'), log: () => {}, fetchLogin: async () => 'me' };
+    stops.push(await startNotifier(service, { ...options, channels: { desktop: null, custom } }));
+    for (const [index, views] of changes.entries()) {
+      for (const view of views) service.change(view);
+      service.change(makeView(`end ${index}`, { state: failedNow('end').state }, {}, 2_000));
+      await waitFor('the end of the change', () => events.filter((event) => event === 'failed').length > index);
+    }
+    return events.filter((event) => event !== 'failed');
+  }
+
+  it('is reported once as ready and once as merged, also by a PC that has forgotten the merge', async () => {
+    const events = await eventsAfter(steps('open', ''), steps('merged', 'ben'), steps('open', ''));
+    expect(events).toEqual(['finished', 'merged']);
+  });
+
+  it.each([
+    ['labelled', 'anna', true],
+    ['submitted', 'me', false],
+  ])('is not reported as merged to the person who %s and merged it', async (_, by, isLabelled) => {
+    expect(await eventsAfter(steps('open', '', isLabelled), steps('merged', by, isLabelled))).toEqual(['finished']);
+  });
 });

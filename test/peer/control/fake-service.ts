@@ -49,6 +49,8 @@ export function makeView(
 ): TaskView {
   const body = {
     ...draft,
+    // Tasks with one key are one piece of work.
+    key: promptKey(title.replaceAll(/\W/g, '-').slice(0, 60)),
     round: 1,
     ...changes,
     title,

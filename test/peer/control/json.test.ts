@@ -7,19 +7,33 @@ import { formatRepository } from '../../../src/protocol/record.ts';
 import { assign, cancel, endAttempt, initialState, recordCheckpoint } from '../../../src/protocol/state.ts';
 import type { BlobId, CommitId, HostId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
+import type { WatchKey } from '../../../src/protocol/watch.ts';
 import { peerJsonSchema } from '../../../src/view/peer-json.ts';
 import { taskJsonSchema } from '../../../src/view/task-json.ts';
-import { alpha, beta, FakeService, makeView } from './fake-service.ts';
+import { alpha, beta, endedAs, FakeService, makeView } from './fake-service.ts';
 
 const commit = 'a'.repeat(40) as CommitId;
 const assigned = assign(initialState, beta, wallMs(2_000));
 
 describe('a task as JSON', () => {
+  it('ignores the head and the checks of a poll from before its push', () => {
+    const pullRequest = { number: 2, url: 'u', state: 'open' } as const;
+    const state = endedAs({ type: 'done', result: { branch: 'b', commit, pullRequest } });
+    const head = 'b'.repeat(40) as CommitId;
+    const polledAt = (at: number) => {
+      const poll = { repository: 'a/b' as WatchKey, checks: 'passed', review: null, isStopped: false, head } as const;
+      return taskJson(makeView('x', { state, pull: { ...pullRequest, ...poll, at: wallMs(at) } })).result?.pullRequest;
+    };
+    expect(polledAt(3_000)).toMatchObject({ head, checks: 'passed' });
+    expect(polledAt(1_500)).toMatchObject({ checks: null });
+    expect(polledAt(1_500)).not.toHaveProperty('head');
+  });
+
   it('has every documented field when it is new', () => {
     const { id, ...json } = taskJson(makeView('Fix the greeting'));
     expect(id).toMatch(/^[0-9a-f]{64}$/);
     expect(json).toEqual({
-      key: 'prompt:one',
+      key: 'prompt:Fix-the-greeting',
       round: 1,
       retryOf: null,
       retriedAs: null,

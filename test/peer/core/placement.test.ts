@@ -263,12 +263,9 @@ describe('a peer that has failed at a task', () => {
     const task = submitted(world, world.submit('novice', { requires }));
     untilPhase(world, task, 'done');
     expect(world.started.map(({ peer }) => peer)).toEqual(['expert', 'novice']);
-    // The chosen peer is listed first, whatever its score.
+    // Scores are no words for people. The task's bids have them.
     const told = world.task('novice', task)?.story.filter(({ event }) => event === 'assigned') ?? [];
-    expect(told.map(({ detail }) => detail)).toEqual([
-      expect.stringMatching(/^attempt 1 to expert; expert bid [\d.]+, novice bid/),
-      expect.stringMatching(/^attempt 2 to novice; novice bid [\d.]+, expert bid/),
-    ]);
+    expect(told.map(({ detail }) => detail)).toEqual(['attempt 1 to expert', 'attempt 2 to novice']);
   });
 });
 

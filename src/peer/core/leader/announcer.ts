@@ -92,12 +92,4 @@ export class Announcer {
     this.#lastSentProgress = { progress, atMs: step.monoMs };
     step.broadcast({ type: 'progress', task: this.#task.id, attempt, progress });
   }
-
-  /** Formats the bids as `alpha bid 0.91, beta bid 0.85`. */
-  formatBids(): string {
-    const nameOf = (peer: PeerId): string => this.#deps.membership.nameOf(peer);
-    return this.rankedAnswers
-      .flatMap(({ peer, answer }) => (answer.type === 'bid' ? [`${nameOf(peer)} bid ${answer.score.toFixed(2)}`] : []))
-      .join(', ');
-  }
 }

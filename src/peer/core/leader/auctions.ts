@@ -92,7 +92,7 @@ export class Auctions {
 
   #recordAssignment(attempt: number, worker: PeerId, answers: ReadonlyMap<PeerId, BidAnswer>, step: Step): void {
     const { announcer } = this.#tenure;
-    const detail = `attempt ${attempt} to ${this.#tenure.nameOf(worker)}; ${announcer.formatBids()}`;
+    const detail = `attempt ${attempt} to ${this.#tenure.nameOf(worker)}`;
     announcer.recordEvent('assigned', detail, step, { attempt, declined: this.#groupDeclines(answers) });
     this.#assignedAttempt = attempt;
     this.#tenure.seat.unsentAssignment = { worker, startedAt: step.wallMs };

@@ -74,20 +74,20 @@ export class Reporter {
     return { operation: publishRequest.operation, validMs };
   }
 
-  sendOutcome(run: Run, { outcome, costUsd, plan }: RunEnd, step: Step): void {
-    if (plan !== undefined) this.#sharePlan(run, plan, step);
+  sendOutcome(run: Run, { outcome, costUsd, text }: RunEnd, step: Step): void {
+    if (text !== undefined) this.#shareText(run, text, step);
     const { agent } = run;
     const commonFields = { ...this.#commonFields(run), ...(agent !== undefined && { agent }) };
     this.#sendToLeader(run, { type: 'outcome', ...commonFields, ...run.details, outcome, costUsd }, step);
   }
 
-  /** Adds the plan to the task's history, and tells all peers. This needs no leader, so an older one may lead. */
-  #sharePlan({ task: { id }, attempt }: Run, plan: string, step: Step): void {
+  /** Adds a plan or a summary to the history, and tells all peers. This needs no leader, so an older one may lead. */
+  #shareText({ task: { id }, attempt }: Run, text: string, step: Step): void {
     const known = this.#catalogue.summaryOf(id);
     if (known === null) return;
     const sharedParts = known.story.filter((event) => isPlanPart(event) && event.attempt === attempt);
     const origin = { at: step.wallMs, by: this.#config.self, attempt };
-    const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : splitPlan(plan, origin) };
+    const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : splitPlan(text, origin) };
     this.#catalogue.applySummary(summary, step);
     step.broadcast({ type: 'summary', summary });
   }

@@ -28,7 +28,8 @@ export interface PublishRequest {
 export interface RunEnd {
   readonly outcome: Outcome;
   readonly costUsd: number | null;
-  readonly plan?: string;
+  /** The agent's plan, or its summary of finished work. */
+  readonly text?: string | undefined;
 }
 
 /**
@@ -95,7 +96,11 @@ export type EndReport = Extract<AgentReport, { type: 'done' | 'failed' | 'refuse
 export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): RunEnd {
   switch (report.type) {
     case 'done':
-      return { outcome: { type: 'done', result: report.result }, costUsd: report.costUsd ?? fallbackCostUsd };
+      return {
+        outcome: { type: 'done', result: report.result },
+        costUsd: report.costUsd ?? fallbackCostUsd,
+        text: report.summary,
+      };
     case 'failed': {
       const { type, reason, final, costUsd, keptIn, question, plan } = report;
       const outcome = {
@@ -106,7 +111,7 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
         ...(question !== undefined && { question: question.slice(0, Limits.question) }),
         ...(plan !== undefined && { planLength: plan.length }),
       };
-      return { outcome, costUsd: costUsd ?? fallbackCostUsd, ...(plan !== undefined && { plan }) };
+      return { outcome, costUsd: costUsd ?? fallbackCostUsd, text: plan };
     }
     case 'refused':
       return { outcome: { type: 'refused', why: report.why }, costUsd: fallbackCostUsd };
