@@ -63,16 +63,15 @@ export function classifyIntent(line: string): CommandIntent {
     return { type: 'start', isVague: /[?\p{Extended_Pictographic}]/u.test(text), isBareCommand: true };
   const vague = { isVague: true, isBareCommand: false };
   if (callOffPattern.test(firstWord)) return { ...vague, type: 'stop' };
-  if (remarkPattern.test(firstWord)) return { ...vague, type: 'start' };
   if (stopPattern.test(firstWord)) {
     const isPrevention = firstWord === 'stop' && words.includes('from') && !words.some((word) => meshWords.has(word));
     if (isPrevention) return { ...vague, type: 'start', beginsLikeStop: true };
     const [command = ''] = text.split(': ', 1);
-    const isStop = words
-      .slice(0, tokenize(command).length)
-      .every((word) => stopPattern.test(word) || meshWords.has(word));
-    return { ...vague, type: 'stop', isVague: !isStop };
+    return { ...vague, type: 'stop', isVague: !isOnlyStop(words.slice(0, tokenize(command).length)) };
   }
+  // `wrong repo, stop` calls the work off, but `on a timeout, abort` describes it.
+  if (clauses.some(isOnlyStop)) return { ...vague, type: 'stop' };
+  if (remarkPattern.test(firstWord)) return { ...vague, type: 'start' };
   const isBareCommand =
     startPattern.test(firstWord) &&
     clauses
@@ -84,6 +83,9 @@ export function classifyIntent(line: string): CommandIntent {
   const isQuestion = /\?[\s*_!?]*$/.test(text) && !/^\W*(?:can|could|would|will)\b/i.test(text);
   return { type: 'start', isVague: !isBareCommand && (!describesWork || isQuestion), isBareCommand };
 }
+
+const isOnlyStop = (words: readonly string[]): boolean =>
+  stopPattern.test(words[0] ?? '') && words.every((word) => stopPattern.test(word) || meshWords.has(word));
 
 const segmenter = new Intl.Segmenter('en', { granularity: 'word' });
 

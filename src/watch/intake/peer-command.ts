@@ -1,5 +1,7 @@
 import MarkdownIt from 'markdown-it';
 import { stripInvisible } from '../../forge/text/invisible.ts';
+import { visibleText } from '../../forge/text/issue-text.ts';
+import { isApproval } from '../../protocol/plan.ts';
 import { type CommandIntent, classifyIntent } from './command-intent.ts';
 
 /** A parsed `/peer` command. */
@@ -29,20 +31,34 @@ const markdown = new MarkdownIt('commonmark');
  *
  * - `/peer stpo the last one`
  * - `/peer` in backticks
- * - `/peer` directly below a quote or list, which the forge renders as part of the quote or list
+ * - `/peer` directly below a quote or list, which the forge renders as part of the quote or list. The exact lines
+ *   `/peer stop` and `/peer approve` count there too.
  */
 export function parsePeerCommand(comment: string, isSpecialty: (name: string) => boolean): PeerCommand | null {
-  // Chat apps add invisible characters, and Chinese and Japanese keyboards type a full-width slash.
-  const text = stripInvisible(comment).replaceAll(/\uFF0F(?=peer)/gi, '/');
-  if (!/^ {0,3}[`*_]{0,3}\/peer/im.test(text)) return null;
-  for (const { line, isUnambiguous } of findCandidateLines(text)) {
+  for (const { line, isUnambiguous } of findCandidateLines(comment)) {
     const command = commandPattern.test(line)
-      ? parseCommandArguments(line.replace(commandPattern, ''), isSpecialty)
+      ? parseCommandArguments(argumentOf(line), isSpecialty)
       : parseNearMiss(line);
     if (command !== null) return isUnambiguous ? command : { ...command, isVague: true, beginsLikeStop: false };
   }
   return null;
 }
+
+/** Reads a comment for an agent: whether it has the line `/peer approve`, and its visible text without the command. */
+export function parseMessage(comment: string): { readonly approves: boolean; readonly text: string } {
+  const approves = findCandidateLines(comment).some(({ line, isUnambiguous }) => isUnambiguous && isApprovalLine(line));
+  // "Quote reply" and mail programs quote the plan, which the agent gets anyway.
+  const ownLines = comment.split('\n').filter((line) => !approves || !(isApprovalLine(line) || /^ {0,3}>/.test(line)));
+  return {
+    approves,
+    text: visibleText(ownLines.join('\n'))
+      .replace(/^ {0,3}\/peer\b:?/im, '')
+      .trim(),
+  };
+}
+
+const argumentOf = (line: string): string => line.replace(commandPattern, '').replace(/^\s*:/, '').trim();
+const isApprovalLine = (line: string): boolean => commandPattern.test(line) && isApproval(argumentOf(line));
 
 /**
  * Parses a line that only resembles a command. A near miss never starts work: it may be a path or a sentence about
@@ -66,9 +82,12 @@ interface CandidateLine {
  * parsing of hostile input can take minutes.
  */
 function findCandidateLines(comment: string): readonly CandidateLine[] {
+  // Chat apps add invisible characters, and Chinese and Japanese keyboards type a full-width slash.
+  const text = stripInvisible(comment).replaceAll(/\uFF0F(?=peer)/gi, '/');
+  if (!/^ {0,3}[`*_]{0,3}\/peer/im.test(text)) return [];
   const tokens: ReturnType<typeof markdown.parse> = [];
-  markdown.block.parse(comment, markdown, {}, tokens);
-  const source = comment.split('\n');
+  markdown.block.parse(text, markdown, {}, tokens);
+  const source = text.split('\n');
   return tokens.flatMap(({ level, content, map }, index) => {
     if (tokens[index - 1]?.type !== 'paragraph_open') return [];
     if (level === 1)
@@ -79,12 +98,14 @@ function findCandidateLines(comment: string): readonly CandidateLine[] {
     // The paragraph is inside a quote or list. Keep only its "lazy continuation lines", CommonMark's term for lines
     // without a marker or indentation.
     const continuationLines = source.slice(...(map ?? [0, 0])).filter((line) => /^\/peer/i.test(line));
-    return continuationLines.map((line) => ({ line, isUnambiguous: false }));
+    return continuationLines.map((line) => ({
+      line,
+      isUnambiguous: isApprovalLine(line) || /^stop[.!]?$/i.test(argumentOf(line)),
+    }));
   });
 }
 
-function parseCommandArguments(text: string, isSpecialty: (name: string) => boolean): PeerCommand {
-  const argumentText = text.replace(/^\s*:/, '').trim();
+function parseCommandArguments(argumentText: string, isSpecialty: (name: string) => boolean): PeerCommand {
   const [prefix = ''] = argumentText.split(':', 1);
   // Treat the text before the colon as specialties only if every name is a known specialty. Otherwise `/peer note: …`
   // would wait for a PC with the specialty `note`.

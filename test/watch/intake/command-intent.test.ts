@@ -177,6 +177,11 @@ describe('after `/peer`', () => {
     expect(classifyIntent(line)).toMatchObject({ isVague: true });
   });
 
+  test.each(['I changed my mind, stop', 'wrong repo, stop', 'No. Cancel the task please'])(
+    '%j may call the work off, so it starts nothing, and answers no question',
+    (line) => expect(classifyIntent(line)).toMatchObject({ type: 'stop', isVague: true }),
+  );
+
   test.each(['', 'please', 'continue', 'Retry!', 'go on', 'restart the task'])(
     '%j says nothing about what to do',
     (line) => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parsePeerCommand } from '../../../src/watch/intake/peer-command.ts';
+import { parseMessage, parsePeerCommand } from '../../../src/watch/intake/peer-command.ts';
 
 const known = new Set(['backend', 'testing', 'general']);
 const read = (comment: string) => parsePeerCommand(comment, (name) => known.has(name));
@@ -30,6 +30,14 @@ describe('a comment with /peer', () => {
     ['\uFF0Fpeer 停止', { type: 'stop' }],
   ])('gives a command: %j', (comment, meaning) => {
     expect(read(comment)).toMatchObject(meaning);
+  });
+
+  test.each([
+    '> The plan\r\n\r\n/peer stop',
+    '> The plan\r\n/peer stop',
+    '/peer stop\r\n\r\nSent from my phone\r\n\r\n> On Monday, the mesh wrote:\r\n> /peer approve',
+  ])('stops the work, whatever stands around that line: %j', (comment) => {
+    expect(read(comment)).toMatchObject({ type: 'stop', isVague: false });
   });
 
   test('is plain if it has no instruction', () => {
@@ -71,5 +79,28 @@ describe('a comment with /peer', () => {
     '',
   ])('gives no command: %j', (comment) => {
     expect(read(comment)).toBeNull();
+  });
+});
+
+describe('a comment on a plan', () => {
+  test.each([
+    ['/peer Approve.', ''],
+    ['> Step 1\r\n\r\n/peer approve', ''],
+    ['> Step 1\r\n/peer approve\r\n', ''],
+    ['/peer approve\r\n\r\nSent from my phone\r\n\r\n> On Monday, the mesh wrote:\r\n> Step 1', 'Sent from my phone'],
+    ['/peer keep the importer\n/peer approve\nAnd be quick.', 'keep the importer\nAnd be quick.'],
+  ])('approves it, and the rest is a note: %j', (comment, text) => {
+    expect(parseMessage(comment)).toEqual({ approves: true, text });
+  });
+
+  test.each([
+    '/peer approve, but not step 2',
+    '> /peer approve\n\n/peer not yet',
+    '```\n/peer approve\n```\n/peer is that the command',
+    '<!--\n/peer approve\n-->\n/peer drop step 2',
+  ])('does not approve it: %j', (comment) => expect(parseMessage(comment).approves).toBe(false));
+
+  test('that corrects it keeps its quote', () => {
+    expect(parseMessage('> Step 2\n\n/peer drop this').text).toMatch(/^> Step 2\s+drop this$/);
   });
 });
