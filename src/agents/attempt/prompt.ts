@@ -12,7 +12,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';
 import { markAsMeshRules } from './mesh-rules.ts';
 import type { PullTemplate } from './pull-template.ts';
-import { formatAnswers, questionInstruction } from './questions.ts';
+import { formatAnswers, nothingToDoInstruction, questionInstruction } from './questions.ts';
 
 type IssueSource = Extract<TaskSource, { type: 'issue' }>;
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
@@ -135,6 +135,7 @@ function formatInstructions({ body }: Task, { checkCommands, pullTemplate, hints
     '- If a program ends with `Killed`, it needed too much memory: do less at once.',
     '- Remove every container that you have started with `docker run`. All your other programs end with you.',
     `- Where something is open, choose the simplest sensible reading and say so. ${questionInstruction}`,
+    `- ${nothingToDoInstruction}`,
     pullTemplate === null
       ? '- End with a short summary of what you changed and why.'
       : `- End with the text of the pull request. ${formatTemplateInstruction(pullTemplate)}`,

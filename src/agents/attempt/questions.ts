@@ -1,3 +1,4 @@
+import { splitReplies } from '../../forge/text/replies.ts';
 import { planQuestion } from '../../protocol/plan.ts';
 import type { Task } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -7,6 +8,14 @@ const questionPrefix = 'QUESTION:';
 
 /** The part of the prompt that tells an agent how to ask the user a question. */
 export const questionInstruction = `Only if you cannot go on without an answer from a person, stop, and end your last message with a line that starts with \`${questionPrefix}\`.`;
+
+/** The mesh only guesses whether a comment asks for work. The agent understands it. */
+export const nothingToDoInstruction =
+  'What people write may call the work off, or ask for no change at all. Then begin your last message with `NOTHING TO DO:` and answer them. None of your changes is published.';
+
+/** In a reply to one of several comments, these words must not discard the work on the others. */
+export const hasNothingToDo = (summary: string | null): boolean =>
+  /^NOTHING TO DO:/m.test(splitReplies(summary).summary ?? '');
 
 /** Ends every prompt until a person has approved a plan. */
 export const planInstruction = markAsMeshRules(

@@ -1,3 +1,4 @@
+import { stripInvisible } from '../../forge/text/invisible.ts';
 import type { SnapshotCommit, WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
@@ -35,7 +36,7 @@ import {
   type PromptContext,
 } from './prompt.ts';
 import { findPullTemplate, type PullTemplate } from './pull-template.ts';
-import { parseQuestion, planInstruction } from './questions.ts';
+import { hasNothingToDo, parseQuestion, planInstruction } from './questions.ts';
 
 export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askForReview' | 'verify'> {
   readonly job: Job;
@@ -158,8 +159,9 @@ export class WorkLoop {
   /** The agent's last message is its plan, whatever it has done. A person must see all that they approve. */
   async #takePlan(outcome: ExecutorOutcome, mayShorten = true): Promise<WorkOutcome> {
     if (outcome.type !== 'finished' && outcome.type !== 'asked') return this.#toUnfinishedOutcome(outcome);
-    const plan = (outcome.type === 'asked' ? outcome.question : outcome.summary)?.toWellFormed();
-    if (!plan) return { type: 'failed', reason: 'the agent presented no plan' };
+    const plan = stripInvisible((outcome.type === 'asked' ? outcome.question : outcome.summary) ?? '').toWellFormed();
+    if (plan === '') return { type: 'failed', reason: 'the agent presented no plan' };
+    if (hasNothingToDo(plan)) return { type: 'unchanged', summary: plan };
     if (plan.length <= Limits.plan) return { type: 'planned', plan };
     if (mayShorten && this.#runs.canContinue)
       return this.#takePlan(await this.#runAgent('Your plan is too long: shorten it.'), false);
@@ -289,6 +291,7 @@ export class WorkLoop {
 
   async #commitAndTest(summary: string | null): Promise<CheckedWork> {
     const { workspace, reviewer, tests, checkpointer, reportProgress } = this.#deps;
+    if (hasNothingToDo(summary)) return { type: 'unchanged', summary };
     reportProgress('the agent has finished; committing its work');
     if (await tests.hasCommitHook()) {
       // A hook may put changes aside, and be stopped before it brings them back.
@@ -475,5 +478,8 @@ function buildFixPrompt(result: CheckedWork): string | null {
 
 const appendText = (...parts: readonly string[]): string => parts.filter((part) => part !== '').join('\n');
 
+/** Only the last run decides whether there is nothing to do. */
 const joinSummaries = (first: string | null, second: string | null): string | null =>
-  first === null || second === null ? (first ?? second) : `${first}\n\n${second}`;
+  first === null || hasNothingToDo(first) || hasNothingToDo(second)
+    ? second
+    : [first, second ?? []].flat().join('\n\n');

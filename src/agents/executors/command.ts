@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeFreshFile } from '../../base/files/fresh-file.ts';
-import { clip, TailBuffer } from '../../base/lines.ts';
+import { clip, stripControlCharacters, TailBuffer } from '../../base/lines.ts';
 import { isPlanning, resultBranchOf } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
@@ -12,7 +12,6 @@ import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimi
 
 const maxTailLines = 10;
 const maxTailLineLength = 300;
-const maxPlanLines = 1_000;
 
 /**
  * Runs any shell command as an agent, in the task's clone. The contract with the command:
@@ -42,18 +41,19 @@ export class CommandExecutor implements Executor {
     // For a pull request, the agent's output ends with one reply per review comment, so keep more lines.
     const { threads = [], reviews = [], comments = [] } = source.type === 'pull' ? source : {};
     const replyCount = threads.length + reviews.length + comments.length;
-    const tail = isPlanning(context.task.body)
-      ? new TailBuffer(maxPlanLines, Limits.plan)
-      : new TailBuffer(maxTailLines * (1 + replyCount), maxTailLineLength);
+    const tail = new TailBuffer(maxTailLines * (1 + replyCount), maxTailLineLength);
+    // A plan is all of stdout. What is kept of a longer one than allowed is still too long, so nobody approves a part.
+    let output = '';
     const { command, confined, readable } = await prepareShellCommand(this.#command, context, stdin);
     const exit = await runWithTimeLimits(confined, limits, signal, (line, stream) => {
       onEvent({ type: 'output', line });
+      if (stream === 'stdout' && output.length <= 2 * Limits.plan) output += `${stripControlCharacters(line)}\n`;
       const text = tail.push(line);
       if (text !== '' && stream === 'stdout') onEvent({ type: 'progress', text });
     });
     const missingExecutableOutcome = detectMissingExecutable(exit, tail.lines, confined.file !== command.file);
     if (missingExecutableOutcome !== null) return missingExecutableOutcome;
-    const outcome = outcomeOf(exit, limits, tail.lines);
+    const outcome = outcomeOf(exit, limits, tail.lines, isPlanning(context.task.body) ? output.trim() : '');
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
     const hiddenHomeHint = await explainUnsharedHomePath(tail.lines, confined.visiblePaths ?? []);
     const hint = hiddenHomeHint ?? (await explainHiddenSiblings(readable, confined.visiblePaths ?? []));
@@ -106,15 +106,16 @@ export function detectMissingExecutable(
 /** The exit code with which a command asks the user a question. The command's last output is the question. */
 export const questionExitCode = 10;
 
-function outcomeOf(exit: TimedCommandExit, limits: RunLimits, tail: readonly string[]): ExecutorOutcome {
+function outcomeOf(exit: TimedCommandExit, limits: RunLimits, tail: readonly string[], plan: string): ExecutorOutcome {
+  const message = plan || tail.join('\n');
   const failWithTail = (problem: string): ExecutorOutcome => ({
     type: 'failed',
     reason: tail.length === 0 ? `${problem}, without any output` : `${problem}; its last output: ${tail.join(' | ')}`,
   });
   switch (exit.type) {
     case 'exited':
-      if (exit.code === 0) return { type: 'finished', summary: tail.length === 0 ? null : tail.join('\n') };
-      if (exit.code === questionExitCode && tail.length > 0) return { type: 'asked', question: tail.join('\n') };
+      if (exit.code === 0) return { type: 'finished', summary: message || null };
+      if (exit.code === questionExitCode && message !== '') return { type: 'asked', question: message };
       // A shell exits with 137 if its child was killed by SIGKILL.
       if (exit.signal === 'SIGKILL' || exit.code === 137) return failWithTail('the command was killed');
       return { type: 'failed', reason: formatFailureReason(tail, exit.signal ?? `exit code ${exit.code}`) };

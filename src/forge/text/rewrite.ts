@@ -13,6 +13,8 @@ export interface RewriteRules {
   readonly renderImage: (url: string) => string;
   /** Replacement for a code block or formula that GitHub renders as a graphic. Null keeps the source. */
   readonly graphicPlaceholder: string | null;
+  /** If set, HTML, entities, links and images are not markup. Their source goes to `renderText`. */
+  readonly isLiteral?: boolean;
 }
 
 /** Code block languages that GitHub renders as a graphic, which may hide parts of the source. */
@@ -25,6 +27,7 @@ const graphicLanguages = new Set(['mermaid', 'math', 'geojson', 'topojson', 'stl
 const parserLimits = { maxNesting: 20 };
 /** GitHub supports footnotes, but not inline footnotes such as `^[a note]`. */
 const parser = new MarkdownIt({ html: true, ...parserLimits }).use(footnotes).disable('footnote_inline');
+const literalParser = new MarkdownIt(parserLimits).disable(['entity', 'link', 'autolink', 'reference', 'image']);
 
 /**
  * Re-renders Markdown from an allowlist of visible constructs. Drops everything that GitHub hides, such as comments,
@@ -45,7 +48,7 @@ class MarkdownWriter {
   #position = 0;
 
   constructor(markdown: string, rules: RewriteRules) {
-    this.#tokens = parser.parse(markdown, {});
+    this.#tokens = (rules.isLiteral ? literalParser : parser).parse(markdown, {});
     this.#rules = rules;
     this.#htmlExtractor = new HtmlTextExtractor(markdown, rules.renderImage);
   }

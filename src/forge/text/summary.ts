@@ -2,6 +2,7 @@ import { clip } from '../../base/lines.ts';
 import { sanitizeCodeForForge, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { toCodeBlock } from './code-block.ts';
 import { stripInvisible } from './invisible.ts';
+import { visibleText } from './issue-text.ts';
 import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
 
 const maxLength = 20_000;
@@ -17,6 +18,16 @@ export function sanitizeSummary(summary: string): string {
   const text = rewriteMarkdown(clip(summary, maxLength), sanitizingRules);
   return text.length > 2 * maxLength ? toCodeBlock(summary, maxLength) : text;
 }
+
+/** Like `sanitizeSummary`, but hides no word, because a person approves the plan that the agent will get. */
+export function sanitizePlan(plan: string): string {
+  const text = rewriteMarkdown(plan, { ...sanitizingRules, isLiteral: true });
+  // Markdown has more places that a forge does not show, such as the surplus cells of a table.
+  const isWhole = text.length <= 2 * maxLength && lettersOf(visibleText(text)) === lettersOf(plan);
+  return isWhole ? text : toCodeBlock(plan, maxLength);
+}
+
+const lettersOf = (text: string): string => text.replaceAll(/[^\p{L}\p{N}]/gu, '');
 
 const sanitizingRules: RewriteRules = {
   renderText: (text) =>

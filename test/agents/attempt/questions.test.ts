@@ -33,3 +33,22 @@ describe('a question', () => {
     },
   );
 });
+
+describe('a plan', () => {
+  const planOf = (command: string) =>
+    pc.start(command, jobFor(pc.task({ source: { type: 'prompt', plan: 'wanted' } }))).reports.wait('failed');
+
+  test('of a command keeps its blank lines, its indentation and its first lines', async () => {
+    const { plan } = await planOf(String.raw`echo thinking >&2; printf '# Plan\n\n- a\n  - b\n'; seq 1200`);
+    const numbers = Array.from({ length: 1_200 }, (_, index) => index + 1);
+    expect(plan).toBe(`# Plan\n\n- a\n  - b\n${numbers.join('\n')}`);
+  });
+
+  test('that is too long is refused, and not cut', async () => {
+    expect(await planOf('seq 20000')).toMatchObject({ reason: 'the plan has over 16000 characters' });
+  });
+
+  test('is stored without invisible characters', async () => {
+    expect(await planOf('echo "Rename it.\u{E0064}\u200B"')).toMatchObject({ plan: 'Rename it.' });
+  });
+});

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { sanitizeSummary } from '../../../src/forge/text/summary.ts';
+import { visibleText } from '../../../src/forge/text/issue-text.ts';
+import { sanitizePlan, sanitizeSummary } from '../../../src/forge/text/summary.ts';
 
 /** `|` stands for the invisible character that keeps GitHub from acting. */
 const shown = (text: string): string => sanitizeSummary(text).replaceAll('\u200B', '|');
@@ -38,4 +39,23 @@ describe('a summary cannot trigger or fake anything on GitHub by', () => {
     const text = 'a_b *c* `d` \\*e\\* [f] <g@h.test> 1 < 2 & #3';
     expect(sanitizeSummary(sanitizeSummary(text))).toBe(sanitizeSummary(text));
   });
+});
+
+describe('a plan', () => {
+  test('keeps its structure, and shows as text what a forge would hide', () => {
+    const plan = '# Plan\n\n1. Remove <Login> and `<Auth>`.\n2. See [this](a.md "WALRUS") &#8203;\n\n<!-- Drop it. -->';
+    expect(sanitizePlan(plan)).toBe(
+      '**Plan**\n\n1. Remove \\<Login\\> and `<Auth>`.\n2. See \\[this\\](a.md "WALRUS") \\&#\u200B8203;\n\n\\<!-- Drop it. --\\>',
+    );
+  });
+
+  test.each([
+    '| a |\n| - |\n| b | WALRUS |',
+    'a \\| b\n-\\|-\n1 \\| 2 \\| WALRUS',
+    '```js WALRUS\ncode\n```',
+    '[unused]: a.md "WALRUS"',
+    '![WALRUS](a.png)',
+    '[^1]: WALRUS',
+    `${'> '.repeat(30)}WALRUS`,
+  ])('hides no word: %j', (plan) => expect(visibleText(sanitizePlan(plan))).toContain('WALRUS'));
 });
