@@ -6,12 +6,10 @@ import { forgeAddress } from '../../forge/address.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
-import { visibleText } from '../../forge/text/issue-text.ts';
 import { taskJson } from '../../peer/control/json.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { isApproval } from '../../protocol/plan.ts';
 import {
   type Draft,
   draftOf as draftOfTask,
@@ -32,6 +30,7 @@ import { pullTrackingMs } from '../../view/groups.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
+import { parseMessage } from '../../watch/intake/peer-command.ts';
 import { fetchIssue } from '../../watch/intake/read-issue.ts';
 import type { IssueRound, TriggerEvent } from '../../watch/intake/triggers.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
@@ -169,18 +168,17 @@ export class WatchedIssues implements WatcherMesh {
   /** Submits all new comments as the answer to the agent's question. Returns null if there is no open question. */
   async #submitAnswer(repository: RepositoryName, event: TriggerEvent): Promise<SubmitOutcome | null> {
     const latest = findLatestTask(this.#lookup(), issueKey(repository, event.issue));
-    const texts = [...(event.earlierTexts ?? []), event.text].map(stripPeerCommand).filter((text) => text !== '');
-    if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined || texts.length === 0)
-      return null;
-    const approvals = isPlanning(latest.task.body) ? texts.filter(isApproval) : [];
-    const answer = texts.filter((text) => !approvals.includes(text)).join('\n\n');
+    if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined) return null;
+    const messages = [...(event.earlierTexts ?? []), event.text].map(parseMessage);
+    const approve = isPlanning(latest.task.body) && messages.some(({ approves }) => approves);
+    const answer = messages.flatMap(({ text }) => text || []).join('\n\n');
     // A new round reads the whole issue, with comments of any length.
-    if (answer.length > Limits.answer) return null;
+    if ((answer === '' && !approve) || answer.length > Limits.answer) return null;
     const reply = await this.#service.sendCommand({
       type: 'retry',
       task: latest.task.id,
       trigger: toTriggerRecord(event),
-      ...(approvals.length > 0 && { approve: true }),
+      ...(approve && { approve }),
       ...(answer !== '' && { answer }),
     });
     // If the question was already answered, return null. The caller then submits the comment as a new round.
@@ -192,7 +190,7 @@ export class WatchedIssues implements WatcherMesh {
    * is the task key. For a pull request, it is the key prefix of the follow-up tasks.
    */
   async sendNote(keyOrPrefix: string, { by, at, comment, text }: TriggerEvent): Promise<void> {
-    const message = stripPeerCommand(text);
+    const message = parseMessage(text).text.slice(0, Limits.answer).toWellFormed();
     if (comment === null || message === '') return;
     for (const { task, state } of this.#tasksWithPrefix(keyOrPrefix)) {
       const { key, source } = task.body;
@@ -203,7 +201,7 @@ export class WatchedIssues implements WatcherMesh {
       if (isUnrelated || isTerminal(state) || round === undefined || (round.readUntil ?? round.requestedAt) >= at)
         continue;
       // An older PC leaves no trace of which comment it took for the answer.
-      const isAnswer = isApproval(message) || task.body.answers?.some(({ answer }) => answer.includes(message));
+      const isAnswer = task.body.answers?.some(({ answer }) => answer.includes(message));
       if (round.requestedAt >= at && isAnswer) continue;
       const note = { key: commentKey(comment), by: by?.login ?? 'ghost', at, text: message };
       await this.#service.sendCommand({ type: 'note', task: task.id, note });
@@ -380,14 +378,6 @@ const commentIdsToAnswer = ({
 
 const noteCommentIds = ({ notes = [] }: TaskState): readonly number[] =>
   notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
-
-/** Returns a comment's visible text without the `/peer` command. */
-const stripPeerCommand = (comment: string): string =>
-  visibleText(comment)
-    .replace(/^ {0,3}\/peer\b:?/im, '')
-    .trim()
-    .slice(0, Limits.answer)
-    .toWellFormed();
 
 const hasPullTrackingExpired = ({ attempts }: TaskState): boolean =>
   Date.now() - (attempts.at(-1)?.endedAt ?? 0) > pullTrackingMs;

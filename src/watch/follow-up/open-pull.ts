@@ -5,6 +5,7 @@ import { parseAnsweredThread } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import { parsePeerCommand } from '../intake/peer-command.ts';
 import type { TrackedPull } from './pull-mesh.ts';
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
@@ -114,11 +115,13 @@ function reviewDecisionOf(reviews: readonly Review[]): OpenPull['reviewDecision'
 
 /**
  * A review requests work unless its author has approved since. A mere comment counts too: users cannot request changes
- * on their own pull requests, and the mesh may have opened this one with the user's token.
+ * on their own pull requests, and the mesh may have opened this one with the user's token. A `/peer` line counts even
+ * in an approval.
  */
-const requestsWork = ({ by, verdict }: Review, index: number, reviews: readonly Review[]): boolean =>
-  (verdict === 'changes-requested' || verdict === 'commented') &&
-  !reviews.slice(index + 1).some((later) => later.verdict === 'approved' && later.by === by);
+const requestsWork = ({ by, verdict, body }: Review, index: number, reviews: readonly Review[]): boolean =>
+  verdict !== 'dismissed' &&
+  (parsePeerCommand(body, () => false)?.isVague === false ||
+    !reviews.slice(index).some((later) => later.verdict === 'approved' && later.by === by));
 
 /** If a forge rejects a reply in a thread, the mesh posts it in the conversation. Puts such a reply into its thread. */
 function insertThreadReply(comments: readonly LineComment[], { id, by, body, at }: Comment): readonly LineComment[] {

@@ -1,6 +1,6 @@
 import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
-import { sanitizeSummary } from '../../forge/text/summary.ts';
+import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import type { Draft } from '../../protocol/record.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
@@ -96,7 +96,7 @@ export function formatPastNotice(task: TaskJson, answer: Answer | null): string 
   return `${heading}\n\nEarlier: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
 }
 
-const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : `\n\n---\n\n${sanitizeSummary(plan)}`);
+const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : `\n\n---\n\n${sanitizePlan(plan)}`);
 
 function formatProblem({ key, plan, question, reason }: TaskJson): string {
   if (plan !== undefined) return 'has a plan.';

@@ -10,10 +10,8 @@ import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
+import { maxEventAgeMs } from '../intake/triggers.ts';
 import { type Answer, formatNotice, formatPastNotice, formatProgress, type ReportedTask } from './progress-text.ts';
-
-/** Older changes are assumed to have been reported, by whichever PC polled the repository then. */
-const maxChangeAgeMs = 24 * 3_600_000;
 
 export type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
 
@@ -33,7 +31,8 @@ export function listWantedComments(
   now: number,
 ): readonly WantedComment[] {
   const byId = new Map(tasks.map((reported) => [reported.task.id, reported]));
-  const isRecent = (time: string): boolean => now - Date.parse(time) < maxChangeAgeMs;
+  // No PC may have polled for days. Older changes are assumed to have been reported.
+  const isRecent = (time: string): boolean => now - Date.parse(time) < maxEventAgeMs;
   const pieces = piecesOfWork(tasks.map(({ task }) => task));
   // A person may submit an issue and also label it. That is one task, without a trigger if the submit came first.
   const wasAskedHere = ({ trigger, createdAt }: TaskJson): boolean =>

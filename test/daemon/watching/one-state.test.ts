@@ -156,6 +156,16 @@ test.each(['+1', 'Ship it!'])('the review %j starts no follow-up', async (body) 
   expect(mesh.submitted()).toEqual([]);
 });
 
+test.each([
+  ['Good, but please add a test.', 0],
+  ['Good.\n\n/peer add a test', 1],
+])('the approving review %j starts %i follow-ups', async (body, count) => {
+  await using mesh = await published();
+  mesh.github.discussion().review({ pull: mesh.number, author: 'anna', state: 'APPROVED', body });
+  for (const _ of ['first', 'second']) await mesh.settle();
+  expect(mesh.submitted()).toHaveLength(count);
+});
+
 describe('after a question', () => {
   async function asked(label: string, question: string) {
     const mesh = await watchedMesh(issues);
@@ -187,6 +197,13 @@ describe('after a question', () => {
     expect(mesh.commands('retry')).toMatchObject([
       { approve: true, answer: 'keep the importer', trigger: { comment } },
     ]);
+  });
+
+  test('an approval from a mail program counts, and its other words are a note', async () => {
+    await using mesh = await asked('peer:plan', planQuestion);
+    mesh.github.comment(7, 'anna', `/peer approve\r\n\r\nBe quick.\r\n\r\n${'> A step of the plan\r\n'.repeat(200)}`);
+    await mesh.poll();
+    expect(mesh.commands('retry')).toMatchObject([{ approve: true, answer: 'Be quick.' }]);
   });
 
   test('the issue shows it once, with its list, and then an answer from the page', async () => {

@@ -272,7 +272,7 @@ describe('a person gets a comment of its own', () => {
     expect(notices()).toEqual([]);
     await poller().report(name, [failed], nameOf);
     await poller().report(name, [failed, reported({ name: 'failed', reason: 'still' }, { round: 2 })], nameOf);
-    await clock.pass(25 * 3_600_000);
+    await clock.pass(15 * 24 * 3_600_000);
     await poller().report(name, [reported({ name: 'failed', reason: 'old' }, { round: 3 })], nameOf);
     expect(notices()).toEqual([expect.stringContaining('failed: no'), expect.stringContaining('failed: still')]);
   });
