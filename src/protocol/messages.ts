@@ -4,7 +4,7 @@ import { ballotSchema, ownerSchema, versionSchema } from './ballot.ts';
 import { bidAnswerSchema } from './bids.ts';
 import { checkpointSchema } from './checkpoint.ts';
 import { advertSchema } from './mesh/hello.ts';
-import { meshKeySchema, signedMemberSchema } from './mesh/member.ts';
+import { meshKeySchema, namedPeerSchema, signedMemberSchema } from './mesh/member.ts';
 import { draftSchema, signedRecordSchema } from './record.ts';
 import { outcomeSchema, publicationSchema, taskStateSchema } from './state.ts';
 import { commitMetadataShape, progressSchema, stampSchema, summarySchema } from './summary.ts';
@@ -257,6 +257,8 @@ export const messageSchema = z.discriminatedUnion('type', [
     members: z.array(signedMemberSchema).max(Limits.members),
     key: meshKeySchema.nullable(),
     reply: z.boolean(),
+    /** On a new link in an open mesh: the PCs that the sender knows, and the receiver may never meet. */
+    met: z.array(namedPeerSchema).max(Limits.members).readonly().optional(),
   }),
   /**
    * Reports that `peer` runs an incompatible protocol version. `polls` lists the repositories that the sender lets

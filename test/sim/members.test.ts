@@ -1,4 +1,9 @@
 import { expect, it } from 'vitest';
+import { encodeCbor } from '../../src/protocol/values/cbor.ts';
+import { Limits } from '../../src/protocol/values/limits.ts';
+import { whyNotReleased } from '../support/other-programs.ts';
+import { openedMembers } from './opened.ts';
+import { load, programOf } from './programs.ts';
 import { run } from './run.ts';
 import { peerIdOf, World } from './world.ts';
 
@@ -65,6 +70,83 @@ it('a PC that crashed while the mesh was idle still knows whom it must not shut 
   for (const name of ['bea', 'cid']) world.start(name);
   world.runFor(30_000);
   expect(world.peers('ada')).toEqual(['ada', 'bea', 'cid']);
+});
+
+it.each(['an invitation', 'the key'])('a PC that came by %s keeps the PCs that were off meanwhile', (way) => {
+  const world = new World(names.map((name) => ({ name, later: name === 'dan' })));
+  world.runFor(5_000);
+  for (const name of ['ada', 'bea']) world.exit(name);
+  world.runFor(5_000);
+  if (way === 'an invitation') {
+    world.reply(world.command('cid', { type: 'admit', peer: peerIdOf('dan'), name: 'dan' }));
+    world.exit('cid');
+  }
+  world.copyMesh('cid', 'dan');
+  world.start('dan');
+  world.runFor(2_000);
+  world.kill('dan');
+  if (world.isUp('cid')) world.exit('cid');
+  world.start('dan');
+  remove(world, 'dan', 'cid');
+  for (const name of ['ada', 'bea', 'cid']) world.start(name);
+  world.runFor(30_000);
+  expect(world.peers('dan')).toEqual(['ada', 'bea', 'dan']);
+  expect(world.members('ada')).toContain('+ada +bea +dan -cid');
+});
+
+it.skipIf(whyNotReleased !== null)('a PC keeps the first PC, which has invited with an older version', async () => {
+  await load('latest-release');
+  const program = programOf('latest-release');
+  const world = new World([
+    { name: 'ada', program },
+    { name: 'bea', program, later: true },
+    { name: 'cid', later: true },
+  ]);
+  for (const [host, guest] of [
+    ['ada', 'bea'],
+    ['bea', 'cid'],
+  ] as const) {
+    world.reply(world.command(host, { type: 'admit', peer: peerIdOf(guest), name: guest }));
+    world.exit(host);
+    world.copyMesh(host, guest);
+    world.start(guest);
+  }
+  remove(world, 'cid', 'bea');
+  world.start('ada');
+  world.runFor(30_000);
+  expect(world.peers('cid')).toEqual(['ada', 'cid']);
+});
+
+it.skipIf(whyNotReleased !== null)('an older version accepts admissions that name a PC with a long name', async () => {
+  await load('latest-release');
+  const program = programOf('latest-release');
+  const world = new World([
+    { name: 'ada', called: '語'.repeat(100) },
+    { name: 'bea', program },
+  ]);
+  world.runFor(5_000);
+  world.reply(world.command('ada', { type: 'admit', peer: peerIdOf('cid'), name: 'cid' }));
+  world.runFor(1_000);
+  const entries = world.sent.flatMap(({ message }) =>
+    message.type === 'members' ? openedMembers(message.members) : [],
+  );
+  const sizes = entries.map(({ body: { met } }) => encodeCbor({ met: met ?? null }).length);
+  expect(Math.max(...sizes)).toBeGreaterThan(120);
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(Limits.unknownFields);
+  expect(world.members('bea')).toBe(world.members('ada'));
+});
+
+it('an invitation brings along no PC that its author met after the mesh had closed', () => {
+  const world = new World(names.map((name) => ({ name, later: name === 'cid' || name === 'dan' })));
+  world.runFor(5_000);
+  const cut = world.cut(['ada'], ['bea', 'cid', 'dan'], { loud: true });
+  world.reply(world.command('ada', { type: 'remove-member', peer: null, key }));
+  world.start('cid');
+  world.runFor(2_000);
+  world.reply(world.command('bea', { type: 'admit', peer: peerIdOf('dan'), name: 'dan' }));
+  world.heal(cut);
+  world.runFor(60_000);
+  expect(world.members('ada')).toBe('07070707 +ada +bea +dan');
 });
 
 it('two people who remove different PCs at once agree in the end', () => {

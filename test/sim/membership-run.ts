@@ -1,3 +1,4 @@
+import { KeptMembers } from './oracles/kept-members.ts';
 import { LastingRemovals } from './oracles/removals.ts';
 import { Random } from './random.ts';
 import { NamedEvents, type RunOptions, type RunResult, type Violation } from './result.ts';
@@ -45,6 +46,7 @@ export function runMembership({ seed }: RunOptions): RunResult {
     world.command(on, { type: 'remove-member', peer: name === null ? null : peerIdOf(name), key });
     world.runFor(10);
     oracle.removed(on, name, listOf(on));
+    if (name !== null) kept.removed(name, listOf(on));
     if (wasOpen) oracle.closed(on, listOf(on));
     log.push(`${on} removes ${name ?? 'the codes'}: ${world.members(on)}`);
   };
@@ -54,6 +56,7 @@ export function runMembership({ seed }: RunOptions): RunResult {
       world.command(on, { type: 'admit', peer: peerIdOf(guest), name: guest });
       world.runFor(10);
       oracle.invited(on, guest);
+      kept.invited(on, guest);
     }
     if (world.isUp(guest)) world.kill(guest);
     world.copyMesh(on, guest);
@@ -79,6 +82,11 @@ export function runMembership({ seed }: RunOptions): RunResult {
   };
 
   world.runFor(random.between(0, 3_000));
+  // A founder that the others have not met yet only has the key.
+  const knownFounders = founders.filter((name) => founders.every((other) => world.hasMet(other, name)));
+  const kept = new KeptMembers(knownFounders, (text) =>
+    violations.push({ invariant: 'I23', atMs: Math.round(world.nowMs), text }),
+  );
   for (let step = 0; step < steps; step += 1) {
     const on = random.pick([...joined]);
     const other = random.pick(names);
@@ -96,7 +104,9 @@ export function runMembership({ seed }: RunOptions): RunResult {
   for (const name of joined) if (!world.isUp(name)) world.start(name);
   world.runFor(settleMs);
   check();
-  oracle.settled(new Map([...joined].map((name) => [name, world.members(name)])));
+  const lists = new Map([...joined].map((name) => [name, world.members(name)]));
+  oracle.settled(lists);
+  kept.settled(lists);
   return {
     seed,
     profile: 'members',

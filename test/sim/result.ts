@@ -31,7 +31,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I22. */
+/** `invariant` is one of I1 to I23. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;

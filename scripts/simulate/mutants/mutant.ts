@@ -26,6 +26,7 @@ export const Invariants = [
   'I20',
   'I21',
   'I22',
+  'I23',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

@@ -115,11 +115,12 @@ export class Core {
   }
 
   #onPeerUp(peer: PeerId, hello: Hello, step: Step): void {
-    const { membership, leaders, adverts, sync, incompatiblePeers, resolutions } = this.#machines;
+    const { membership, members, leaders, adverts, sync, incompatiblePeers, resolutions } = this.#machines;
     const { hasRestarted } = membership.onPeerUp(peer, hello, step);
     if (hasRestarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
     adverts.recordPeerFunds(hello.advert);
     resolutions.sendToNewPeer(peer, hello.role === 'client', step);
+    members.onPeerUp(peer, step);
     sync.onPeerUp(peer, step);
     incompatiblePeers.onPeerUp(peer, step);
     leaders.reevaluateAll(step);

@@ -9,6 +9,9 @@ import { nameSchema } from '../values/schemas.ts';
 
 const signatureSchema = bytesSchema.refine((bytes) => bytes.length === 64, 'not an Ed25519 signature');
 
+export const namedPeerSchema = z.object({ peer: peerIdSchema, name: nameSchema });
+export type NamedPeer = Readonly<z.infer<typeof namedPeerSchema>>;
+
 /** An entry of the member list: the admission of one peer to the mesh, or its removal. */
 const memberSchema = extensible({
   peer: peerIdSchema,
@@ -23,6 +26,12 @@ const memberSchema = extensible({
    * issue-mesh versions omit the field.
    */
   overrides: z.array(z.string().max(12)).max(Limits.overriddenRemovals).readonly().optional(),
+  /**
+   * Only in an admission to an open mesh: a PC that the author has met, and the guest perhaps never will. It grants
+   * nothing, but the PC that closes the mesh treats it as one that it has met itself. An entry names only one PC,
+   * because older versions accept at most 256 bytes of unknown fields.
+   */
+  met: namedPeerSchema.optional(),
 });
 export type MemberBody = Readonly<z.infer<typeof memberSchema>>;
 

@@ -77,6 +77,21 @@ export const memberMutants: readonly Mutant[] = [
         find: 'if (previous === undefined) step.persist(record);',
         replace: 'if (previous === undefined) step.persistLazily(record);',
       },
+      {
+        file: 'src/peer/core/mesh/known-peers.ts',
+        find: "step.persist({ kind: 'peer',",
+        replace: "step.persistLazily({ kind: 'peer',",
+      },
+    ],
+  },
+  {
+    id: 'hearsay-ignored',
+    mistake: 'Members: the PC that closes the mesh admits only the PCs that it has met itself',
+    breaks: ['I23'],
+    profile: 'members',
+    edits: [
+      { file: 'src/peer/core/mesh/members.ts', find: '...authors, ...heardOf, ', replace: '' },
+      { file: 'src/peer/core/mesh/known-peers.ts', find: 'this.#peers.has(peer) ||', replace: 'true ||' },
     ],
   },
 ];

@@ -1,4 +1,5 @@
 import type { Advert } from '../../../protocol/mesh/hello.ts';
+import type { NamedPeer } from '../../../protocol/mesh/member.ts';
 import { compareStrings, type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { Step } from '../step/step.ts';
@@ -71,10 +72,18 @@ export class KnownPeers {
    * Returns the peers seen in the last year, most recent last. Records written by the first release have no date, and
    * count as recent.
    */
-  recentlySeen(now: WallMs): readonly { readonly peer: PeerId; readonly name: string }[] {
+  recentlySeen(now: WallMs): readonly NamedPeer[] {
     return [...this.#peers]
       .flatMap(([peer, { name, heardAt = now }]) => (now - heardAt < membershipTtlMs ? [{ peer, name }] : []))
       .slice(-maxRecentPeers);
+  }
+
+  /** Records a peer that only a neighbour has met. It never evicts one that this peer has met. */
+  recordHearsay({ peer, name }: NamedPeer, step: Step): void {
+    if (this.#peers.has(peer) || this.#peers.size >= maxRecentPeers) return;
+    const fields = { name, addresses: [], heardAt: step.wallMs };
+    this.#peers.set(peer, fields);
+    step.persist({ kind: 'peer', peer, ...fields });
   }
 
   /**

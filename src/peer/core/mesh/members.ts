@@ -2,6 +2,7 @@ import {
   type MemberListEntry,
   type MembershipStatus,
   type MeshKey,
+  type NamedPeer,
   type SignedMember,
   signKey,
   signMember,
@@ -20,10 +21,8 @@ import {
 } from './member-list.ts';
 import type { Membership } from './membership.ts';
 
-interface NamedPeer {
-  readonly peer: PeerId;
-  readonly name: string;
-}
+/** With up to 4 bytes per character, `met` stays within `Limits.unknownFields`. */
+const maxMetNameLength = 40;
 
 const initialKey: MeshKey = { key: new Uint8Array(32), change: null };
 
@@ -31,7 +30,8 @@ const initialKey: MeshKey = { key: new Uint8Array(32), change: null };
  * Manages the member list and the mesh key.
  *
  * A mesh starts open: any peer with the initial key is a member. The first removal closes the mesh. The removing PC
- * adds every peer that it has seen to the list, and rotates the key. From then on, only listed peers are members.
+ * adds every peer that it has seen or heard of to the list, and rotates the key. From then on, only listed peers are
+ * members.
  *
  * The list and the key are sent together, only over direct links between members and never by gossip. A PC that was
  * offline receives them in the join handshake: see `src/peer/network/handshake/`.
@@ -99,7 +99,12 @@ export class Members {
     // Idempotent: a peer repeats its join request if the reply was lost.
     if (this.#list.entryByPeer.get(peer)?.body.isMember !== true) {
       const { key, entries } = this.#list;
-      this.#applyList(createMemberList(key, [...entries, this.#createEntry({ peer, name }, true, step)]), step);
+      const news = this.#unlistedPeers(step.wallMs)
+        .filter((met) => met.peer !== peer && !entries.some(({ body }) => body.met?.peer === met.peer))
+        .map((met) => ({ peer, name, met: { ...met, name: [...met.name].slice(0, maxMetNameLength).join('') } }));
+      // Rising counts let versions that keep one entry per peer choose the same one.
+      const admissions = [...news, { peer, name }].map((fields, index) => this.#createEntry(fields, true, step, index));
+      this.#applyList(createMemberList(key, [...entries, ...admissions]), step);
       step.emit({ type: 'member-added', peer, name });
     }
     step.reply(id, { type: 'admitted' });
@@ -118,6 +123,14 @@ export class Members {
     step.reply(id, { type: 'member-removed', outdated: outdatedPeers });
   }
 
+  /** Tells a new neighbour of the unlisted PCs that are absent, or it would shut them out when it closes the mesh. */
+  onPeerUp(to: PeerId, step: Step): void {
+    if (!this.#membership.isNonClientLink(to) || !this.#membership.allSupportNotes([to])) return;
+    const present = new Set([this.#config.self, ...this.#membership.neighbours()]);
+    const met = this.#unlistedPeers(step.wallMs).filter(({ peer }) => !present.has(peer));
+    if (met.length > 0) step.send(to, { type: 'members', ...this.payloadFor(to), reply: false, met });
+  }
+
   /**
    * Sends the member list to a peer whose list has a different `digest`. Skips a peer that sends no digest: it runs the
    * first issue-mesh release, which has no member list.
@@ -130,11 +143,12 @@ export class Members {
   onMembers(
     from: PeerId,
     members: readonly MemberListEntry[],
-    { key, reply: wantsReply }: Omit<MembersMessage, 'members'>,
+    { key, reply: wantsReply, met = [] }: Omit<MembersMessage, 'members'>,
     step: Step,
   ): void {
     if (this.statusOf(from) !== 'member') return;
     if (key === null) return this.#onRemovalClaim(members, step);
+    for (const one of met) if (one.peer !== this.#config.self) this.#membership.knownPeers.recordHearsay(one, step);
     const remoteList = createMemberList(key, members);
     this.#applyList(mergeMemberLists(this.#list, remoteList), step);
     const isRemoteListDifferent = digestOf(remoteList) !== this.digest;
@@ -188,21 +202,32 @@ export class Members {
     return this.#membership.neighbours().filter((peer) => !this.#membership.allSupportNotes([peer]));
   }
 
-  #createEntry({ peer, name }: NamedPeer, isMember: boolean, step: Step): MemberListEntry {
-    const body = { peer, name, isMember, edit: this.#nextEdit(), at: step.wallMs };
+  #createEntry(
+    { peer, name, met }: NamedPeer & { met?: NamedPeer },
+    isMember: boolean,
+    step: Step,
+    skip = 0,
+  ): MemberListEntry {
+    const body = { peer, name, isMember, edit: this.#nextEdit(skip), at: step.wallMs, ...(met && { met }) };
     return signMember(isMember ? { ...body, overrides: removalHashesOf(this.#list, peer) } : body, this.#config.sign);
   }
 
   /** Returns the Lamport timestamp for a new entry or key: a counter above all known edits, and this peer's id. */
-  #nextEdit(): Edit {
+  #nextEdit(skip = 0): Edit {
     const { key, entries } = this.#list;
     const counts = entries.map(({ body }) => body.edit.count);
-    return { count: Math.max(key.change?.edit.count ?? 0, ...counts) + 1, by: this.#config.self };
+    return { count: Math.max(key.change?.edit.count ?? 0, ...counts) + 1 + skip, by: this.#config.self };
   }
 
+  /** Returns the PCs of an open mesh that have no entry. The name that this peer has seen wins. */
   #unlistedPeers(now: WallMs): readonly NamedPeer[] {
     if (this.isClosed) return [];
-    return this.#membership.recentlySeenPeers(now).filter(({ peer }) => !this.#list.entryByPeer.has(peer));
+    const { entries, entryByPeer } = this.#list;
+    // The admissions of older versions tell only of their author.
+    const authors = entries.map(({ body: { edit } }) => ({ peer: edit.by, name: this.#membership.nameOf(edit.by) }));
+    const heardOf = entries.flatMap(({ body }) => body.met ?? []);
+    const known = [...authors, ...heardOf, ...this.#membership.recentlySeenPeers(now)];
+    return [...new Map(known.map((one) => [one.peer, one])).values()].filter(({ peer }) => !entryByPeer.has(peer));
   }
 }
 
