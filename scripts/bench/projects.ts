@@ -41,7 +41,7 @@ function manyFiles(tracked: number, installed: number): GeneratedProject {
       '.gitignore': 'node_modules\n',
       '.npmrc': npmrc,
       'package.json': JSON.stringify({
-        scripts: { install: 'node install.js', test: 'node --test a.test.js' },
+        scripts: { install: 'test -d node_modules/p1 || node install.js', test: 'node --test a.test.js' },
         dependencies: { local: 'file:./local' },
       }),
       'local/package.json': JSON.stringify({ name: 'local', version: '1.0.0' }),

@@ -65,7 +65,9 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
   downloads:
-    'The [built base](testing.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',
+    'The [warm checkout](testing.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',
+  checks:
+    'What the peer has [learned](testing.md#what-the-peer-remembers) about the checks of each repository. It may be deleted.',
   workspaces: 'Clones of agents. `kept-*` folders hold unpublished work.',
   agentLogs: 'What agents printed, for 30 days and at most 1 GiB.',
   service: 'What `peer service install` made: the start script, and `environment` with the keys of the peer.',

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { lstat, mkdir, realpath, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { mkdir, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { run } from '../base/run.ts';
 import { spawnJob } from '../base/supervisor.ts';
 import { sandboxHomeOf } from '../sandbox/sandbox.ts';
@@ -109,18 +109,6 @@ export async function removeFolderInBackground(path: string, trashDir: string): 
   spawnJob('deleting the folder of an attempt', () =>
     run('nice', ['sh', '-c', script, 'sh', trashedPath], { timeoutMs: noTimeoutMs }),
   );
-}
-
-/**
- * Whether the folder, or its nearest existing ancestor, resolves to a path inside the clone. A repository can contain
- * symlinks to anywhere.
- */
-export async function isInsideClone(clone: string, folder: string): Promise<boolean> {
-  const realPath = await realpath(folder).catch(() => null);
-  if (realPath === null)
-    return (await lstat(folder).catch(() => null)) === null && isInsideClone(clone, dirname(folder));
-  const root = await realpath(clone).catch(() => null);
-  return root !== null && (realPath === root || realPath.startsWith(`${root}/`));
 }
 
 /**

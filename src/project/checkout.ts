@@ -1,14 +1,19 @@
+import { lstatSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../base/exit.ts';
 import { oneLine } from '../base/lines.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
+import { createCommand, type ProjectCommand } from '../ecosystems/ecosystem.ts';
+import { make } from '../ecosystems/table.ts';
+import { Tree } from '../ecosystems/tree.ts';
+import type { SaveRequest } from '../git/base/base.ts';
 import type { View } from '../git/base/view.ts';
 import type { LentFile } from '../git/commit/checks/leaks.ts';
 import type { GitFileEntry } from '../git/commit/staging/index-files.ts';
+import type { PristineClone } from '../git/workspace/baseline.ts';
 import type { Obstacle } from '../protocol/causes.ts';
 import { noSandbox, type Sandbox } from '../sandbox/sandbox.ts';
-import { createCommand, type ProjectCommand } from './ecosystems/ecosystem.ts';
-import { make } from './ecosystems/table.ts';
 import { findProjects, findProjectsForFolder, isInSideFolder, type Project } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
 import { Builder } from './setup/builder.ts';
@@ -23,9 +28,6 @@ import {
   type PlanRequest,
 } from './testing/plan.ts';
 import { findToolchain, type Toolchain, withToolchain } from './toolchain.ts';
-import { Tree } from './tree.ts';
-import { planWorkflows } from './workflows/plan-workflows.ts';
-import type { WorkflowSource } from './workflows/workflow.ts';
 
 export interface CheckoutOptions extends ShellOptions {
   readonly view: View;
@@ -36,6 +38,8 @@ export interface CheckoutOptions extends ShellOptions {
   /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
+  /** Aborts the attempt. A save of the warm checkout goes on when only a command is stopped, or it would be lost. */
+  readonly signal: AbortSignal;
   /** Receives a line for the log. */
   readonly onNotice: (text: string) => void;
 }
@@ -65,6 +69,25 @@ const baseSetupSchema = z.object({
 export const retryCold = <T>(action: (isCold: boolean) => Promise<T>): Promise<T> =>
   action(false).catch((error: unknown) => (error instanceof WarmSetupError ? action(true) : Promise.reject(error)));
 
+/** Runs `action` in the view that `withView` opens, with a sandbox of its own. `action` must call `checkout.setUp`. */
+export function withNewCheckout<T>(
+  options: Omit<CheckoutOptions, 'sandbox' | 'paths' | 'view'> & { readonly openSandbox: () => Sandbox },
+  action: (checkout: Checkout) => Promise<T>,
+  withView: (isCold: boolean, use: (clone: PristineClone) => Promise<T>) => Promise<T>,
+): Promise<T> {
+  return retryCold((isCold) =>
+    withView(isCold, async ({ sandboxPaths: paths, view }) => {
+      const sandbox = options.openSandbox();
+      try {
+        const checkout = await Checkout.open({ ...options, sandbox, paths, view });
+        return await action(checkout).finally(() => checkout.close());
+      } finally {
+        await sandbox.close();
+      }
+    }),
+  );
+}
+
 /** Installs and builds one view, and plans its checks. The view is the agent's, or a fresh one in which checks run. */
 export class Checkout {
   /** The sandbox, with the repository's toolchain on PATH. The agent runs in the same sandbox. */
@@ -73,13 +96,15 @@ export class Checkout {
   readonly tree: Tree;
   readonly toolchain: Toolchain;
   readonly #options: CheckoutOptions;
-  readonly #projects: readonly Project[];
+  readonly projects: readonly Project[];
   readonly #installer: Installer;
   readonly #builder: Builder;
   readonly #baseTree: Tree | null;
   readonly #baseSetup: z.infer<typeof baseSetupSchema> | undefined;
   readonly #customSetup: ProjectCommand | false | null;
   #lentFiles: readonly LentFile[] = [];
+  #lentAtMs = 0;
+  #setUpAtMs = 0;
 
   private constructor(
     options: CheckoutOptions,
@@ -90,7 +115,7 @@ export class Checkout {
   ) {
     this.#options = options;
     this.tree = tree;
-    this.#projects = projects;
+    this.projects = projects;
     this.toolchain = toolchain;
     this.#customSetup = customSetup;
     this.sandbox = withToolchain(options.sandbox, toolchain);
@@ -99,17 +124,18 @@ export class Checkout {
     const { before } = options;
     const canRunHere = (projectCommand: ProjectCommand) => this.canRun(projectCommand);
     const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
+    this.#baseTree = built && treeOf(built.files);
     this.#installer = new Installer({
       shell: this.shell,
       customCommand: customSetup,
       baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
+      installedTree: this.#baseTree,
       baselineInstalls: before?.installs,
       toolFolders: toolchain.binFolders,
       canRun: canRunHere,
     });
     this.#baseSetup = baseSetupSchema.safeParse(built?.setup).data;
     const { built: ids = [], outputs = {} } = this.#baseSetup ?? {};
-    this.#baseTree = built && treeOf(built.files);
     this.#builder = new Builder(this.shell, canRunHere, this.#baseTree && { tree: this.#baseTree, ids, outputs });
   }
 
@@ -137,7 +163,17 @@ export class Checkout {
   }
 
   get initialState(): StateBeforeChange {
-    return { baselineFiles: this.#options.baselineFiles, projects: this.#projects, installs: this.#installer.installs };
+    return { baselineFiles: this.#options.baselineFiles, projects: this.projects, installs: this.#installer.installs };
+  }
+
+  /** False if the user has set or disabled the test command. */
+  get detectsChecks(): boolean {
+    return this.#options.settings.verify === null;
+  }
+
+  /** The clone's path, as commands see it. */
+  get commandsCloneDir(): string {
+    return this.sandbox.toSandboxPath(this.tree.clone, this.#options.paths);
   }
 
   get canBecomeBase(): boolean {
@@ -146,8 +182,8 @@ export class Checkout {
 
   /** The projects of the task's folder, and those that the base has installed, so that all of it stays current. */
   get #relevantProjects(): readonly Project[] {
-    const ofFolder = findProjectsForFolder(this.#projects, this.#options.folder);
-    return this.#projects.filter((project) => ofFolder.includes(project) || this.#baseSetup?.installs[project.id]);
+    const ofFolder = findProjectsForFolder(this.projects, this.#options.folder);
+    return this.projects.filter((project) => ofFolder.includes(project) || this.#baseSetup?.installs[project.id]);
   }
 
   /**
@@ -160,7 +196,7 @@ export class Checkout {
     const lendResult = await lendFiles(paths.clone, settings.lend);
     this.#lentFiles = lendResult.files;
     // The clock of file times lags by up to 10 ms.
-    const lentAtMs = Date.now() - 10;
+    this.#lentAtMs = Date.now() - 10;
     const run = () => this.#installAndBuild(deadline, shouldBuild);
     const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
     const { steps, builds } = await (access?.during(run, (host) => onNotice(`the setup downloads from ${host}`)) ??
@@ -177,27 +213,52 @@ export class Checkout {
         built: this.#builder.builtIds,
         outputs: this.#builder.outputs,
       };
-      // An empty file is not private, nor is one that the repository also has, such as an unchanged `.env.example`.
-      const lentFiles = this.#lentFiles.map(({ path, blobId, readContent }) => {
-        const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
-        return { path, privateContent: isPrivate ? readContent() : null };
-      });
-      await view
-        .save?.({ setup, lentFiles, lentAtMs, hasRunCommands, signal: deadline.signal })
-        .catch((error: unknown) => {
-          deadline.signal.throwIfAborted();
-          onNotice(`the setup is not kept for the next task: ${messageOf(error)}`);
-        });
+      await this.#save({ setup, hasRunCommands });
     }
+    this.#setUpAtMs = Date.now();
     return { lendResult, steps, builds };
+  }
+
+  /**
+   * Adds to the warm checkout what the checks have left in caches. Tools trust the times of files, so a cache that was
+   * built from edited sources would look current once those are restored. Such a cache is not kept.
+   */
+  async keepCaches(): Promise<void> {
+    await this.shell.cleanUp();
+    const isEdited = (path: string): boolean =>
+      (lstatSync(join(this.tree.clone, path), { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > this.#setUpAtMs;
+    const onlyFolders = this.projects
+      .filter(
+        ({ ecosystem, tree }) =>
+          !tree.pathsMatching(ecosystem.sources).some((path) => isEdited(posix.join(tree.folder, path))),
+      )
+      .flatMap(({ ecosystem, tree }) =>
+        (ecosystem.caches ?? [])
+          .filter((name) => tree.subtree(name).paths.length === 0)
+          .map((name) => posix.join(tree.folder, name)),
+      );
+    await this.#save({ setup: null, hasRunCommands: true, onlyFolders });
+  }
+
+  async #save(request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyFolders'>): Promise<void> {
+    const { view, signal, onNotice } = this.#options;
+    // An empty file is not private, nor is one that the repository also has, such as an unchanged `.env.example`.
+    const lentFiles = this.#lentFiles.map(({ path, blobId, readContent }) => {
+      const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
+      return { path, privateContent: isPrivate ? readContent() : null };
+    });
+    await view.save?.({ ...request, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      onNotice(`the setup is not kept for the next task: ${messageOf(error)}`);
+    });
   }
 
   async #installAndBuild(deadline: Deadline, shouldBuild: boolean): Promise<Omit<SetupResult, 'lendResult'>> {
     const { settings, view } = this.#options;
     const projects = this.#relevantProjects;
     // Nothing would update the outputs before the user's own test command.
-    await this.#builder.removeStaleOutputs(this.#projects, typeof settings.verify === 'string');
-    const steps = await this.#installer.setUp(projects, this.#baseSetup?.installs ?? {}, deadline);
+    await this.#builder.removeStaleOutputs(this.projects, typeof settings.verify === 'string');
+    const steps = await this.#installer.setUp(projects, this.#baseSetup?.installs ?? {}, deadline, shouldBuild);
     const [failure] = steps.flatMap((step) => (step.type === 'failed' ? [step.failure] : []));
     // The user's command may fail on top of its own earlier result, as `mkdir build` does.
     if (this.#customSetup && view.built !== null && failure && failure.exitCode !== null && failure.obstacle === null)
@@ -220,23 +281,16 @@ export class Checkout {
   }
 
   /** Plans the checks for a change. `tree` has the clone's current files. Returns null if checks are disabled. */
-  async planChecks(request: Pick<PlanRequest, 'changedPaths' | 'jobs'>, tree = this.tree): Promise<CheckPlan | null> {
+  async planChecks(request: Pick<PlanRequest, 'changedPaths' | 'lacks'>, tree = this.tree): Promise<CheckPlan | null> {
     const { settings, folder, before = this.initialState } = this.#options;
     const { changedPaths } = request;
     if (settings.verify === false) return null;
     if (settings.verify !== null) return createCustomPlan(settings.verify, folder);
     const isKnown = tree === this.tree && !changedPaths.some(isInSideFolder);
-    const projects = isKnown ? this.#projects : await findProjects(tree, folder, changedPaths);
+    const projects = isKnown ? this.projects : await findProjects(tree, folder, changedPaths);
     const findUnbuiltPaths = (project: Project) => this.#builder.findUnbuiltPaths(project);
-    const plan = await createCheckPlan(projects, { ...request, isConfined: this.shell.isConfined, findUnbuiltPaths });
+    const plan = await createCheckPlan(projects, { ...request, findUnbuiltPaths });
     return { ...plan, checks: [...plan.checks, ...findRemovedChecks(before.projects, projects, changedPaths, tree)] };
-  }
-
-  /** Reads the jobs that a pull request starts from the workflows of `base`. */
-  async planJobs(base: Pick<WorkflowSource, 'files' | 'readFile' | 'baseBranch' | 'changedPaths'>) {
-    const { settings, paths } = this.#options;
-    const workspaceDir = this.sandbox.toSandboxPath(paths.clone, paths);
-    return settings.verify === null ? planWorkflows({ ...base, workspaceDir }) : [];
   }
 
   ensureInstalled(project: Project, deadline: Deadline): Promise<CommandFailure | null> {

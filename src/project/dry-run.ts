@@ -1,29 +1,37 @@
 import { randomUUID } from 'node:crypto';
-import { mkdtemp } from 'node:fs/promises';
+import { mkdir, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Tree } from '../ecosystems/tree.ts';
+import { Bases } from '../git/base/bases.ts';
 import { cloneFolderName } from '../git/clone.ts';
 import { listTreeFiles } from '../git/commit/staging/index-files.ts';
+import { freeBytesOf } from '../git/disk-space.ts';
 import { tryRemoveFolder } from '../git/folders.ts';
 import type { GitRemote } from '../git/git.ts';
+import { readCommitFile } from '../git/git-queries.ts';
 import { Mirrors } from '../git/mirror.ts';
 import { withPristineClone } from '../git/workspace/baseline.ts';
 import type { Repository } from '../protocol/record.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
-import { Checkout } from './checkout.ts';
+import { type SetupResult, withNewCheckout } from './checkout.ts';
 import { isInSideFolder } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
 import { type ShellEvent, testTimeoutMs } from './shell/shell.ts';
 import { computeVerdict } from './testing/compute-verdict.ts';
-import { type CheckedView, checkView } from './testing/run-checks.ts';
+import { CheckMemory } from './testing/memory.ts';
+import { planRehearsal, type Rehearsal, rehearseJobs, rehearseTests } from './testing/rehearse.ts';
+import { type Revision, StartingCommit } from './testing/starting-commit.ts';
 import type { Verdict } from './testing/verdict.ts';
+import { planWorkflows } from './workflows/plan-workflows.ts';
 
 export interface DryRunRequest {
   readonly repository: Repository;
   readonly remote: GitRemote;
   readonly settings: ProjectSettings;
-  readonly sandbox: Sandbox;
+  readonly openSandbox: () => Sandbox;
+  readonly isConfined: boolean;
   /** An existing folder in which the temporary clone is created. */
   readonly scratchFolder: string;
   readonly limits: TimeLimits;
@@ -33,7 +41,8 @@ export interface DryRunRequest {
   readonly onNotice: (text: string) => void;
 }
 
-export interface DryRunResult extends CheckedView {
+export interface DryRunResult {
+  readonly setup: SetupResult;
   /** The verdict that a harmless change would get. Null if checks are disabled. */
   readonly verdict: Verdict | null;
   /** Why a change to some other source file would not be verified. */
@@ -41,68 +50,68 @@ export interface DryRunResult extends CheckedView {
 }
 
 /**
- * Clones, installs and tests a repository as a real task would, but without an agent. Bypasses the shared git mirrors
- * and the bases, because a running peer owns them.
+ * Rehearses a repository's checks as a task does, but without an agent. It has a mirror, a warm checkout and a memory of
+ * its own, because a running peer owns the real ones.
  * @throws GitError or WorkspaceError.
  */
 export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
-  const { repository, remote, scratchFolder, signal } = request;
-  const tempFolder = await mkdtemp(join(scratchFolder, 'rehearsal-'));
+  const { repository, remote, settings, limits, signal } = request;
+  const tempFolder = await mkdtemp(join(request.scratchFolder, 'rehearsal-'));
+  const bases = new Bases(tempFolder, freeBytesOf, true);
+  const tagPrefix = `rehearsal.${randomUUID()}.`;
   try {
     const startedAt = performance.now();
     const mirrors = new Mirrors(tempFolder);
     const { dir: mirrorDir, base } = await mirrors.refresh(remote, null, signal);
-    const files = await listTreeFiles(base.commit, { gitDir: mirrorDir, signal });
-    const cloneOptions = {
-      root: tempFolder,
-      repositoryName: cloneFolderName(repository),
-      lease: null,
-      isCold: true,
-      trustedTip: base.commit,
-      identity: null,
-      mirrorDir,
-      mirrors,
-      remote,
-      commit: base.commit,
-      files,
-      signal,
-    };
-    return await withPristineClone(cloneOptions, async ({ sandboxPaths, view }) => {
-      request.onCloned(base.branch, performance.now() - startedAt);
-      const tagPrefix = `rehearsal.${randomUUID()}.`;
-      const checkout = await Checkout.open({
-        ...request,
-        paths: sandboxPaths,
-        view,
-        folder: '',
-        tagPrefix,
+    const { commit, branch } = base;
+    const files = await listTreeFiles(commit, { gitDir: mirrorDir, signal });
+    request.onCloned(branch, performance.now() - startedAt);
+    const root = join(tempFolder, 'view');
+    const view = { root, commit, files, mirrorDir, mirrors, remote, signal, trustedTip: commit, identity: null };
+    const withCheckout: Revision['withCheckout'] = (_, action) =>
+      withNewCheckout({ ...request, folder: '', tagPrefix }, action, async (isCold, use) => {
+        const lease = bases.lease({ mirrorDir, branch, tip: commit, fingerprint: '' });
+        await mkdir(root, { recursive: true });
+        return withPristineClone({ ...view, lease, isCold, repositoryName: cloneFolderName(repository) }, use).finally(
+          async () => {
+            await lease.giveBack(root);
+            await tryRemoveFolder(root);
+            lease.release();
+          },
+        );
       });
-      try {
-        return await setUpAndCheck(checkout, request, base.branch);
-      } finally {
-        await checkout.close();
-        await removeComposeProject(composeProjectName(tagPrefix));
-      }
+    const tree = Tree.of(root, files);
+    const readFile = (path: string) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
+    const source = {
+      files: tree.paths,
+      readFile,
+      repository,
+      baseBranch: branch,
+      changedPaths: null,
+    };
+    const result = await predict({
+      start: new StartingCommit({ commit, tree, withCheckout }, new CheckMemory(join(tempFolder, 'checks.json')), ''),
+      workflowJobs: settings.verify === null ? await planWorkflows(source) : [],
+      changedPaths: tree.paths.filter((path) => !isInSideFolder(path)),
+      isConfined: request.isConfined,
+      deadline: { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal },
     });
+    return settings.verify === false ? { ...result, verdict: null } : result;
   } finally {
+    await bases.close();
+    await removeComposeProject(composeProjectName(tagPrefix));
     await tryRemoveFolder(tempFolder);
   }
 }
 
-/** A harmless change behaves like the base, so the runs are compared with themselves. */
-async function setUpAndCheck(checkout: Checkout, request: DryRunRequest, baseBranch: string): Promise<DryRunResult> {
-  const { limits, signal, settings } = request;
-  const { tree } = checkout;
-  const readFile = (path: string) => tree.read(path);
-  const checked = await checkView(checkout, {
-    changedPaths: tree.paths.filter((path) => !isInSideFolder(path)),
-    jobs: await checkout.planJobs({ files: tree.paths, readFile, baseBranch, changedPaths: null }),
-    deadline: { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal },
-    selectChecks: (checks) => checks,
-    isKnownFailure: () => false,
-  });
-  const baseRuns = new Map(checked.runs.map((run) => [run.check.id, run]));
-  const verdict = computeVerdict({ ...checked, plan: { ...checked.plan, sources: [] }, baseRuns });
-  const gap = verdict.type === 'passed' ? computeVerdict({ ...checked, baseRuns }).reason : null;
-  return { ...checked, gap, verdict: settings.verify === false ? null : verdict };
+/** A harmless change behaves like the starting commit, so the runs are compared with themselves. */
+async function predict(rehearsal: Rehearsal): Promise<DryRunResult> {
+  const view = await rehearseTests(rehearsal);
+  const planned = planRehearsal(rehearsal, view.plan.checks);
+  const { jobRuns, skipped } = await rehearseJobs(rehearsal, planned.jobs, view.durationMs);
+  const plan = { ...view.plan, skipped: [...planned.skipped, ...skipped, ...view.plan.skipped] };
+  const baseRuns = new Map([...view.runs, ...jobRuns.flatMap(({ runs }) => runs)].map((run) => [run.check.id, run]));
+  const input = { ...view, plan, jobRuns, baseRuns };
+  const verdict = computeVerdict({ ...input, plan: { ...plan, sources: [] } });
+  return { setup: view.setup, verdict, gap: verdict.type === 'passed' ? computeVerdict(input).reason : null };
 }

@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import { escapeRegExp } from '../base/lines.ts';
+import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from '../ecosystems/ecosystem.ts';
+import { ecosystems, make } from '../ecosystems/table.ts';
+import { folderOf, isInFolder, type Tree } from '../ecosystems/tree.ts';
 import type { GitFileEntry } from '../git/commit/staging/index-files.ts';
-import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from './ecosystems/ecosystem.ts';
-import { ecosystems, make } from './ecosystems/table.ts';
-import { folderOf, isInFolder, type Tree } from './tree.ts';
 
 /**
  * A folder of a repository that is installed and tested with the tools of one ecosystem, such as JavaScript or Rust.

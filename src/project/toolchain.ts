@@ -3,10 +3,10 @@ import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { readFileHead } from '../base/files/inspect.ts';
 import { run } from '../base/run.ts';
+import type { Tree } from '../ecosystems/tree.ts';
 import type { Obstacle } from '../protocol/causes.ts';
 import { findExecutable, isExecutable } from '../sandbox/processes/search-path.ts';
 import { type Sandbox, withConfine } from '../sandbox/sandbox.ts';
-import type { Tree } from './tree.ts';
 
 /** The local installations of the language versions that a repository pins, for example in `.nvmrc`. */
 export interface Toolchain {

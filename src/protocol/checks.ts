@@ -5,7 +5,7 @@ import { z } from 'zod';
  *
  * - `fails-on-base`: it has the same failures without the change.
  * - `not-comparable`: it fails without the change too, and the outputs do not show whether the change adds a failure.
- * - `removed`: it passes, but the change has taken tests or commands out of it.
+ * - `removed`: it passes, but runs fewer tests than without the change.
  * - `not-run`: it cannot run on the worker's PC. `ci-only`: it can run on no PC.
  */
 export const CheckResults = [
@@ -20,6 +20,8 @@ export const CheckResults = [
   'untouched',
 ] as const;
 export type CheckResult = (typeof CheckResults)[number];
+
+export const leftToCiResults: readonly string[] = ['not-run', 'ci-only', 'untouched'] satisfies CheckResult[];
 
 /** Why a check did not run, or why it may fail without the change. Only append to this list too. */
 export const CheckReasons = [

@@ -1,5 +1,5 @@
 import { inlineCode } from '../base/lines.ts';
-import type { CheckReason, CheckResult, CheckRow } from '../protocol/checks.ts';
+import { type CheckReason, type CheckResult, type CheckRow, leftToCiResults } from '../protocol/checks.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {
   failed: 'fails',
@@ -53,8 +53,7 @@ const maxShownRows = 9;
  * the text of that line, or null if there is none. Together they are ten rows at most.
  */
 export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
-  const isLeftToCi = ({ result }: CheckRow): boolean => ['not-run', 'ci-only', 'untouched'].includes(result);
-  const ran = checks.filter((check) => !isLeftToCi(check));
+  const ran = checks.filter(({ result }) => !leftToCiResults.includes(result));
   const shown = ran
     .toSorted((a, b) => Number(a.result === 'passed') - Number(b.result === 'passed'))
     .slice(0, maxShownRows);

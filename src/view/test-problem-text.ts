@@ -43,7 +43,7 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
     case 'no-tests':
       return `${subject} ran no test`;
     case 'removed':
-      return `the change takes tests or commands out of ${subject}`;
+      return `${subject} runs fewer tests than without the change`;
     case 'fails-on-base':
       return `${subject} fails without the change too`;
     case 'not-comparable':

@@ -1,12 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
+import type { View } from '../../src/git/base/view.ts';
 import { Checkout } from '../../src/project/checkout.ts';
-import { runChecks } from '../../src/project/testing/run-checks.ts';
+import { runTests } from '../../src/project/testing/run-checks.ts';
 import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
+import { isLongRun, leftToLongRun } from '../support/long-run.ts';
 import { patientMs } from '../support/wait.ts';
 import { type Sample, samples } from './samples.ts';
 import { writeTree } from './support.ts';
@@ -24,36 +26,42 @@ beforeEach(() => {
   return () => vi.unstubAllEnvs();
 });
 
-/** Sets the project up, and returns a function that tests it as it is then. */
-async function setUp(files: Files) {
+/** Returns a function that tests the project. Its first call is cold. Each later one finds the warm checkout of the first. */
+function prepare(files: Files) {
   const clone = join(folder.path, 'clone');
-  let output: string[] = [];
-  const deadline = {
-    remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }),
-    signal: new AbortController().signal,
+  rmSync(clone, { recursive: true, force: true });
+  const entries = writeTree(clone, files);
+  const { signal } = new AbortController();
+  const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
+  let built: View['built'] = null;
+  const save: View['save'] = async ({ setup }) => {
+    built = { files: entries, setup };
   };
-  const checkout = await Checkout.open({
-    view: { files: writeTree(clone, files), built: null, isTrusted: false, save: null },
-    folder: '',
-    settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
-    onNotice: () => {},
-    sandbox: noSandbox,
-    paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
-    tagPrefix: `real-tools.${crypto.randomUUID()}.`,
-    onEvent: (event) => event.type === 'output' && output.push(event.line),
-  });
-  await checkout.setUp(deadline, { shouldBuild: false });
-  return async (changed: Files = {}) => {
-    writeTree(clone, changed);
-    const plan = await checkout.planChecks({
-      changedPaths: Object.keys(changed).length > 0 ? Object.keys(changed) : ['/'],
+  /** An edit without a text deletes the file. */
+  return async (edit?: { readonly path: string; readonly text?: string }) => {
+    const output: string[] = [];
+    if (edit) rmSync(join(clone, edit.path));
+    const edited = edit?.text === undefined ? [] : writeTree(clone, { [edit.path]: edit.text });
+    const checkout = await Checkout.open({
+      view: {
+        files: [...entries.filter(({ path }) => path !== edit?.path), ...edited],
+        built,
+        isTrusted: !edit,
+        save: edit ? null : save,
+      },
+      folder: '',
+      settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
+      onNotice: () => {},
+      sandbox: noSandbox,
+      paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
+      tagPrefix: `real-tools.${crypto.randomUUID()}.`,
+      signal,
+      onEvent: (event) => event.type === 'output' && output.push(event.line),
     });
-    const options = { deadline, isKnownFailure: () => true, findRewrittenPaths: async () => [] };
-    const results = await runChecks(checkout, plan?.checks ?? [], options);
-    await checkout.shell.cleanUp();
-    const printed = output.join('\n');
-    output = [];
-    return { results, printed, types: [...new Set(results.map(({ type }) => type))] };
+    const { runs } = await runTests(checkout, { changedPaths: [edit?.path ?? '/'], deadline }).finally(() =>
+      checkout.close(),
+    );
+    return { runs, printed: output.join('\n'), types: [...new Set(runs.map(({ type }) => type))] };
   };
 }
 
@@ -72,26 +80,34 @@ async function findSearchPath(sample: Sample): Promise<string | undefined> {
   return undefined;
 }
 
+const commonToolchains = ['npm', 'unittest', 'pytest', 'Go', 'Cargo', 'Make'];
+
 test.for(Object.entries(samples))(
-  '%s passes a correct project, and reports a planted bug',
+  '%s passes a correct project, and reports a planted bug in the warm checkout',
   async ([name, sample], { skip }) => {
+    skip(!isLongRun && !commonToolchains.includes(name), leftToLongRun);
     const path = await findSearchPath(sample);
-    if (path === undefined) console.log(`${name} is not tested: it needs ${sample.probe ?? sample.needs.join(', ')}`);
-    skip(path === undefined);
+    skip(path === undefined, `it needs ${sample.probe ?? sample.needs.join(', ')}`);
     vi.stubEnv('PATH', path);
-    const run = await setUp(sample.files);
+    const run = prepare(sample.files);
     const correct = await run();
     expect(correct.types, correct.printed).toEqual(['passed']);
-    const { ecosystems = [], passed } = correct.results.at(-1)?.tests ?? {};
+    const { ecosystems = [], passed } = correct.runs.at(-1)?.tests ?? {};
     // Without a count, a run that skips every test would pass. Mix has no pattern, and the other three samples
     // use no test framework.
     if (!['Bundler', '.NET', 'Mix', 'Make'].includes(name))
       expect([ecosystems.length, passed === 0], correct.printed).toEqual([1, false]);
-    const broken = await run({ [sample.source]: String(sample.files[sample.source]).replace('* 2', '+ 2') });
-    const failure = broken.results.find((result) => result.type === 'failed')?.failure;
+    const bug = { path: sample.source, text: String(sample.files[sample.source]).replace('* 2', '+ 2') };
+    const broken = await run(bug);
+    const failure = broken.runs.find((one) => one.type === 'failed')?.failure;
     expect(failure?.stage, broken.printed).toBe('test');
     // Without such a line, a new failure could not be told from one of the base.
     expect(failure?.summary.failureLines.size, broken.printed).toBeGreaterThan(0);
+    if (!isLongRun) return;
+    const deleted = await run({ path: sample.source });
+    expect(deleted.types, deleted.printed).toContain('failed');
+    const cold = await prepare({ ...sample.files, [bug.path]: bug.text })();
+    expect(cold.types, cold.printed).toContain('failed');
   },
 );
 
@@ -100,7 +116,7 @@ test('the Makefile of a uv project runs through uv', async ({ skip }) => {
   const path = await findSearchPath(sample);
   skip(path === undefined, 'it needs uv');
   vi.stubEnv('PATH', path);
-  const run = await setUp({ ...sample.files, Makefile: 'test:\n\ttest -n "$$UV"\n' });
+  const run = prepare({ ...sample.files, Makefile: 'test:\n\ttest -n "$$UV"\n' });
   const { types, printed } = await run();
   expect(types, printed).toEqual(['passed']);
 });
@@ -114,7 +130,7 @@ test.for([
     const path = await findSearchPath(samples.Go as Sample);
     skip(path === undefined, 'it needs go');
     vi.stubEnv('PATH', path);
-    const run = await setUp({ 'go.mod': goMod, 'tools.go': '//go:build tools\n\npackage tools\n' });
+    const run = prepare({ 'go.mod': goMod, 'tools.go': '//go:build tools\n\npackage tools\n' });
     const { types, printed } = await run();
     expect(types, printed).toEqual([expected]);
   },
@@ -132,7 +148,7 @@ test.each<[string, string, Files]>([
   ['passed', 'tests that have other names', { 'a.check.js': 'pass' }],
   ['failed', 'tests that have other names and fail', { 'a.check.js': 'fail' }],
 ])('the result is `%s` for vitest with %s', async (expected, _, files) => {
-  const run = await setUp({
+  const run = prepare({
     'package.json': '{"scripts": {"test": "vitest"}}',
     'node_modules/.bin/vitest': runner,
     ...files,

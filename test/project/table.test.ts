@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { Tree } from '../../src/ecosystems/tree.ts';
 import { findProjects, findProjectsForFolder } from '../../src/project/projects.ts';
 import { createCheckPlan } from '../../src/project/testing/plan.ts';
 import { findToolchain, withToolchain } from '../../src/project/toolchain.ts';
-import { Tree } from '../../src/project/tree.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
 import { writeTree } from './support.ts';
@@ -226,6 +226,14 @@ describe('a change runs', () => {
   });
 });
 
+test.each([
+  ['# yarn lockfile v1', 'yarn test'],
+  ['__metadata:', 'yarn run pretest && yarn test'],
+])('`pretest` runs once with the Yarn of %j', async (lockFile, line) => {
+  const files = { 'package.json': manifest({ pretest: 'a', test: 'b' }), 'yarn.lock': lockFile };
+  expect((await findProjects(treeOf(files)))[0]?.suites[0]?.line).toBe(line);
+});
+
 describe('the build runs before the tests', () => {
   const scripts = { build: 'tsc', test: 'node test.js' };
   const built = ['npm run build', 'npm test'];
@@ -236,11 +244,7 @@ describe('the build runs before the tests', () => {
       { 'package.json': manifest(scripts, { name: 'a', main: 'lib/a.js' }), 'a.test.js': "require('a')" },
       built,
     ],
-    [
-      'if the install builds',
-      { 'package.json': manifest({ ...scripts, prepare: 'npm run build' }) },
-      ['npm run prepare', 'npm test'],
-    ],
+    ['not if the install builds', { 'package.json': manifest({ ...scripts, prepare: 'npm run build' }) }, ['npm test']],
     ['as a check of its own if nothing needs it', { 'test/a.js': "import '../src/a.js'" }, built],
     ['not twice', { 'package.json': manifest({ ...scripts, pretest: 'npm run build' }) }, ['npm test']],
   ])('%s', async (_, files, expected) => {
@@ -271,6 +275,18 @@ describe('the install', () => {
     expect(await installs({ 'package.json': '{}', 'pyproject.toml': '', Makefile: '', 'mix.exs': '' })).toEqual([]);
   });
 
+  test('of a package without dependencies is expected to make no `node_modules`', async () => {
+    expect((await installs({ 'package.json': '{}', 'package-lock.json': '' }))[0]).not.toHaveProperty('outputPath');
+  });
+
+  test('repeats the install scripts of a workspace and its members, whatever they call', async () => {
+    const [install] = await installs({
+      'package.json': manifest({ prepare: 'node a.js' }, { workspaces: ['lib'] }),
+      'lib/package.json': manifest({ postinstall: 'node b.js' }),
+    });
+    expect(install?.refresh?.line).toBe("(cd './lib' && npm run postinstall) && (cd './' && npm run prepare)");
+  });
+
   test('covers the projects around the task’s folder', async () => {
     const files = { 'package.json': '{}', 'package-lock.json': '', 'go.mod': '', 'api/requirements.txt': '' };
     expect((await installs(files)).map(named)).toEqual(['npm ci', 'go mod download']);
@@ -288,6 +304,7 @@ describe('the install', () => {
   test.each<[Files, string]>([
     [{ 'pyproject.toml': pyproject }, `'d>=1; x' 'e' -e '.[tests]'`],
     [{ 'pyproject.toml': pyproject, 'uv.lock': '' }, 'uv sync --locked --extra tests --group test'],
+    [{ 'pyproject.toml': '[tool.poetry.group.test]\noptional = true', 'poetry.lock': '' }, '--with test'],
     [{ 'setup.py': 'setup(extras_require={"dev": [], "test": []})' }, `-e '.[test]'`],
     [
       { 'requirements.txt': '', 'requirements-docs.txt': '', 'tests/requirements.txt': '' },

@@ -7,7 +7,6 @@ import { Mirrors } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
 import { defaultSetup, defaultVerify } from '../../project/settings.ts';
-import { BaseCommitResultCache } from '../../project/testing/base-result-cache.ts';
 import { noSandboxFactory, type Sandbox } from '../../sandbox/sandbox.ts';
 import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import { readGitIdentity } from '../publish/identity.ts';
@@ -78,7 +77,6 @@ export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
     ),
     access: new RepositoryAccess(host, forgeFor, mirrors),
     logs: new AttemptLogs(home),
-    baseResultCache: new BaseCommitResultCache(),
     /** Prefix of the tags that mark the child processes of all attempts. Unique to this peer's state folder. */
     processTagPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,
   };

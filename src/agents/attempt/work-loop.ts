@@ -345,7 +345,7 @@ export class WorkLoop {
     const { tests, checkpointer } = this.#deps;
     const lastTested = this.#lastTested;
     this.#isStuck = lastTested?.content === change.contentHash;
-    if (change.plan?.checks.length) {
+    if (change.hasChecks) {
       await checkpointer.save(agentCommit);
       this.#isCheckpointCurrent = true;
       await this.#discardEarlyFetch();

@@ -2,19 +2,23 @@ import { join, relative } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import { exists } from '../../base/files/inspect.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
-import { clip } from '../../base/lines.ts';
+import { clip, inlineCode } from '../../base/lines.ts';
+import { createCommand } from '../../ecosystems/ecosystem.ts';
+import { Tree } from '../../ecosystems/tree.ts';
 import { Checkout } from '../../project/checkout.ts';
-import { createCommand } from '../../project/ecosystems/ecosystem.ts';
 import type { Deadline } from '../../project/shell/shell.ts';
 import type { Check } from '../../project/testing/check.ts';
-import { commandNotFoundCode } from '../../project/testing/compute-verdict.ts';
+import { commandNotFoundCode } from '../../project/testing/judge.ts';
 import { toCheck } from '../../project/testing/plan.ts';
+import { canRunCi } from '../../project/testing/plan-jobs.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
-import { Tree } from '../../project/tree.ts';
+import type { WorkflowJob } from '../../project/workflows/workflow.ts';
+import { isPlanning } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { composeProjectName, removeComposeProject } from '../../sandbox/processes/containers.ts';
 import { cannotTestCause } from '../attempt-result.ts';
+import { projectSettingsFor } from './project-settings.ts';
 import { formatSetupLogLines, formatSetupNotes } from './setup-text.ts';
 import { type ChangeUnderTest, type TestContext, Verifier } from './verifier.ts';
 import { toCheckoutOptions, withSetupDeadline } from './views.ts';
@@ -30,6 +34,7 @@ export class AttemptTests {
   readonly #verifier: Verifier;
   /** The checks for the task's folder, as it was before the agent started. */
   #initialChecks: readonly Check[] = [];
+  #initialJobs: readonly WorkflowJob[] = [];
   #hasHookFailed = false;
 
   private constructor(context: TestContext, checkout: Checkout) {
@@ -41,17 +46,23 @@ export class AttemptTests {
   static async open(context: TestContext): Promise<AttemptTests> {
     const { workspace, sandbox } = context;
     const folder = relative(workspace.clone, workspace.cwd);
-    const options = toCheckoutOptions(context, sandbox, workspace, { folder, logPrefix: '' });
-    const baselineFiles = (await workspace.getBaseline(context.signal)).files;
-    const checkout = await Checkout.open({ ...options, baselineFiles });
+    const options = {
+      ...toCheckoutOptions(context, { folder, logPrefix: '' }),
+      sandbox,
+      paths: workspace.sandboxPaths,
+    };
+    const baseline = await workspace.getBaseline(context.signal);
+    const checkout = await Checkout.open({ ...options, view: workspace.view, baselineFiles: baseline.files });
     const tests = new AttemptTests(context, checkout);
-    const jobs = await tests.#verifier.planJobs(checkout, null);
-    const plan = await checkout.planChecks({ changedPaths: [`${folder}/`], jobs });
-    tests.#initialChecks = await tests.#verifier.withoutBrokenChecks(plan?.checks ?? []);
+    const workflowJobs = await tests.#verifier.planJobs(baseline, null);
+    const runsCi = canRunCi({ workflowJobs, isConfined: checkout.shell.isConfined });
+    const plan = await checkout.planChecks({ changedPaths: [`${folder}/`] });
+    tests.#initialChecks = plan?.checks.filter(({ kind }) => kind === 'test' || !runsCi) ?? [];
+    tests.#initialJobs = workflowJobs;
     return tests;
   }
 
-  /** The checks as shell lines, for the agent's prompt. */
+  /** The projects' own checks as shell lines, for the agent's prompt. */
   get commandLines(): readonly string[] {
     const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
     const lines = this.#initialChecks.flatMap(({ command: { name, folder, promptLine = name } }) => {
@@ -84,7 +95,31 @@ export class AttemptTests {
       return this.checkout.needsSetup ? workspace.runSetup(setUp, signal) : setUp();
     });
     for (const line of formatSetupLogLines(lendResult, [...steps, ...builds])) reportProgress(line);
-    this.setupNotes = formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]);
+    this.setupNotes = [
+      ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
+      ...(await this.#startRehearsal()),
+    ];
+  }
+
+  /** Returns a note for the agent with the names of CI's jobs. It never gets their steps, which may do anything. */
+  async #startRehearsal(): Promise<readonly string[]> {
+    const { task, sandbox, workspace } = this.#context;
+    // Beside the agent, the checks need ports of their own. The user's own commands may also share its database.
+    const hasOwnCommands =
+      task.body.verify !== null || typeof projectSettingsFor(task.body.repository, this.#context).setup === 'string';
+    const names = await this.#verifier.startRehearsal(
+      { checks: this.#initialChecks, workflowJobs: this.#initialJobs },
+      {
+        canRun: !sandbox.isInPlace && !hasOwnCommands && !isPlanning(task.body),
+        isCold: workspace.view.built === null && this.checkout.canBecomeBase,
+      },
+    );
+    const list = names.slice(0, maxPromptLines).map((name) => inlineCode(name, 60));
+    return list.length === 0
+      ? []
+      : [
+          `These jobs of the repository's CI also run on your commit: ${list.join(', ')}. If the repository has a formatter, run it.`,
+        ];
   }
 
   async hasCommitHook(): Promise<boolean> {
@@ -111,9 +146,10 @@ export class AttemptTests {
     const target = await workspace.toViewTarget(commit, signal);
     const tree = Tree.of(workspace.clone, target.files);
     const changedPaths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
-    const jobs = await this.#verifier.planJobs(this.checkout, changedPaths);
-    const plan = await this.checkout.planChecks({ changedPaths, jobs }, tree);
-    return { target, contentHash: tree.hash(), changedPaths, plan };
+    const workflowJobs = await this.#verifier.planJobs(target, changedPaths);
+    const plan = await this.checkout.planChecks({ changedPaths }, tree);
+    const hasChecks = (plan?.checks.length ?? 0) + workflowJobs.length > 0;
+    return { target, contentHash: tree.hash(), changedPaths, plan, workflowJobs, hasChecks };
   }
 
   async verify(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
@@ -128,6 +164,7 @@ export class AttemptTests {
    * exited.
    */
   async close(): Promise<void> {
+    await this.#verifier.stopRehearsal();
     await this.checkout.close();
     const removedCount = await removeComposeProject(composeProjectName(this.#context.processTagPrefix));
     if (removedCount > 0)

@@ -4,14 +4,12 @@ import { toCodeBlock } from '../../forge/text/code-block.ts';
 import type { SetupStep } from '../../project/setup/installer.ts';
 import type { LendResult } from '../../project/setup/lend.ts';
 import type { ShellEvent } from '../../project/shell/shell.ts';
+import { formatWithFolder } from '../../project/testing/check.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 
 /** Maximum number of characters of a failed setup step's output in the agent's prompt. */
 const maxOutputTailLength = 1_000;
-
-export const formatWithFolder = (name: string, folder: string): string =>
-  folder === '' ? name : `${name} in ${folder}`;
 
 /**
  * Creates a listener that logs the events of the repository's setup and test commands. `prefix` marks commands that run

@@ -1,10 +1,11 @@
 import { inlineCode } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { formatWithFolder } from '../../project/testing/check.ts';
 import { type CheckReport, type FailureReport, isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
-import { checkResultText } from '../../view/check-text.ts';
+import type { CheckRow } from '../../protocol/checks.ts';
+import { checkResultText, formatCheckTable } from '../../view/check-text.ts';
 import { testProblemText } from '../../view/test-problem-text.ts';
 
-const maxListedChecks = 30;
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */
 const maxOutputLength = 16 * 1024;
@@ -36,40 +37,37 @@ export const describeVerdict = (verdict: Verdict): string =>
     : `not verified: ${unverifiedReasonOf(verdict) ?? 'the reason is unknown'}`;
 
 /** Names the cause, unless the check's own name says it. */
-export function describeResult({ name, result, cause }: CheckReport): string {
-  const subject = cause?.subject && !name.includes(cause.subject) ? ` (${inlineCode(cause.subject, 80)})` : '';
-  return `${checkResultText(result, cause?.code ?? null)}${subject}`;
+export function describeResult({ name, result, cause, passedCount }: CheckReport): string {
+  const subject =
+    cause?.subject && result !== 'passed' && !name.includes(cause.subject) ? ` (${inlineCode(cause.subject, 80)})` : '';
+  return `${checkResultText(result, cause?.code ?? null, passedCount || undefined)}${subject}`;
 }
 
 /** Returns a line for each check, unless the verdict itself names the only one. */
 export const describeChecks = ({ checks }: Verdict): readonly string[] =>
   checks.length < 2 ? [] : checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`);
 
+export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] =>
+  checks.map(({ name, folder, result, cause, passedCount = 0 }) => ({
+    command: formatWithFolder(name, folder),
+    result,
+    reason: cause?.code ?? null,
+    ...(passedCount > 0 && { tests: passedCount }),
+  }));
+
 /**
  * Formats the verdict for a pull request. Command output goes into a code block, so that it cannot mention users or
  * close issues.
  */
 export function formatVerdictSection(verdict: Verdict): string | null {
-  const table = formatTable(verdict.checks);
+  const rows = toCheckRows(verdict);
+  const table = rows.length > 1 || rows[0]?.tests !== undefined ? [formatCheckTable(rows)] : [];
   if (verdict.type === 'passed')
     return [`Verified: ${describePassedChecks(verdict, ['passes', 'pass'])}.`, ...table].join('\n\n');
   const reason = unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const heading = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
   return [heading, ...table, ...formatFailures(verdict.failures)].join('\n\n');
-}
-
-function formatTable(checks: readonly CheckReport[]): readonly string[] {
-  if (checks.length < 2) return [];
-  // A pipe ends a cell even inside a code span. A backslash before it would undo its escape.
-  const toRow = (...cells: readonly string[]): string =>
-    `| ${cells.map((cell) => cell.replaceAll(/\\*\|/g, '\\|')).join(' | ')} |`;
-  const rows = checks.slice(0, maxListedChecks).map((check) => {
-    const text = describeResult(check);
-    return toRow(label(check.name, check.folder), check.result === 'failed' ? `**${text}**` : text);
-  });
-  const rest = checks.length > maxListedChecks ? [toRow(`${checks.length - maxListedChecks} more`, '')] : [];
-  return [[toRow('check', 'result'), toRow('---', '---'), ...rows, ...rest].join('\n')];
 }
 
 function formatFailures(failures: readonly FailureReport[]): readonly string[] {

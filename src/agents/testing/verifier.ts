@@ -1,20 +1,30 @@
-import { relative } from 'node:path';
-import { readCommitFile, readPatch } from '../../git/git-queries.ts';
+import { createHash } from 'node:crypto';
+import { join, relative } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { messageOf } from '../../base/exit.ts';
+import { isTestFile } from '../../ecosystems/table.ts';
+import { Tree } from '../../ecosystems/tree.ts';
+import { findWeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
+import { readCommitFile } from '../../git/git-queries.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { Checkout } from '../../project/checkout.ts';
-import type { Deadline } from '../../project/shell/shell.ts';
-import type { Check, CheckRun } from '../../project/testing/check.ts';
-import { commandNotFoundCode, computeVerdict, isSameFailure } from '../../project/testing/compute-verdict.ts';
+import { fingerprintTools } from '../../project/setup/fingerprint.ts';
+import { type Deadline, testTimeoutMs } from '../../project/shell/shell.ts';
+import type { Check } from '../../project/testing/check.ts';
+import { computeVerdict } from '../../project/testing/compute-verdict.ts';
+import { CheckMemory } from '../../project/testing/memory.ts';
 import type { CheckPlan } from '../../project/testing/plan.ts';
-import { type CheckedView, type CheckRequest, checkView } from '../../project/testing/run-checks.ts';
+import { isRehearsed, planRehearsal, rehearseJobs, rehearseTests } from '../../project/testing/rehearse.ts';
+import { type Revision, StartingCommit } from '../../project/testing/starting-commit.ts';
 import { createVerdict, type Verdict } from '../../project/testing/verdict.ts';
-import { findWeakenings } from '../../project/testing/weakened-checks.ts';
+import { verifyChange } from '../../project/testing/verify-change.ts';
+import { planWorkflows } from '../../project/workflows/plan-workflows.ts';
 import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import { formatRepository } from '../../protocol/record.ts';
-import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
+import type { StepDeps } from '../attempt/job-deps.ts';
 import { type ViewContext, withCheckout } from './views.ts';
 
-export interface TestContext extends ViewContext, StepDeps, Pick<JobDeps, 'baseResultCache'> {}
+export interface TestContext extends ViewContext, StepDeps {}
 
 /** A commit by the agent. */
 export interface ChangeUnderTest {
@@ -24,20 +34,23 @@ export interface ChangeUnderTest {
   readonly changedPaths: readonly string[];
   /** Null if checks are disabled. */
   readonly plan: CheckPlan | null;
+  readonly workflowJobs: readonly WorkflowJob[];
+  readonly hasChecks: boolean;
 }
 
-const isTimeout = (run: CheckRun): boolean => run.type === 'failed' && run.failure.exitCode === null;
-
 /**
- * Judges the commits of one attempt. What is checked is what is published: the commit, in a fresh view of the base, in a
- * sandbox that the agent has never used. The base itself is checked only as far as the verdict depends on it.
+ * Judges the commits of one attempt. What is checked is what is published: the commit, in fresh views of the warm
+ * checkout, in sandboxes that the agent has never used. `verify-change.ts` has the rules.
  */
 export class Verifier {
   readonly #context: TestContext;
   readonly #agentCheckout: Checkout;
-  readonly #baseFiles = new Map<string, Promise<string | null>>();
-  /** The runs on the base that this attempt has needed. A check that has failed once must later run as many tests. */
-  readonly #baseRuns = new Map<string, CheckRun>();
+  /** By git's id of the content. */
+  readonly #workflowFiles = new Map<string, Promise<string | null>>();
+  readonly #blamedIds = new Set<string>();
+  readonly #rehearsalAbort = new AbortController();
+  #rehearsal = Promise.resolve();
+  #start: StartingCommit | null = null;
   #hasFailed = false;
 
   constructor(context: TestContext, agentCheckout: Checkout) {
@@ -45,125 +58,144 @@ export class Verifier {
     this.#agentCheckout = agentCheckout;
   }
 
-  /** Reads the workflows as the base has them, so that a change cannot edit its own checks. */
-  async planJobs(checkout: Checkout, changedPaths: readonly string[] | null): Promise<readonly WorkflowJob[]> {
-    const { workspace, signal } = this.#context;
-    const files = (await workspace.getBaseline(signal)).files.map(({ path }) => path);
-    if (!files.some((path) => path.includes('/workflows/'))) return [];
-    const baseBranch = await workspace.findTargetBranch(signal).catch(() => workspace.base.branch);
-    return checkout.planJobs({ files, changedPaths, baseBranch, readFile: (path) => this.#readBaseFile(path) });
-  }
-
-  /** Leaves out the checks that are known not to work on the base, unless they run a project's tests. */
-  async withoutBrokenChecks(checks: readonly Check[]): Promise<readonly Check[]> {
-    const keyOf = await this.#getCacheKeyOf();
-    return checks.filter(
-      ({ id, isRequired }) => isRequired || this.#context.baseResultCache.get(keyOf(id))?.type !== 'failed',
-    );
-  }
-
-  async verify(change: ChangeUnderTest, extraChecks: readonly Check[], deadline: Deadline): Promise<Verdict> {
-    const { plan: expectedPlan, target, changedPaths } = change;
-    if (expectedPlan === null) return createVerdict('not-run', { reason: 'it is switched off for this repository' });
-    if (expectedPlan.checks.length + extraChecks.length === 0)
-      return computeVerdict({ plan: expectedPlan, runs: [], baseRuns: new Map(), suspectedObstacle: null });
-    const keyOf = await this.#getCacheKeyOf();
-    const getKnownRun = (id: string) => this.#baseRuns.get(id) ?? this.#context.baseResultCache.get(keyOf(id));
-    const hangingRuns: CheckRun[] = [];
-    const checked = await this.#checkAt(target, '', {
+  /** Reads the workflows of a commit as it will be published. Those are the ones that CI runs. */
+  async planJobs(
+    { commit, files, source }: ViewTarget,
+    changedPaths: readonly string[] | null,
+  ): Promise<readonly WorkflowJob[]> {
+    const { task, workspace, signal } = this.#context;
+    if (!this.#agentCheckout.detectsChecks || !files.some(({ path }) => path.includes('/workflows/'))) return [];
+    const readFile = (path: string): Promise<string | null> => {
+      const id = files.find((file) => file.path === path)?.modeAndId ?? '';
+      const text =
+        this.#workflowFiles.get(id) ??
+        readCommitFile(commit, path, { gitDir: source?.gitDir ?? workspace.mirror.dir, signal });
+      this.#workflowFiles.set(id, text);
+      return text;
+    };
+    return planWorkflows({
+      files: files.map(({ path }) => path),
+      readFile,
+      repository: task.body.repository,
+      baseBranch: await workspace.findTargetBranch(signal).catch(() => workspace.base.branch),
       changedPaths,
-      deadline,
-      selectChecks: (checks) =>
-        [...extraChecks, ...checks].filter(({ id, kind }) => {
-          const known = getKnownRun(id);
-          if (kind === 'test' || known === undefined || !isTimeout(known)) return true;
-          hangingRuns.push(known);
-          return false;
-        }),
-      isKnownFailure: (run) => isSameFailure(run, getKnownRun(run.check.id)),
     });
-    const runs = [...checked.runs, ...hangingRuns];
-    const weakenings = await this.#findWeakenings(change, runs, deadline.signal);
-    const neededIds = runs
-      .filter((run) => (weakenings.get(run.check.id) ?? 'script') !== 'script' || this.#needsComparison(run))
-      .map(({ check }) => check.id);
-    const unknownIds = neededIds.filter((id) => getKnownRun(id) === undefined);
-    const freshRuns =
-      unknownIds.length === 0 ? [] : await this.#checkBase(change, extraChecks, runs, unknownIds, deadline);
-    // If the attempt has run out of time, a timeout on the base does not count as a failure.
-    const hadTimeLeft = deadline.remainingLimits().wallMs > 1;
-    const knownRuns = neededIds.flatMap((id) => getKnownRun(id) ?? []);
-    const finishedRuns = freshRuns.filter((run) => hadTimeLeft || !isTimeout(run));
-    for (const run of finishedRuns) this.#context.baseResultCache.set(keyOf(run.check.id), run);
-    for (const run of [...knownRuns, ...finishedRuns]) this.#baseRuns.set(run.check.id, run);
-    const verdict = computeVerdict({ ...checked, runs, baseRuns: this.#baseRuns, weakenings });
+  }
+
+  /**
+   * Runs on the starting commit what is not known yet, in the background. With `isCold`, the warm checkout is new, and
+   * lacks the caches of earlier rehearsals. Returns the names of the jobs that are expected to run on the change.
+   */
+  async startRehearsal(
+    { checks, workflowJobs }: { readonly checks: readonly Check[]; readonly workflowJobs: readonly WorkflowJob[] },
+    { canRun, isCold }: { readonly canRun: boolean; readonly isCold: boolean },
+  ): Promise<readonly string[]> {
+    const { task, onEvent } = this.#context;
+    const start = await this.#getStart();
+    const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
+    const deadline = { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs }), signal };
+    const { isConfined } = this.#agentCheckout.shell;
+    const rehearsal = { start, deadline, workflowJobs, isConfined, changedPaths: [`${this.#folder}/`] };
+    const ids = checks.flatMap(({ id, kind }) => (kind === 'test' && !start.recall(id)?.isCurrent ? [id] : []));
+    const findUnknownJobs = () =>
+      planRehearsal(rehearsal, checks).jobs.filter((job) => isCold || !isRehearsed(job, start));
+    const log = (line: string): void => onEvent({ type: 'output', line: `the rehearsal ${line}` });
+    const rehearse = async (): Promise<void> => {
+      // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
+      await nextTurn();
+      log('has started');
+      const view = ids.length === 0 ? null : await rehearseTests(rehearsal, ids);
+      await rehearseJobs(rehearsal, findUnknownJobs(), view?.durationMs ?? 0);
+      log('has ended');
+    };
+    if (canRun && ids.length + findUnknownJobs().length > 0)
+      this.#rehearsal = rehearse().catch((error: unknown) =>
+        log(signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`),
+      );
+    const jobs = planRehearsal(rehearsal, checks).jobs.filter(({ id }) => workflowJobs.some((job) => job.id === id));
+    return [...new Set(jobs.map(({ group }) => group))];
+  }
+
+  /** No verdict waits for the rehearsal. What it has learned so far stays. */
+  stopRehearsal(): Promise<void> {
+    this.#rehearsalAbort.abort();
+    return this.#rehearsal;
+  }
+
+  async verify(change: ChangeUnderTest, extraLints: readonly Check[], deadline: Deadline): Promise<Verdict> {
+    await this.stopRehearsal();
+    const { plan, target } = change;
+    if (plan === null) return createVerdict('not-run', { reason: 'it is switched off for this repository' });
+    if (!change.hasChecks && extraLints.length === 0)
+      return computeVerdict({ plan, runs: [], jobRuns: [], baseRuns: new Map(), suspectedObstacle: null });
+    const revision = this.#toRevision(target, '');
+    const start = await this.#getStart();
+    const request = {
+      ...change,
+      ...revision,
+      extraLints,
+      isConfined: this.#agentCheckout.shell.isConfined,
+      mustPass: this.#context.task.body.verify !== null,
+      blamedIds: this.#blamedIds,
+      seemsToDropTests: await this.#seemsToDropTests(change, deadline.signal),
+    };
+    const verdict = await verifyChange(request, start, deadline);
     // A failure that was seen does not go away with its test.
     const hidesFailure = this.#hasFailed && verdict.problem?.code === 'removed';
     this.#hasFailed ||= verdict.type === 'failed';
     return hidesFailure ? { ...verdict, type: 'failed' } : verdict;
   }
 
-  /** Usually false if the task has its own `verify` command, because that is expected to fail before the change. */
-  #needsComparison(run: CheckRun): boolean {
-    if (run.type !== 'failed') return run.type === 'rewrote';
-    const { stage, exitCode, obstacle } = run.failure;
-    if (stage === 'install') return !(run.check.isRequired && obstacle?.code === 'blocked-host');
-    return this.#context.task.body.verify === null || obstacle !== null || exitCode === commandNotFoundCode;
-  }
-
-  async #findWeakenings({ target, changedPaths }: ChangeUnderTest, runs: readonly CheckRun[], signal: AbortSignal) {
+  async #seemsToDropTests({ target, changedPaths }: ChangeUnderTest, signal: AbortSignal): Promise<boolean> {
+    if (!changedPaths.some(isTestFile)) return false;
     const { workspace } = this.#context;
-    const options = { gitDir: workspace.publishDir, signal };
-    return findWeakenings(runs, {
-      changedPaths,
-      patch: await readPatch((await workspace.getBaseline(signal)).commit, target.commit, options),
-      readBefore: (path) => this.#readBaseFile(path),
-      readAfter: (path) => readCommitFile(target.commit, path, options),
-    });
+    const baseline = await workspace.getBaseline(signal);
+    const countTestFiles = ({ files }: ViewTarget): number => files.filter(({ path }) => isTestFile(path)).length;
+    const weakened = await findWeakenedTests(baseline.commit, target.commit, { gitDir: workspace.publishDir, signal });
+    return weakened.filesWithNewSkips.length > 0 || countTestFiles(target) < countTestFiles(baseline);
   }
 
-  /** Runs the checks with these ids on the base, after all that came before them and may have prepared the view. */
-  async #checkBase(
-    { changedPaths }: ChangeUnderTest,
-    extraChecks: readonly Check[],
-    runs: readonly CheckRun[],
-    ids: readonly string[],
-    deadline: Deadline,
-  ): Promise<readonly CheckRun[]> {
-    const baseline = await this.#context.workspace.getBaseline(deadline.signal);
-    const checked = await this.#checkAt(baseline, 'without the change, ', {
-      changedPaths,
-      deadline,
-      selectChecks: (checks) => {
-        const candidates = [...extraChecks, ...checks].filter(({ id, kind }) => kind !== 'test' || ids.includes(id));
-        return candidates.slice(0, candidates.findLastIndex(({ id }) => ids.includes(id)) + 1);
-      },
-      isKnownFailure: (run) => runs.some((other) => other.check.id === run.check.id && isSameFailure(run, other)),
-    });
-    return checked.runs;
+  async #getStart(): Promise<StartingCommit> {
+    const { task, workspace, home, sandboxes, signal } = this.#context;
+    const baseline = await workspace.getBaseline(signal);
+    if (this.#start?.revision.commit === baseline.commit) return this.#start;
+    const name = createHash('sha256').update(formatRepository(task.body.repository)).digest('hex').slice(0, 16);
+    const memory = new CheckMemory(join(home, 'checks', `${name}.json`));
+    const tools = `${sandboxes.name} ${await fingerprintTools(join(home, 'config.json'))}`;
+    this.#start = new StartingCommit(this.#toRevision(baseline, 'without the change, '), memory, tools);
+    return this.#start;
   }
 
-  #checkAt(target: ViewTarget, logPrefix: string, request: Omit<CheckRequest, 'jobs'>): Promise<CheckedView> {
-    const { workspace } = this.#context;
-    const place = { folder: relative(workspace.clone, workspace.cwd), logPrefix, signal: request.deadline.signal };
-    const at = { ...target, ...place, ...(target.source && { before: this.#agentCheckout.initialState }) };
-    return withCheckout(this.#context, workspace.withView, at, async (checkout) =>
-      checkView(checkout, { ...request, jobs: await this.planJobs(checkout, request.changedPaths) }),
-    );
+  get #folder(): string {
+    return relative(this.#context.workspace.clone, this.#context.workspace.cwd);
   }
 
-  #readBaseFile(path: string): Promise<string | null> {
-    const { workspace, signal } = this.#context;
-    const read = async () =>
-      readCommitFile((await workspace.getBaseline(signal)).commit, path, { gitDir: workspace.mirror.dir, signal });
-    const text = this.#baseFiles.get(path) ?? read();
-    this.#baseFiles.set(path, text);
-    return text;
-  }
-
-  async #getCacheKeyOf(): Promise<(id: string) => string> {
-    const { task, workspace, signal } = this.#context;
-    const { commit } = await workspace.getBaseline(signal);
-    return (id) => `${formatRepository(task.body.repository)} ${commit} ${task.body.path} ${id}`;
+  #toRevision(target: ViewTarget, logPrefix: string): Revision {
+    const { workspace, onEvent } = this.#context;
+    const at = {
+      ...target,
+      folder: this.#folder,
+      logPrefix,
+      ...(target.source && { before: this.#agentCheckout.initialState }),
+    };
+    // People watch the agent meanwhile, and its output fills the log. So the rehearsal only logs its commands.
+    const quiet = {
+      ...this.#context,
+      onEvent: () => {},
+      reportProgress: (line: string) => onEvent({ type: 'output', line }),
+    };
+    return {
+      commit: target.commit,
+      tree: Tree.of(workspace.clone, target.files),
+      withCheckout: ({ signal, isRehearsal }, action) =>
+        isRehearsal
+          ? withCheckout(
+              quiet,
+              workspace.withView,
+              { ...at, signal, logPrefix: 'the rehearsal, ', hasLowPriority: true },
+              action,
+            )
+          : withCheckout(this.#context, workspace.withView, { ...at, signal }, action),
+    };
   }
 }

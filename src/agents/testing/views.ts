@@ -1,15 +1,14 @@
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import { DiskSpaceMonitor } from '../../git/disk-space.ts';
-import type { PristineClone, ViewTarget } from '../../git/workspace/baseline.ts';
+import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { WorkspaceContext } from '../../git/workspace/workspace-context.ts';
 import type { BasePolicy } from '../../git/workspace/workspaces.ts';
-import { Checkout, type CheckoutOptions, retryCold } from '../../project/checkout.ts';
+import { type Checkout, type CheckoutOptions, withNewCheckout } from '../../project/checkout.ts';
 import { hasProjectFiles } from '../../project/projects.ts';
 import { fingerprintSetup } from '../../project/setup/fingerprint.ts';
 import { createSetupDeadline, type Deadline } from '../../project/shell/shell.ts';
 import type { Task } from '../../protocol/record.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
-import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
 import { projectSettingsFor } from './project-settings.ts';
 import { createShellLogger } from './setup-text.ts';
@@ -51,49 +50,33 @@ export async function createBasePolicy(
   };
 }
 
-/** Runs `action` in a new view at a commit, with a sandbox of its own. `action` must call `checkout.setUp`. */
+/** Runs `action` in a new view at a commit. `action` must call `checkout.setUp`. */
 export function withCheckout<T>(
   context: ViewContext,
   withView: WorkspaceContext['withView'],
-  { folder, logPrefix, before, signal = context.signal, ...at }: ViewTarget & CheckoutPlace,
+  { signal = context.signal, ...at }: ViewTarget & CheckoutPlace & { readonly signal?: AbortSignal },
   action: (checkout: Checkout) => Promise<T>,
 ): Promise<T> {
-  return retryCold((isCold) =>
-    withView({ ...at, isCold, signal }, async (clone) => {
-      const sandbox = context.openSandbox();
-      try {
-        const checkout = await Checkout.open({
-          ...toCheckoutOptions(context, sandbox, clone, { folder, logPrefix }),
-          before,
-        });
-        return await action(checkout).finally(() => checkout.close());
-      } finally {
-        await sandbox.close();
-      }
-    }),
-  );
+  const options = { ...toCheckoutOptions(context, at), openSandbox: context.openSandbox };
+  return withNewCheckout(options, action, (isCold, use) => withView({ ...at, isCold, signal }, use));
 }
 
-interface CheckoutPlace {
+interface CheckoutPlace extends Pick<CheckoutOptions, 'before' | 'hasLowPriority'> {
   /** The subfolder that the task is about. */
   readonly folder: string;
   readonly logPrefix: string;
-  readonly before?: CheckoutOptions['before'];
-  readonly signal?: AbortSignal;
 }
 
 export function toCheckoutOptions(
   context: ViewContext,
-  sandbox: Sandbox,
-  { sandboxPaths, view }: PristineClone,
-  { folder, logPrefix }: CheckoutPlace,
-): CheckoutOptions {
+  { folder, logPrefix, before, hasLowPriority }: CheckoutPlace,
+): Omit<CheckoutOptions, 'sandbox' | 'paths' | 'view'> {
   const { repository, verify } = context.task.body;
   const settings = projectSettingsFor(repository, context);
   return {
-    sandbox,
-    paths: sandboxPaths,
-    view,
+    before,
+    hasLowPriority,
+    signal: context.signal,
     folder,
     settings: { ...settings, verify: verify ?? settings.verify },
     tagPrefix: context.processTagPrefix,

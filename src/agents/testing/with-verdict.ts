@@ -1,11 +1,11 @@
 import { clip } from '../../base/lines.ts';
+import { formatWithFolder } from '../../project/testing/check.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
-import { CheckResults, maxCommandLength, maxPackedChecks, packCheck } from '../../protocol/checks.ts';
+import { CheckResults, leftToCiResults, maxCommandLength, maxPackedChecks, packCheck } from '../../protocol/checks.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
-import { formatWithFolder } from './setup-text.ts';
 
 /**
  * Adds the checks, and the reason why they did not pass, to an attempt's result. If the tests need an executable that
@@ -24,10 +24,17 @@ export function withVerdict(attemptResult: AttemptResult, { problem, checks }: V
 const fits = ({ branch: _, commit: __, pullRequest: ___, ...newerFields }: TaskResult): boolean =>
   encodeCbor(newerFields).length <= Limits.unknownFields;
 
+/** What has run comes before what is left to CI. */
+const resultOrder = CheckResults.toSorted(
+  (a, b) => Number(leftToCiResults.includes(a)) - Number(leftToCiResults.includes(b)),
+);
+
 /** Shortens the commands, and then leaves out the checks that matter least, until the result fits. */
 function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult | undefined {
-  const sorted = checks.toSorted((a, b) => CheckResults.indexOf(a.result) - CheckResults.indexOf(b.result));
+  const sorted = checks.toSorted((a, b) => resultOrder.indexOf(a.result) - resultOrder.indexOf(b.result));
   for (let count = Math.min(sorted.length, maxPackedChecks); count > 0; count -= 1) {
+    const counts = sorted.slice(0, count).map(({ passedCount = 0 }) => passedCount);
+    const testCounts = counts.slice(0, counts.findLastIndex((one) => one > 0) + 1);
     for (const maxLength of [maxCommandLength, 40, 24]) {
       const packed = sorted
         .slice(0, count)
@@ -35,6 +42,7 @@ function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult |
       const candidate = {
         ...result,
         checks: packed,
+        ...(testCounts.length > 0 && { testCounts }),
         ...(count < sorted.length && { omittedChecks: sorted.length - count }),
       };
       if (fits(candidate)) return candidate;

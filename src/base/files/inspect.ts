@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, readFileSync, statSync } from 'node:fs';
-import { lstat, stat, statfs } from 'node:fs/promises';
+import { lstat, realpath, stat, statfs } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
 
 /** True also for a dangling symlink. */
@@ -37,4 +38,16 @@ export async function hashFile(file: string): Promise<string> {
 export async function freeDiskBytes(folder: string): Promise<number> {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
+}
+
+/**
+ * Whether the folder, or its nearest existing ancestor, resolves to a path inside the clone. A repository can contain
+ * symlinks to anywhere.
+ */
+export async function isInsideClone(clone: string, folder: string): Promise<boolean> {
+  const realPath = await realpath(folder).catch(() => null);
+  if (realPath === null)
+    return (await lstat(folder).catch(() => null)) === null && isInsideClone(clone, dirname(folder));
+  const root = await realpath(clone).catch(() => null);
+  return root !== null && (realPath === root || realPath.startsWith(`${root}/`));
 }

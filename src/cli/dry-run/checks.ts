@@ -1,8 +1,8 @@
-import { formatWithFolder } from '../../agents/testing/setup-text.ts';
 import { describeResult, unverifiedReasonOf } from '../../agents/testing/verdict-text.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
+import { formatWithFolder } from '../../project/testing/check.ts';
 import { suggestedSettingFor } from '../../view/test-problem-text.ts';
 
 /**

@@ -1,6 +1,5 @@
 import { mkdir } from 'node:fs/promises';
 import { projectSettingsFor } from '../../agents/testing/project-settings.ts';
-import { formatWithFolder } from '../../agents/testing/setup-text.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
@@ -14,7 +13,8 @@ import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/works
 import { locateHome } from '../../peer/home/home.ts';
 import { dryRun } from '../../project/dry-run.ts';
 import type { ShellEvent } from '../../project/shell/shell.ts';
-import { toFailureReport } from '../../project/testing/compute-verdict.ts';
+import { formatWithFolder } from '../../project/testing/check.ts';
+import { toFailureReport } from '../../project/testing/judge.ts';
 import { noTestsExitCode } from '../../project/testing/run-checks.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
@@ -57,9 +57,8 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
     },
   ];
   const sandboxes = await withSharedAccess(isSandboxed ? sandboxSupport.sandboxes : noSandboxFactory, options, env);
-  const sandbox = sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`));
   await mkdir(home.scratch, { recursive: true, mode: 0o700 });
-  const scratchFolder = sandbox.isInPlace
+  const scratchFolder = sandboxes.isInPlace
     ? await createVisibleFolder(home.folder, 'rehearsals', home.scratch)
     : home.scratch;
   const abortController = new AbortController();
@@ -71,7 +70,8 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
       repository,
       remote: await forge.remote(),
       settings: projectSettingsFor(repository, options),
-      sandbox,
+      openSandbox: () => sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`)),
+      isConfined: isSandboxed,
       scratchFolder,
       limits: timeLimits,
       signal: abortController.signal,
@@ -84,8 +84,7 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
     return { checks: [...checks, ...summary.checks], settings: summary.settings, config: home.config };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
-    await sandbox.close();
-    if (sandbox.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
+    if (sandboxes.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
   }
 }
 
@@ -95,7 +94,7 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
  */
 function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (event: ShellEvent) => void {
   let lastPrintedAt = 0;
-  let lastName = '';
+  const listedNames = new Set<string>();
   return (event) => {
     const name = sanitizeLine(formatWithFolder(event.command.name, event.command.folder));
     if (event.type === 'output') {
@@ -107,9 +106,9 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
       const { stage, failure, durationMs } = event;
       const durationText = `(${formatElapsed(durationMs)})`;
       const hasNoTests = stage === 'test' && failure?.exitCode === noTestsExitCode;
-      // A command that has failed runs once more, and only its last result is listed.
-      if (name === lastName) checks.pop();
-      lastName = name;
+      // Each job has a setup of its own, and a slow job runs twice.
+      if (listedNames.has(name)) return;
+      listedNames.add(name);
       if (failure === null || hasNoTests) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
       else {
         // The verdict says whether the failure of an install or of a step of CI matters.

@@ -11,11 +11,20 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { SecretMatcher } from '../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { minSecretLength } from '../../base/secrets/values.ts';
+import { ecosystems } from '../../ecosystems/table.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
+import { isWithin } from '../../sandbox/files/visible-files.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
 import { attemptPaths, removeFolderInBackground } from '../folders.ts';
-import { isCacheEntry } from './cache-folders.ts';
-import { bytesOf, type FolderRecord, restoreFolder, scanFolder, storeFolder, Walk } from './file-sync.ts';
+import {
+  bytesOf,
+  type FolderRecord,
+  rescanSubfolder,
+  restoreFolder,
+  scanFolder,
+  storeFolder,
+  Walk,
+} from './file-sync.ts';
 
 const gib = 1024 ** 3;
 const maxSearchedBytes = 64 * 1024 ** 2;
@@ -48,6 +57,8 @@ export interface SaveRequest {
   readonly lentAtMs?: number;
   /** False if only git has changed the view. */
   readonly hasRunCommands: boolean;
+  /** Set after checks have run. The base then gets only these folders of the clone, and the caches of the home. */
+  readonly onlyFolders?: readonly string[];
   readonly signal: AbortSignal;
 }
 
@@ -65,7 +76,7 @@ type ViewRecord = Readonly<Record<Part, FolderRecord>> & { readonly version: str
  *     view-N/             a working copy, while no attempt has it
  *     view-N.json         the record of that copy: see `file-sync.ts`
  *
- * V1. The base is written only by `save`, from a view in which only the trusted branch's setup has run since `take`.
+ * V1. The base is written only by `save`, from a view in which only the trusted branch's code has run since `take`.
  * V2. `take` hands out a view only after every file in it was compared with the base since other code ran there.
  *
  * Operations run one at a time.
@@ -123,14 +134,15 @@ export class BaseFolder {
     });
   }
 
-  /** Makes the view in `root` the base, unless another view was saved since `taken`. Copies only what has changed. */
-  save(view: number, root: string, taken: BaseState | null, request: SaveRequest): Promise<void> {
+  /** Makes the view in `root` the base, unless another view was saved since `taken`. Returns the new state. */
+  save(view: number, root: string, taken: BaseState | null, request: SaveRequest): Promise<BaseState | undefined> {
     return this.#runExclusive(async () => {
       if ((await this.readState())?.version !== taken?.version) return;
-      const { fingerprint, commit, setup, lentFiles, hasRunCommands, signal } = request;
+      const { fingerprint, commit, lentFiles, hasRunCommands, onlyFolders, signal } = request;
       const paths = attemptPaths(root);
       const walk = new Walk(signal, !hasRunCommands);
       const previous = taken === null ? undefined : await this.#readRecord(view);
+      if (onlyFolders && !(previous && taken?.hasClone && taken.commit === commit)) return;
       const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
       const isLentCopy = createCopyCheck(request);
       let hasLentCopy = false;
@@ -144,22 +156,28 @@ export class BaseFolder {
         isCacheEntry(path.slice(paths.home.length + 1), stats.isDirectory()) && isShareable(path, stats);
       await mkdir(paths.home, { recursive: true, mode: 0o700 });
       const home = await scanFolder(paths.home, previous?.home, isCache, walk);
-      const clone = await scanFolder(paths.clone, previous?.clone, isShareable, walk);
+      const scan = (path: string, known: FolderRecord | undefined) => scanFolder(path, known, isShareable, walk);
+      let clone = (onlyFolders && previous?.clone) ?? (await scan(paths.clone, previous?.clone));
+      for (const folder of onlyFolders ?? [])
+        clone = await rescanSubfolder(paths.clone, clone, folder.split('/'), scan);
       const hasClone = !hasLentCopy && bytesOf(home) + bytesOf(clone) <= maxBaseBytes;
+      if (onlyFolders && !hasClone) return;
       const version = randomUUID();
       const record = { version, home, clone: hasClone ? clone : { ...clone, ctimeMs: 0, files: [], folders: [] } };
       const bytes = bytesOf(record.home) + bytesOf(record.clone);
       // Old versions of packages accumulate. The next setup then starts with empty caches.
-      if (bytes > maxBaseBytes) return this.#remove(this.#dir);
-      if (!(await this.#hasRoomFor(bytes - (taken?.bytes ?? 0)))) return;
+      if (bytes > maxBaseBytes) await this.#remove(this.#dir);
+      if (bytes > maxBaseBytes || !(await this.#hasRoomFor(bytes - (taken?.bytes ?? 0)))) return;
       if (previous === undefined) await this.#remove(this.#dir);
       await rm(join(this.#dir, 'base.json'), { force: true });
       for (const part of parts)
         await storeFolder({ view: paths[part], base: join(this.#dir, part) }, record[part], previous?.[part], walk);
-      await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
+      if (!onlyFolders) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
       await this.#writeRecord(view, record);
+      const setup = onlyFolders ? taken?.setup : request.setup;
       const state: BaseState = { version, fingerprint, commit, hasClone, savedFrom: view, bytes, setup };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
+      return state;
     });
   }
 
@@ -264,6 +282,12 @@ export class BaseFolder {
     return result;
   }
 }
+
+const cacheFolders = ecosystems.flatMap(({ homeCaches = [] }) => homeCaches);
+
+/** Whether a base keeps this entry of a sandbox's home. A symlink in place of a cache folder could point anywhere. */
+const isCacheEntry = (path: string, isFolder: boolean): boolean =>
+  cacheFolders.some((folder) => path.startsWith(`${folder}/`) || (isFolder && isWithin(folder, path)));
 
 /** Returns a test for whether a file contains a lent file, or one of its secrets. */
 function createCopyCheck({ lentFiles, lentAtMs = 0 }: SaveRequest): (path: string, stats: Stats) => boolean {

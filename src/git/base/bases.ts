@@ -73,7 +73,9 @@ export class Bases {
         taken = await folder.take(view, root, isUsable, signal);
         return taken;
       },
-      save: (root, request) => folder.save(view, root, taken, { ...request, fingerprint: fingerprintAt(root) }),
+      save: async (root, request) => {
+        taken = (await folder.save(view, root, taken, { ...request, fingerprint: fingerprintAt(root) })) ?? taken;
+      },
       // If the agent has removed or locked its clone, the view is copied again.
       giveBack: (root) => folder.giveBack(view, root).catch(() => {}),
       release: () => {

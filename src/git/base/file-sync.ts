@@ -101,6 +101,22 @@ export async function scanFolder(
   return files.length + folders.length === names.length ? record : { ...record, ctimeMs: 0 };
 }
 
+/** Records one folder below `path` anew. The rest of the record stays, so a restore undoes all other changes. */
+export async function rescanSubfolder(
+  path: string,
+  record: FolderRecord,
+  [name, ...rest]: readonly string[],
+  scan: (path: string, previous: FolderRecord | undefined) => Promise<FolderRecord>,
+): Promise<FolderRecord> {
+  const [child, known] = [`${path}/${name}`, record.folders.find((folder) => folder.name === name)];
+  if (!lstatOrUndefined(child)?.isDirectory() || record.files.some(([fileName]) => fileName === name)) return record;
+  const folder =
+    rest.length === 0 ? await scan(child, known) : known && (await rescanSubfolder(child, known, rest, scan));
+  return folder
+    ? { ...record, ctimeMs: 0, folders: [...record.folders.filter((one) => one !== known), folder] }
+    : record;
+}
+
 /** Estimates the disk space that a copy of the folder takes. */
 export const bytesOf = ({ files, folders }: FolderRecord): number =>
   files.reduce((sum, [, , , size]) => sum + Math.ceil(size / diskBlockBytes) * diskBlockBytes, diskBlockBytes) +

@@ -1,22 +1,11 @@
 import { basename, dirname } from 'node:path';
+import { ecosystems } from '../../ecosystems/table.ts';
 import { type GitOptions, git } from '../git.ts';
 import type { GitFileEntry } from './staging/index-files.ts';
 
-/** Maps each package manager's lock file to the manifest that it is generated from. */
-const manifestByLockFile: Readonly<Record<string, string>> = {
-  'package-lock.json': 'package.json',
-  'yarn.lock': 'package.json',
-  'pnpm-lock.yaml': 'package.json',
-  'bun.lock': 'package.json',
-  'bun.lockb': 'package.json',
-  'Cargo.lock': 'Cargo.toml',
-  'poetry.lock': 'pyproject.toml',
-  'uv.lock': 'pyproject.toml',
-  'pdm.lock': 'pyproject.toml',
-  'Pipfile.lock': 'Pipfile',
-  'composer.lock': 'composer.json',
-  'Gemfile.lock': 'Gemfile',
-};
+const manifestByLockFile: Readonly<Record<string, string>> = Object.fromEntries(
+  ecosystems.flatMap(({ lockFiles = {} }) => Object.entries(lockFiles)),
+);
 export const lockFileNames: ReadonlySet<string> = new Set(Object.keys(manifestByLockFile));
 
 interface LockFileChange {

@@ -43,6 +43,8 @@ export interface Home {
   readonly mirrors: string;
   /** The download cache of package managers. */
   readonly downloads: string;
+  /** What the peer has learned about the checks of each repository. */
+  readonly checks: string;
   /** The clones in which agents work. */
   readonly workspaces: string;
   /** The output of agents. */
@@ -106,6 +108,7 @@ export function locateHome(env: Environment): Home {
     store: join(folder, 'store'),
     mirrors: join(folder, 'mirrors'),
     downloads: join(folder, 'downloads'),
+    checks: join(folder, 'checks'),
     workspaces: join(folder, 'work'),
     agentLogs: join(folder, 'logs'),
     service: join(folder, 'service'),

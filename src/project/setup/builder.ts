@@ -1,12 +1,9 @@
-import { readdir } from 'node:fs/promises';
-import { dirname, join, posix } from 'node:path';
-import { parentFoldersOf } from '../../git/commit/staging/artifacts.ts';
-import { isInsideClone, removeFolder } from '../../git/folders.ts';
-import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
+import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
+import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { Project } from '../projects.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
-import { isInFolder, type Tree } from '../tree.ts';
 import type { SetupStep } from './installer.ts';
+import { hasLostFiles, recordOutputs, removeOutputs } from './outputs.ts';
 
 interface BuildOptions {
   /** The projects whose install has just run. */
@@ -26,7 +23,7 @@ export class Builder {
   /** The files that the projects in `#builtIds` were built from. */
   #builtTree: Tree | null;
   #builtIds: ReadonlySet<string>;
-  /** By project id, what the setup's builds have made. Only for an ecosystem that `keepsStaleOutputs`. */
+  /** By project id, what the setup's builds have made. */
   readonly outputs: Record<string, readonly string[]>;
 
   constructor(
@@ -56,11 +53,12 @@ export class Builder {
 
   /** Removes the outputs of each project that has lost a file since its build. With `all`, of every project. */
   async removeStaleOutputs(projects: readonly Project[], all = false): Promise<void> {
-    for (const { id, tree } of projects) {
+    for (const project of projects) {
+      const { id } = project;
       const outputs = this.outputs[id] ?? [];
-      if (outputs.length === 0) continue;
-      if (!all && this.#builtTree?.subtree(tree.folder).paths.every((path) => tree.has(path))) continue;
-      await removeOutputs(tree, outputs);
+      if (outputs.length === 0 || !(all || this.#builtTree === null || hasLostFiles(project, this.#builtTree)))
+        continue;
+      await removeOutputs(project, outputs);
       this.#builtIds = new Set(this.builtIds.filter((other) => other !== id));
     }
   }
@@ -80,23 +78,17 @@ export class Builder {
       const isCurrent = unbuiltPaths?.length === 0;
       const findSuites = () => project.ecosystem.findSuites(project.tree, null, unbuiltPaths);
       const suites = !buildsSuites ? [] : isCurrent ? project.suites : await findSuites();
-      const commands = [
-        isFresh ? undefined : project.install?.refresh,
-        ...suites.map((one) => one.prebuild ?? one.build),
-      ];
-      const recordsOutputs = commands.some(Boolean) && !isCurrent && project.ecosystem.keepsStaleOutputs;
-      const untracked = recordsOutputs ? await listUntracked(project.tree) : null;
+      const commands = new Map(
+        suites.map((one) => one.prebuild ?? one.build).map((one) => [`${one?.folder} ${one?.line}`, one]),
+      );
       let hasFailed = false;
-      for (const command of new Map(commands.map((one) => [`${one?.folder} ${one?.line}`, one])).values()) {
+      for (const command of commands.values()) {
         if (command === undefined || hasFailed || !(await this.#canRun(command))) continue;
-        const failure = isCurrent ? null : await this.#shell.run('install', command, deadline);
+        const failure = isCurrent ? null : await this.#run(project, command, deadline);
         hasFailed = failure !== null;
-        if (failure !== null) steps.push({ type: 'failed', command, failure });
-        else if (command !== project.install?.refresh) steps.push({ type: isCurrent ? 'restored' : 'ran', command });
-      }
-      if (untracked !== null) {
-        const made = [...(await listUntracked(project.tree))].filter((path) => !untracked.has(path));
-        this.outputs[project.id] = [...new Set([...(this.outputs[project.id] ?? []), ...made])];
+        steps.push(
+          failure === null ? { type: isCurrent ? 'restored' : 'ran', command } : { type: 'failed', command, failure },
+        );
       }
       if (!hasFailed && (buildsSuites || isCurrent)) builtIds.add(project.id);
     }
@@ -104,26 +96,10 @@ export class Builder {
     if (isTrusted) this.#builtTree = rootTree;
     return steps;
   }
-}
 
-/** Lists the untracked entries of a project's tracked folders. It never descends into them, so it is quick. */
-async function listUntracked(tree: Tree): Promise<ReadonlySet<string>> {
-  const folders = new Set(['', ...tree.paths.flatMap(parentFoldersOf)]);
-  const untracked = new Set<string>();
-  for (const folder of folders) {
-    for (const name of await readdir(join(tree.clone, tree.folder, folder)).catch(() => [])) {
-      const path = posix.join(folder, name);
-      if (name !== 'node_modules' && !folders.has(path) && !tree.has(path)) untracked.add(path);
-    }
-  }
-  return untracked;
-}
-
-/** Removes what a project's builds have made, unless it is tracked by now. */
-async function removeOutputs(tree: Tree, outputs: readonly string[]): Promise<void> {
-  const untracked = await listUntracked(tree);
-  for (const output of outputs.filter((path) => untracked.has(path))) {
-    const path = join(tree.clone, tree.folder, output);
-    if (await isInsideClone(tree.clone, dirname(path))) await removeFolder(path);
+  async #run(project: Project, command: ProjectCommand, deadline: Deadline) {
+    const { result, outputs } = await recordOutputs(project, () => this.#shell.run('install', command, deadline));
+    this.outputs[project.id] = [...new Set([...(this.outputs[project.id] ?? []), ...outputs])];
+    return result;
   }
 }

@@ -16,6 +16,12 @@ export async function fingerprintSetup({ setup, lend }: ProjectSettings): Promis
   return JSON.stringify([setup, lend, versions]);
 }
 
+/** Changes when a program is added to a folder of the PATH, or when the user edits the settings in `configFile`. */
+export async function fingerprintTools(configFile: string): Promise<string> {
+  const paths = [configFile, ...(process.env.PATH ?? '').split(delimiter)];
+  return JSON.stringify(await Promise.all(paths.map((path) => describeFile(path).catch(() => null))));
+}
+
 async function describeFile(path: string | null): Promise<string | null> {
   if (path === null) return null;
   const { size, mtimeMs } = await stat(path);

@@ -1,12 +1,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { isInsideClone, removeFolder } from '../../git/folders.ts';
+import { isInsideClone } from '../../base/files/inspect.ts';
+import type { InstallCommand, ProjectCommand } from '../../ecosystems/ecosystem.ts';
+import type { Tree } from '../../ecosystems/tree.ts';
+import { removeFolder } from '../../git/folders.ts';
 import type { Obstacle } from '../../protocol/causes.ts';
-import type { InstallCommand, ProjectCommand } from '../ecosystems/ecosystem.ts';
 import type { Project } from '../projects.ts';
 import type { CommandFailure, Deadline, Shell } from '../shell/shell.ts';
-import type { Tree } from '../tree.ts';
+import { hasLostFiles, recordOutputs, removeOutputs } from './outputs.ts';
 
 /**
  * The outcome of one setup command. `restored` means that its output came from the base. `lacks-program` means that
@@ -17,8 +19,14 @@ export type SetupStep = { readonly command: ProjectCommand } & (
   | { readonly type: 'failed'; readonly failure: CommandFailure }
 );
 
-/** What a base has installed, by project id. `key` describes everything that the install depended on. */
-export const installsSchema = z.record(z.string(), z.object({ key: z.string(), fallbackCount: z.int() }));
+/**
+ * What a base has installed, by project id. `key` describes everything that the install depended on. `outputs` is what
+ * it has made besides the packages.
+ */
+export const installsSchema = z.record(
+  z.string(),
+  z.object({ key: z.string(), fallbackCount: z.int(), outputs: z.array(z.string()).default([]) }),
+);
 export type Installs = z.infer<typeof installsSchema>;
 
 /** The setup cannot build on what the base has, and needs a fresh clone. */
@@ -28,6 +36,8 @@ export interface InstallerOptions {
   readonly shell: Shell;
   /** The tracked files before the agent's changes. */
   readonly baselineTree: Tree;
+  /** The files that the base was installed from. */
+  readonly installedTree: Tree | null;
   /** What the projects needed before the agent's changes, if no base says so. */
   readonly baselineInstalls?: Installs | undefined;
   /** The folders of the tool versions that the repository asks for. */
@@ -61,11 +71,12 @@ export class Installer {
     this.#options = options;
   }
 
-  /** Prepares a clone before the agent runs. Does not install what the base has. */
+  /** Does not install what the base has. Without `shouldBuild`, leaves to the tests what they would compile anyway. */
   async setUp(
     projectsToInstall: readonly Project[],
     baseInstalls: Installs,
     deadline: Deadline,
+    shouldBuild: boolean,
   ): Promise<readonly SetupStep[]> {
     const { customCommand } = this.#options;
     if (customCommand === false) return [];
@@ -73,7 +84,9 @@ export class Installer {
     const steps: SetupStep[] = [];
     for (const project of projectsToInstall) {
       if (project.install !== null)
-        steps.push(await this.#setUpDetected(project, project.install, baseInstalls[project.id], deadline));
+        steps.push(
+          await this.#setUpDetected(project, project.install, baseInstalls[project.id], deadline, shouldBuild),
+        );
     }
     return steps;
   }
@@ -91,22 +104,32 @@ export class Installer {
     install: InstallCommand,
     inBase: Installs[string] | undefined,
     deadline: Deadline,
+    shouldBuild: boolean,
   ): Promise<SetupStep> {
-    const { canRun, toolFolders } = this.#options;
+    const { shell, canRun, toolFolders, installedTree } = this.#options;
     if (!(await canRun(install))) return { type: 'lacks-program', command: install };
     const key = [hashInputs(project), install.line, ...toolFolders].join('\n');
-    if (inBase?.key === key && (install.outputPath === undefined || hasInstallOutput(project))) {
-      this.#failures.set(project.id, null);
-      this.installs[project.id] = inBase;
-      return { type: 'restored', command: install };
+    const outputs = inBase?.outputs ?? [];
+    const isStale = outputs.length > 0 && installedTree !== null && hasLostFiles(project, installedTree);
+    if (isStale) await removeOutputs(project, outputs);
+    const { refresh, outputPath } = install;
+    if (inBase?.key === key && (outputPath === undefined || hasInstallOutput(project)) && (refresh || !isStale)) {
+      const isCurrent = installedTree !== null && project.tree.root.changedSince(installedTree).length === 0;
+      const command = isCurrent || (install.isRefreshedByTests && !shouldBuild) ? undefined : refresh;
+      const made = command && (await recordOutputs(project, () => shell.run('install', command, deadline)));
+      const failure = made?.result ?? null;
+      this.#failures.set(project.id, failure);
+      this.installs[project.id] = { ...inBase, outputs: [...new Set([...outputs, ...(made?.outputs ?? [])])] };
+      return command && failure ? { type: 'failed', command, failure } : { type: 'restored', command: install };
     }
     // Cargo is set to build outside the clone. No reset reaches there, and an agent's build would look current.
     if (inBase !== undefined && install.outputPath === 'target' && !hasInstallOutput(project))
       throw new WarmSetupError();
     if (inBase !== undefined) await removeVirtualEnvironment(project);
-    const { failure, fallbackCount } = await this.#install(project, install, inBase, deadline);
+    const made = await recordOutputs(project, () => this.#install(project, install, inBase, deadline));
+    const { failure, fallbackCount } = made.result;
     if (failure !== null) return { type: 'failed', command: install, failure };
-    this.installs[project.id] = { key, fallbackCount };
+    this.installs[project.id] = { key, fallbackCount, outputs: [...new Set([...outputs, ...made.outputs])] };
     this.freshIds.add(project.id);
     return { type: 'ran', command: install.fallbacks?.[fallbackCount - 1] ?? install };
   }

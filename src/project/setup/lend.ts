@@ -1,10 +1,9 @@
 import { appendFile, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { exists } from '../../base/files/inspect.ts';
+import { exists, isInsideClone } from '../../base/files/inspect.ts';
 import { registerFileSecrets } from '../../base/secrets/private-text.ts';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
-import { isInsideClone } from '../../git/folders.ts';
 import { gitOutput } from '../../git/git-queries.ts';
 
 /** Size limit of each copied file. Ample for any config or key file. */

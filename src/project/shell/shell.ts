@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { clip, oneLine, stripControlCharacters } from '../../base/lines.ts';
 import { run } from '../../base/run.ts';
+import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { tryRemoveFolder } from '../../git/folders.ts';
 import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
 import {
@@ -17,7 +18,6 @@ import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import { suspend } from '../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
-import type { ProjectCommand } from '../ecosystems/ecosystem.ts';
 import { FailureCollector, type FailureSummary } from './failures.ts';
 import { ObstacleFinder } from './obstacles.ts';
 import { type TestCount, TestCounter } from './test-count.ts';
@@ -76,6 +76,8 @@ export interface ShellOptions {
    */
   readonly tagPrefix: string;
   readonly onEvent: (event: ShellEvent) => void;
+  /** Set for commands that run beside an agent, and must not slow it down. */
+  readonly hasLowPriority?: boolean | undefined;
 }
 
 /** A time budget for one or more commands: the remaining time limits, and the signal that aborts the commands. */
@@ -100,10 +102,10 @@ export class Shell {
   hasRunCommands = false;
   readonly #options: ShellOptions;
   /**
-   * Background processes, such as a database, that a setup command left running. These servers are suspended while no
+   * Background processes, such as a database, that a setup or a job has left running. These servers are suspended while no
    * command or agent runs, because they could modify the clone while the peer reads it.
    */
-  #servers: { readonly tree: ProcessTree; resume: () => void } | null = null;
+  #servers: { readonly tree: ProcessTree; resume: () => void }[] = [];
   #tempDir: string | null = null;
 
   constructor(options: ShellOptions) {
@@ -111,7 +113,7 @@ export class Shell {
   }
 
   get hasServers(): boolean {
-    return this.#servers !== null;
+    return this.#servers.length > 0;
   }
 
   get isConfined(): boolean {
@@ -152,7 +154,8 @@ export class Shell {
     { remainingLimits: getRemainingLimits, signal }: Deadline,
     mayLeaveServers: boolean,
   ): Promise<CommandResult> {
-    const { sandbox, paths, tagPrefix, onEvent } = this.#options;
+    const { sandbox, paths, tagPrefix, onEvent, hasLowPriority } = this.#options;
+    const renice = hasLowPriority ? 'renice -n 15 -p $$ > /dev/null 2>&1\n' : '';
     const processTag = `${tagPrefix}${randomUUID()}`;
     const limits = getRemainingLimits();
     const startedAt = performance.now();
@@ -160,7 +163,7 @@ export class Shell {
     const confinedCommand = await sandbox.confine(
       {
         file: '/bin/sh',
-        args: ['-c', `PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
+        args: ['-c', `${renice}PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
         cwd: join(paths.clone, command.folder),
         // Without CI=true, some tools prompt for input or start in watch mode.
         env: { ...buildAgentEnvironment(this.#tempDir ?? '/tmp'), CI: 'true', ...noBytecodeEnv },
@@ -190,7 +193,7 @@ export class Shell {
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
-    if (hasLeftServers) this.#servers = { tree: new ProcessTree(processTag), resume: () => {} };
+    if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
     const blockedHost =
       stage === 'install' ? sandbox.blockedHosts().find((host) => host.length <= maxSubjectBytes) : undefined;
@@ -220,18 +223,18 @@ export class Shell {
 
   /** Resumes the suspended servers, runs `action`, and suspends the servers again. */
   async withServersResumed<T>(action: () => Promise<T>): Promise<T> {
-    this.#servers?.resume();
+    for (const { resume } of this.#servers) resume();
     try {
       return await action();
     } finally {
-      if (this.#servers !== null) this.#servers.resume = await suspend(this.#servers.tree);
+      for (const server of this.#servers) server.resume = await suspend(server.tree);
     }
   }
 
   /** Stops the servers and removes temporary files. The shell remains usable. */
   async cleanUp(): Promise<void> {
-    await this.#servers?.tree.kill();
-    this.#servers = null;
+    for (const { tree } of this.#servers) await tree.kill();
+    this.#servers = [];
     if (this.#tempDir !== null) await tryRemoveFolder(this.#tempDir);
     this.#tempDir = null;
   }

@@ -1,5 +1,5 @@
+import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { CheckReason } from '../../protocol/checks.ts';
-import type { TestSuite } from '../ecosystems/ecosystem.ts';
 import type { Project } from '../projects.ts';
 import type { CommandFailure } from '../shell/shell.ts';
 import type { TestCount } from '../shell/test-count.ts';
@@ -13,18 +13,13 @@ export interface Check {
   readonly id: string;
   /** `step`: from the repository's CI. `lint`: declared by a project, like `typecheck`. `test`: a project's tests. */
   readonly kind: 'step' | 'lint' | 'test';
-  /** An empty `line` stands for the project's install alone. */
   readonly command: TestSuite;
   /** The project that must be installed first. */
   readonly project: Project | null;
-  /** Whether it runs the tests of a changed project. Then it counts even if it does not work on the base. */
+  /** Whether it runs the tests of a changed project. Then it counts even if it does not work without the change. */
   readonly isRequired: boolean;
   /** What the repository's CI gives it, and this PC does not. */
   readonly lacks?: CheckCause | undefined;
-  /** Set for a step whose tests may be those of another folder, or only a part of what CI runs. */
-  readonly isPartial?: boolean;
-  /** The id of its job in a workflow. */
-  readonly job?: string;
 }
 
 /** A check that is named, but not run. */
@@ -46,3 +41,6 @@ export type CheckRun = {
 );
 
 export const checkIdOf = ({ folder, name }: Pick<TestSuite, 'folder' | 'name'>): string => `${folder} ${name}`;
+
+export const formatWithFolder = (name: string, folder: string): string =>
+  folder === '' ? name : `${name} in ${folder}`;

@@ -1,13 +1,11 @@
-import { createCommand, type TestSuite } from '../ecosystems/ecosystem.ts';
-import { make } from '../ecosystems/table.ts';
+import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
+import { make } from '../../ecosystems/table.ts';
+import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { findAffectedProjects, type Project, type SourceFile } from '../projects.ts';
-import { isInFolder, type Tree } from '../tree.ts';
-import type { WorkflowJob } from '../workflows/workflow.ts';
-import { type Check, checkIdOf, type SkippedCheck } from './check.ts';
-import { findLackOfTests, toWorkflowChecks } from './workflow-checks.ts';
+import { type Check, type CheckCause, checkIdOf, type SkippedCheck } from './check.ts';
 
 export interface CheckPlan {
-  /** In the order in which they run. A project's own checks run only if no step of CI has run its tests. */
+  /** The tests, and the other checks that the projects declare. */
   readonly checks: readonly Check[];
   readonly skipped: readonly SkippedCheck[];
   /** The changed source files. */
@@ -17,8 +15,8 @@ export interface CheckPlan {
 export interface PlanRequest {
   /** A path with a trailing slash means a whole folder, and `/` means the repository root. */
   readonly changedPaths: readonly string[];
-  readonly jobs?: readonly WorkflowJob[];
-  readonly isConfined?: boolean;
+  /** What the repository's CI gives its tests, and this PC does not. */
+  readonly lacks?: CheckCause | undefined;
   readonly findUnbuiltPaths?: (project: Project) => readonly string[] | null;
 }
 
@@ -38,11 +36,10 @@ export const createCustomPlan = (commandLine: string, folder: string): CheckPlan
   sources: [],
 });
 
-/** Selects the checks for a change: the steps of the repository's CI, then the checks of the projects that it affects. */
+/** Selects the checks of the projects that a change affects. */
 export async function createCheckPlan(projects: readonly Project[], request: PlanRequest): Promise<CheckPlan> {
-  const { changedPaths, jobs = [], isConfined = false, findUnbuiltPaths } = request;
+  const { changedPaths, lacks, findUnbuiltPaths } = request;
   const { changed, dependents, sources } = await findAffectedProjects(projects, changedPaths);
-  const lacks = findLackOfTests(jobs, isConfined);
   const checks = new Map<string, Check>();
   // Two ecosystems may yield the same check, for example if both run their tests through the Makefile.
   const add = (check: Check) => checks.has(check.id) || checks.set(check.id, check);
@@ -64,12 +61,7 @@ export async function createCheckPlan(projects: readonly Project[], request: Pla
     .flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites))
     .filter((suite) => !checks.has(checkIdOf(suite)))
     .map(({ name, folder }): SkippedCheck => ({ name, folder, result: 'untouched' }));
-  const workflows = toWorkflowChecks(jobs, projects, isConfined);
-  return {
-    checks: [...workflows.checks, ...checks.values()],
-    skipped: [...workflows.skipped.filter((step) => !checks.has(checkIdOf(step))), ...untouched],
-    sources,
-  };
+  return { checks: [...checks.values()], skipped: untouched, sources };
 }
 
 /**

@@ -8,6 +8,8 @@ export interface CheckReport {
   readonly folder: string;
   readonly result: CheckResult;
   readonly cause?: CheckCause | undefined;
+  /** How many tests have passed, if the output says so. */
+  readonly passedCount?: number | undefined;
 }
 
 /** A failed command, as people and the agent see it. */

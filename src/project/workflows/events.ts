@@ -1,7 +1,7 @@
 /** The events of a task's pull request: which workflows they start, and what expressions see of them. */
-import { secret, unknown, type Values } from './expression.ts';
+import { isMapping, secret, unknown, type Values } from './expression.ts';
 import type { Trigger } from './syntax.ts';
-import type { WorkflowSource } from './workflow.ts';
+import type { StepRunner, WorkflowSource } from './workflow.ts';
 
 const taskBranch = 'peer/issue-1';
 
@@ -16,7 +16,7 @@ export function findRuns(triggers: Readonly<Record<string, Trigger>>, source: Wo
   return [
     ...(pullRequest && isOpened && passes(pullRequest, source.baseBranch) ? [describePullRequest(source)] : []),
     ...(push && !isForTagsOnly && passes(push, taskBranch) ? [describePush(source)] : []),
-  ].map((github) => createContexts(github, source));
+  ].map(createContexts);
 }
 
 function passesFilter(names: readonly string[], only?: readonly string[], ignored?: readonly string[]): boolean {
@@ -77,22 +77,55 @@ const describePush = ({ baseBranch }: WorkflowSource): Values => ({
   },
 });
 
-function createContexts(event: Values, { workspaceDir }: WorkflowSource): Values {
-  const github = { ...event, workspace: workspaceDir, actor: author, ref_type: 'branch', token: secret, '*': unknown };
+const createContexts = (event: Values): Values => ({
+  ...toForgeContexts({ ...event, actor: author, ref_type: 'branch', token: secret, '*': unknown }),
+  runner: { os: 'Linux', debug: '', '*': unknown },
+  job: { status: 'success', '*': unknown },
+  steps: {},
+  needs: { '*': { result: 'success', outputs: unknown } },
+  env: {},
+  inputs: {},
+  matrix: {},
+  secrets: secret,
+  vars: unknown,
+  strategy: unknown,
+});
+
+const toForgeContexts = (github: Values): Values => ({ github, gitea: github, forgejo: github });
+
+const merge = (values: unknown, more: Values): Values => ({
+  ...(isMapping(values) && values),
+  ...Object.fromEntries(
+    Object.entries(more).map(([key, value]) => [
+      key,
+      isMapping(value) && isMapping(values) ? merge(values[key], value) : value,
+    ]),
+  ),
+});
+
+export const withForgeValues = (contexts: Values, more: Values): Values => ({
+  ...contexts,
+  ...toForgeContexts(merge(contexts.github, more)),
+});
+
+/** Adds what is known only where and when a job runs. */
+export function withRunner(contexts: Values, { commits, tempDir }: StepRunner, workspace: string): Values {
+  const [head, base] = [{ sha: commits.head }, { sha: commits.base }];
+  const isPush = isMapping(contexts.github) && contexts.github.event_name === 'push';
+  const event = isPush ? { before: base.sha, after: head.sha } : { pull_request: { head, base } };
   return {
-    github,
-    gitea: github,
-    forgejo: github,
-    runner: { os: 'Linux', temp: '/tmp', debug: '', '*': unknown },
-    job: { status: 'success', '*': unknown },
-    steps: { '*': { outcome: 'success', conclusion: 'success', outputs: unknown } },
-    needs: { '*': { result: 'success', outputs: unknown } },
-    // An earlier step may set any variable.
-    env: { '*': unknown },
-    inputs: {},
-    matrix: {},
-    secrets: secret,
-    vars: unknown,
-    strategy: unknown,
+    ...withForgeValues(contexts, { ...head, workspace, event }),
+    runner: merge(contexts.runner, { temp: tempDir }),
   };
 }
+
+/** The runner mirrors each text of these two contexts in a variable: `github.base_ref` is `GITHUB_BASE_REF`. */
+export const listRunnerVariables = (contexts: Values): Record<string, string> =>
+  Object.fromEntries([
+    ['GITHUB_ACTIONS', 'true'],
+    ...['github', 'runner'].flatMap((name) =>
+      Object.entries(merge(contexts[name], {}))
+        .filter(([, value]) => typeof value === 'string')
+        .map(([key, value]) => [`${name}_${key}`.toUpperCase(), value]),
+    ),
+  ]);

@@ -82,7 +82,7 @@ class PartialEvaluator extends Evaluator {
   }
 }
 
-/** The plan is that of a run in which everything passes. Other functions, such as `hashFiles`, are unknown. */
+/** A job goes on after a failure, to find all failures at once. Other functions, such as `hashFiles`, are unknown. */
 const functions = new Map(
   Object.entries({ success: true, always: true, failure: false, cancelled: false, hashfiles: unknown }).map(
     ([name, value]) => [name, { name, minArgs: 0, maxArgs: 255, call: () => toData(value) }],

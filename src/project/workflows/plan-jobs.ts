@@ -1,45 +1,76 @@
 import { posix } from 'node:path';
 import { findRuns } from './events.ts';
-import { isMapping, resolve, resolveCondition, resolveText, Unknown, type Values } from './expression.ts';
-import { describeEntry, expandMatrix, listChecks, listValues } from './matrix.ts';
-import { ciOnly, enter, isTrue, planSteps, resolveInputs, type Scope, spend, withEnv } from './plan-steps.ts';
+import { isMapping, resolve, resolveCondition, resolveText, Unknown } from './expression.ts';
+import { describeEntry, expandMatrix } from './matrix.ts';
+import { isOwnCheckout, runJob } from './run-steps.ts';
+import { ciOnly, createBudget, enter, isTrue, resolveInputs, type Scope, spend, toLocalPath } from './scope.ts';
 import { type Job, readYaml, type Step, triggersSchema, type Workflow, workflowSchema } from './syntax.ts';
-import type { CiOnlyStep, WorkflowJob, WorkflowSource } from './workflow.ts';
-
-/** In steps and their variables. 256 entries of a matrix may each have 40 steps with 9 variables. */
-const maxWorkflowSize = 100_000;
-const maxEntriesPerJob = 6;
+import type { CiOnlyStep, StepRunner, WorkflowJob, WorkflowSource, WorkflowStep } from './workflow.ts';
 
 type Label = Pick<WorkflowJob, 'id' | 'name'>;
 
-const ciOnlyJob = (label: Label, reason: CiOnlyStep['reason'], subject: string): WorkflowJob => ({
-  ...label,
+const toCiOnlyJob = ({ id, name }: Label, steps: readonly CiOnlyStep[]): WorkflowJob => ({
+  id,
+  name,
+  group: name,
   services: [],
-  steps: [ciOnly(label.name, reason, subject)],
+  steps,
+  run: async () => steps,
 });
+const leaveToCi = (label: Label, reason: CiOnlyStep['reason'], subject: string): readonly WorkflowJob[] => [
+  toCiOnlyJob(label, [ciOnly('', reason, subject)]),
+];
+
+/** Runs nothing, and so shows the steps of a run in which everything passes. */
+const dryRunner: StepRunner = {
+  cloneDir: '/clone',
+  tempDir: '/temp',
+  commits: { head: 'HEAD', base: 'BASE' },
+  run: async () => null,
+};
 
 export async function planWorkflow(source: WorkflowSource, path: string): Promise<readonly WorkflowJob[]> {
   try {
     const content = await readYaml(source, path);
-    const shared = { source, contents: new Map<string, unknown>(), budget: { left: maxWorkflowSize } };
+    const shared = {
+      source,
+      contents: new Map<string, unknown>(),
+      budget: createBudget(),
+      defaults: {},
+      callers: [path],
+    };
     const jobs: WorkflowJob[] = [];
     for (const contexts of findRuns(triggersSchema.parse(content).on, source)) {
-      const scope = { ...shared, contexts, env: {}, defaults: {}, mayFail: false, callers: [path] };
-      const planned = await planJobs(workflowSchema.parse(content), `${path}:`, scope);
-      jobs.push(...planned.filter(({ id }) => !jobs.some((job) => job.id === id)));
+      const planned = await planJobs(workflowSchema.parse(content), `${path}:`, { ...shared, contexts });
+      jobs.push(...planned.flatMap((job) => withoutRepeats(job, jobs)));
     }
     return jobs;
   } catch {
-    return [ciOnlyJob({ id: path, name: posix.basename(path) }, 'unreadable', path)];
+    return leaveToCi({ id: path, name: posix.basename(path) }, 'unreadable', path);
   }
 }
 
+/** A job that both the pull request and its push start runs once. The steps that only the push has are named. */
+function withoutRepeats(job: WorkflowJob, planned: readonly WorkflowJob[]): readonly WorkflowJob[] {
+  const names = planned
+    .filter(({ group }) => group === job.group)
+    .flatMap(({ steps }) => steps.map(({ name }) => name));
+  if (!planned.some(({ id }) => id === job.id)) return [job];
+  const steps = job.steps
+    .filter(({ name }) => !names.includes(name))
+    .map(({ name }) => ciOnly(name, 'expression', 'push'));
+  return steps.length === 0 ? [] : [toCiOnlyJob({ id: `${job.id} (push)`, name: job.group }, steps)];
+}
+
 async function planJobs(workflow: Workflow, idPrefix: string, outer: Scope): Promise<readonly WorkflowJob[]> {
-  const scope = withEnv({ ...outer, env: {}, defaults: workflow.defaults.run }, workflow.env);
-  const isStarted = (job: Job | undefined): boolean => {
+  // Forgejo's default shell has `pipefail`.
+  const shell = outer.callers[0]?.startsWith('.forgejo/') && { shell: 'bash' };
+  const scope = { ...outer, defaults: { ...shell, ...workflow.defaults.run } };
+  const isStarted = (job: Job | null | undefined): boolean => {
     // Ends a cycle of `needs`, too.
     spend(scope, 20);
-    if (job === undefined || resolveCondition(job.if ?? 'true', scope.contexts) === false) return false;
+    if (!job) return job === null;
+    if (resolveCondition(job.if ?? 'true', scope.contexts) === false) return false;
     return /\b(?:always|cancelled|failure)\(/.test(job.if ?? '') || job.needs.every((key) => hasStarted(key));
   };
   const started = new Map<string, boolean>();
@@ -49,18 +80,22 @@ async function planJobs(workflow: Workflow, idPrefix: string, outer: Scope): Pro
   };
   const jobs: WorkflowJob[] = [];
   for (const [key, job] of Object.entries(workflow.jobs)) {
-    if (!hasStarted(key) || isSummary(job)) continue;
-    const label = { id: idPrefix + key, name: job.name?.includes('${{') ? key : (job.name ?? key) };
-    const isOnlyJob = Object.keys(workflow.jobs).length === 1;
-    const right = findPublishingRight(job, job.permissions ?? (isOnlyJob ? workflow.permissions : undefined));
-    jobs.push(...(right === undefined ? await planMatrix(job, label, scope) : [ciOnlyJob(label, 'publishes', right)]));
+    const label = { id: idPrefix + key, name: job?.name?.includes('${{') ? key : (job?.name ?? key) };
+    if (hasStarted(key)) jobs.push(...(await planJob(job, label, workflow, scope)));
   }
   return jobs;
 }
 
-/** A job that waits for others, and fetches neither the code nor what they built, only reports their results. */
-const isSummary = ({ needs, uses, steps }: Job): boolean =>
-  needs.length > 0 && uses === undefined && !steps.some((step) => /checkout|download/.test(step.uses ?? ''));
+async function planJob(job: Job | null, label: Label, workflow: Workflow, scope: Scope) {
+  if (job === null) return leaveToCi(label, 'unreadable', '');
+  const isOnlyJob = Object.keys(workflow.jobs).length === 1;
+  const right = findPublishingRight(job, job.permissions ?? (isOnlyJob ? workflow.permissions : undefined));
+  if (right !== undefined) return leaveToCi(label, 'publishes', right);
+  // Such a job works on what other jobs have built, or only sums up their results.
+  if (job.needs.length > 0 && job.uses === undefined && !job.steps.some(isOwnCheckout))
+    return leaveToCi(label, 'ci-step', job.needs.join(', '));
+  return planMatrix(job, label, workflow, scope).catch(() => leaveToCi(label, 'unreadable', ''));
+}
 
 function findPublishingRight({ environment, steps, uses }: Job, permissions: unknown): string | undefined {
   if (environment) return 'environment';
@@ -71,65 +106,56 @@ function findPublishingRight({ environment, steps, uses }: Job, permissions: unk
   return rights.find((right) => permissions[right] === 'write')?.concat(': write');
 }
 
-/**
- * Keeps one entry of a matrix, and those that check something else. A matrix often lists checks or packages. The other
- * entries are named: a tool such as tox may run more checks under one of their versions.
- */
-async function planMatrix(job: Job, label: Label, outer: Scope): Promise<readonly WorkflowJob[]> {
-  const kept: { readonly entry: Values; readonly job: WorkflowJob }[] = [];
-  const checks = new Set<string>();
-  const leftOut: Values[] = [];
+/** Entries with equal steps are one job. They differ only in what setup actions install, and the PC has its own tools. */
+async function planMatrix(job: Job, label: Label, workflow: Workflow, outer: Scope): Promise<readonly WorkflowJob[]> {
+  const kept = new Map<string, { readonly entry: string; readonly job: WorkflowJob }>();
+  const otherSystems = new Set<string>();
   spend(outer, JSON.stringify(job.strategy).length / 2);
-  for (const entry of expandMatrix(resolve(job.strategy.matrix, outer.contexts))) {
-    const scope = { ...outer, contexts: { ...outer.contexts, matrix: entry } };
-    const runner = describeEntry({ labels: resolve(job['runs-on'], scope.contexts) });
-    if (/windows|macos/i.test(runner)) {
-      leftOut.push({ runner });
-      continue;
-    }
-    for (const planned of await planEntry(job, label, scope)) {
-      const newChecks = listChecks(planned).filter((check) => !checks.has(`${planned.id} ${check}`));
-      const count = kept.filter(({ job }) => job.id === planned.id).length;
-      if (planned.steps.length === 0) continue;
-      for (const check of newChecks) checks.add(`${planned.id} ${check}`);
-      if (count === 0 || (newChecks.length > 0 && count < maxEntriesPerJob)) kept.push({ entry, job: planned });
-      // An entry with checks of its own is named as a whole, because each of its values may also be in a kept one.
-      else leftOut.push(newChecks.length === 0 ? entry : { entry: describeEntry(entry) });
-    }
+  for (const matrix of expandMatrix(resolve(job.strategy.matrix, outer.contexts))) {
+    const scope = { ...outer, contexts: { ...outer.contexts, matrix } };
+    const system = describeEntry({ labels: resolve(job['runs-on'], scope.contexts) });
+    // A job that may fail cannot turn CI red.
+    if (isTrue(job['continue-on-error'], scope.contexts)) continue;
+    if (/windows|macos/i.test(system)) otherSystems.add(system);
+    else
+      for (const planned of await planEntry(job, label, workflow, scope)) {
+        const key = JSON.stringify([planned.id, planned.steps.map(withoutName)]);
+        if (planned.steps.length > 0 && !kept.has(key)) kept.set(key, { entry: describeEntry(matrix), job: planned });
+      }
   }
-  const jobs = kept.map(({ entry, job }) => {
-    const suffix = kept.some((other) => other.job !== job && other.job.id === job.id)
-      ? ` (${describeEntry(entry)})`
-      : '';
+  const jobs = [...kept.values()].map(({ entry, job }, _, all) => {
+    const suffix = all.some((other) => other.job !== job && other.job.id === job.id) ? ` (${entry})` : '';
     return { ...job, id: job.id + suffix, name: job.name + suffix };
   });
-  const keptValues = new Set(kept.flatMap(({ entry }) => listValues(entry)));
-  const otherValues = new Set(leftOut.flatMap(listValues).filter((value) => !keptValues.has(value)));
-  if (otherValues.size === 0) return jobs;
-  const others = { id: `${label.id} (others)`, name: jobs.length === 0 ? label.name : `${label.name} (other entries)` };
-  return [...jobs, ciOnlyJob(others, 'other-system', [...otherValues].join('; '))];
+  if (otherSystems.size === 0) return jobs;
+  const systems = [...otherSystems].join(', ');
+  return [
+    ...jobs,
+    ...leaveToCi({ id: `${label.id} (others)`, name: `${label.name} (${systems})` }, 'other-system', systems),
+  ];
 }
 
-/** Such a job compares two commits. Here it would see only the change, and always pass. */
-const checksOutBase = ({ uses, with: { ref, path } }: Step, { contexts, source }: Scope): boolean =>
-  uses?.startsWith('actions/checkout@') === true &&
-  path === undefined &&
-  (resolve(ref, contexts) === source.baseBranch || String(ref).includes('.base.sha'));
+const withoutName = (step: WorkflowStep) => (step.type === 'run' ? { ...step, name: '' } : step.reason);
 
-async function planEntry(job: Job, label: Label, outer: Scope): Promise<readonly WorkflowJob[]> {
-  const mayFail = outer.mayFail || isTrue(job['continue-on-error'], outer);
+/** Such a job compares two commits. Here it would see only the change, and always pass. */
+const checksOutBase = (step: Step, { contexts, source }: Scope): boolean =>
+  isOwnCheckout(step) &&
+  (resolve(step.with.ref, contexts) === source.baseBranch || String(step.with.ref).includes('.base.sha'));
+
+async function planEntry(job: Job, label: Label, workflow: Workflow, outer: Scope): Promise<readonly WorkflowJob[]> {
   if (job.steps.some((step) => checksOutBase(step, outer)))
-    return [ciOnlyJob(label, 'action', 'actions/checkout of the base')];
+    return leaveToCi(label, 'action', 'actions/checkout of the base branch');
   if (job.uses === undefined) {
-    const scope = withEnv({ ...outer, mayFail, defaults: { ...outer.defaults, ...job.defaults.run } }, job.env);
-    const image = resolveText(job.container, scope.contexts);
-    const services = [...Object.keys(job.services), image instanceof Unknown ? job.container : image];
-    return [{ ...label, services: services.filter((name) => name !== ''), steps: await planSteps(job.steps, scope) }];
+    const image = resolveText(job.container, outer.contexts);
+    const services = [...Object.keys(job.services), image instanceof Unknown ? job.container : image].filter(Boolean);
+    const run = (runner: StepRunner) => runJob(job, workflow.env, { ...outer, budget: createBudget() }, runner);
+    return [{ ...label, group: label.name, services, steps: await runJob(job, workflow.env, outer, dryRunner), run }];
   }
-  if (!job.uses.startsWith('./')) return [ciOnlyJob(label, 'action', job.uses.replace(/@.*/, ''))];
-  const { content, scope } = await enter(outer, posix.normalize(job.uses));
-  const workflow = workflowSchema.parse(content);
-  const inputs = resolveInputs(workflow.on.workflow_call?.inputs, job.with, scope.contexts);
-  const jobs = await planJobs(workflow, `${label.id}/`, { ...scope, contexts: { ...scope.contexts, inputs } });
-  return jobs.map((called) => ({ ...called, name: `${label.name} / ${called.name}` }));
+  const path = toLocalPath(job.uses);
+  if (path === null) return leaveToCi(label, 'action', job.uses.replace(/@.*/, ''));
+  const { content, scope } = await enter(outer, posix.normalize(path));
+  const called = workflowSchema.parse(content);
+  const inputs = resolveInputs(called.on.workflow_call?.inputs, job.with, scope.contexts);
+  const jobs = await planJobs(called, `${label.id}/`, { ...scope, contexts: { ...scope.contexts, inputs } });
+  return jobs.map((one) => ({ ...one, name: `${label.name} / ${one.name}`, group: `${label.name} / ${one.group}` }));
 }

@@ -1,18 +1,24 @@
 import type { WorkflowJob, WorkflowSource } from './workflow.ts';
 
-const workflowPathPattern = /^\.(?:github|gitea|forgejo)\/workflows\/[^/]+\.ya?ml$/;
-
 /**
- * Returns the jobs that a pull request into the base branch would start, with the steps that can run outside CI.
- *
- * This is not an emulator of Actions. A wrong step costs little, because a step counts only if it passes on the base.
- * A missing step is false comfort, so each step that cannot run here is named.
+ * Returns the jobs that a pull request into the base branch would start. This is not an emulator of Actions: a job can
+ * only add a failure that the starting commit does not have, and whatever the peer does not know is named.
  */
 export async function planWorkflows(source: WorkflowSource): Promise<readonly WorkflowJob[]> {
-  const paths = source.files.filter((path) => workflowPathPattern.test(path)).toSorted();
+  const paths = findWorkflowPaths(source).toSorted();
   if (paths.length === 0) return [];
   const { planWorkflow } = await import('./plan-jobs.ts');
   const jobs: WorkflowJob[] = [];
   for (const path of paths) jobs.push(...(await planWorkflow(source, path)));
   return jobs;
+}
+
+/** GitHub reads its own folder. Forgejo and Gitea read only the first folder that exists, with its subfolders. */
+function findWorkflowPaths({ files, repository }: WorkflowSource): readonly string[] {
+  if (repository.type === 'github' && repository.server === undefined)
+    return files.filter((path) => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path));
+  const folders = ['.forgejo', '.gitea', '.github'].map((name) =>
+    files.filter((path) => path.startsWith(`${name}/workflows/`)),
+  );
+  return folders.find((paths) => paths.length > 0)?.filter((path) => /\.ya?ml$/.test(path)) ?? [];
 }

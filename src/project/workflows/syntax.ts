@@ -1,4 +1,4 @@
-/** The parts of workflows and actions that a plan needs. Unknown keys are ignored: each forge adds some of its own. */
+/** The syntax of workflows and actions. A job or a step with an unknown key does not parse, and is left to CI. */
 import { parse as parseYaml } from 'yaml';
 import { z } from 'zod';
 import type { WorkflowSource } from './workflow.ts';
@@ -15,28 +15,39 @@ const inputs = mapping(z.object({ default: z.unknown().optional(), type: z.strin
 const runDefaults = z.object({ shell: text.optional(), 'working-directory': text.optional() });
 const defaults = z.object({ run: runDefaults }).catch({ run: {} });
 
-const stepSchema = runDefaults.extend({
+const ignored = z.unknown().optional();
+const sharedKeys = {
   name: text.nullish(),
   if: text.nullish(),
-  run: text.optional(),
   uses: text.optional(),
   with: values,
   env: values,
   'continue-on-error': text.optional(),
-});
+  'timeout-minutes': ignored,
+};
+
+const stepSchema = z.strictObject({ ...sharedKeys, ...runDefaults.shape, id: text.optional(), run: text.optional() });
 export type Step = z.infer<typeof stepSchema>;
 
-const jobSchema = stepSchema.pick({ name: true, if: true, uses: true, with: true, env: true }).extend({
+/** The steps of a `parallel` group run one after the other here. */
+const stepsSchema = z
+  .array(z.union([stepSchema, z.strictObject({ parallel: z.array(stepSchema) }).transform(({ parallel }) => parallel)]))
+  .transform((steps) => steps.flat());
+
+const jobSchema = z.strictObject({
+  ...sharedKeys,
   needs: list.catch([]),
   'runs-on': z.unknown().optional(),
-  'continue-on-error': text.optional(),
   strategy: z.object({ matrix: z.unknown().optional() }).catch({}),
   container: z.union([text, z.object({ image: text }).transform(({ image }) => image)]).catch(''),
   services: values,
   environment: z.unknown().optional(),
   permissions: z.unknown().optional(),
   defaults,
-  steps: z.array(stepSchema).default([]),
+  steps: stepsSchema.default([]),
+  concurrency: ignored,
+  outputs: ignored,
+  secrets: ignored,
 });
 export type Job = z.infer<typeof jobSchema>;
 
@@ -65,11 +76,15 @@ export const workflowSchema = triggersSchema.extend({
   env: values,
   defaults,
   permissions: z.unknown().optional(),
-  jobs: z.record(z.string(), jobSchema),
+  jobs: z.record(z.string(), jobSchema.nullable().catch(null)),
 });
 export type Workflow = z.infer<typeof workflowSchema>;
 
-export const actionSchema = z.object({ inputs, runs: z.object({ steps: z.array(stepSchema).optional() }) });
+export const actionSchema = z.object({
+  inputs,
+  outputs: mapping(z.object({ value: ignored })),
+  runs: z.object({ steps: stepsSchema.optional() }),
+});
 
 /** Throws if the file is missing, malformed or too large, or if an alias contains itself. */
 export async function readYaml(source: WorkflowSource, path: string): Promise<unknown> {

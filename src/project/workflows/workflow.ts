@@ -1,48 +1,88 @@
-/** The base of a change, as far as its workflows depend on it. */
+import type { CheckReason } from '../../protocol/checks.ts';
+import type { Repository } from '../../protocol/record.ts';
+
+/** A commit, as far as its workflows depend on it. */
 export interface WorkflowSource {
-  /** All tracked paths of the base. */
+  /** All tracked paths. */
   readonly files: readonly string[];
   readFile(path: string): Promise<string | null>;
+  readonly repository: Repository;
   readonly baseBranch: string;
   /** Null if the change is not known yet. All path filters then pass. */
   readonly changedPaths: readonly string[] | null;
-  /** The value of `github.workspace`. */
-  readonly workspaceDir: string;
 }
 
-/** A job that a pull request would start. Its steps share one checkout, and run in order. */
+/** A job that a pull request would start, or one entry of its matrix. */
 export interface WorkflowJob {
-  /** Stable across commits: the file and the job's key, and the entry of a matrix if several are kept. */
+  /** Stable across commits. */
   readonly id: string;
   readonly name: string;
+  /** The name that all entries of its matrix share. */
+  readonly group: string;
   /** The services that CI starts for the job, and the image of its container. */
   readonly services: readonly string[];
+  /** The steps of a run in which everything passes. A real run may have others. */
   readonly steps: readonly WorkflowStep[];
+  /** Evaluates each step when its turn has come, and hands its script to `runner`. Returns the steps that it met. */
+  run(runner: StepRunner): Promise<readonly WorkflowStep[]>;
+}
+
+/** The machine that a job runs on. Paths are absolute, as commands see them. */
+export interface StepRunner {
+  readonly cloneDir: string;
+  readonly tempDir: string;
+  readonly commits: { readonly head: string; readonly base: string };
+  /** Returns null if the step has not run. Later steps then take it for a success with unknown outputs. */
+  run(step: RunStep): Promise<StepResult | null>;
+}
+
+/** How a step has ended, and what it has written to `GITHUB_ENV`, `GITHUB_PATH` and `GITHUB_OUTPUT`. */
+export interface StepResult {
+  readonly hasPassed: boolean;
+  readonly env: string;
+  readonly path: string;
+  readonly output: string;
 }
 
 export type WorkflowStep = RunStep | CiOnlyStep;
 
 export interface RunStep {
   readonly type: 'run';
+  /** Its position in the job, such as `2.0` for the first step of a local action. */
+  readonly id: string;
   /** The step's name, or the first line of its script. */
   readonly name: string;
   /** Contains no expressions. */
   readonly script: string;
   /** The program and its options. `{0}` stands for the script's file. */
   readonly shell: readonly string[];
-  /** Working directory, relative to the checkout. Empty for its root. */
+  /** The working directory. */
+  readonly dir: string;
+  /** The same, relative to the clone. */
   readonly folder: string;
+  /** Where the job expects the clone. It differs from the real place if the job checks out into a folder. */
+  readonly checkoutDir: string;
+  /** The variables that the runner sets. */
+  readonly runnerEnv: Readonly<Record<string, string>>;
+  /** The variables that the workflow and earlier steps set. */
   readonly env: Readonly<Record<string, string>>;
   /** Variables that are left out of `env`, because their value is a secret or unknown. */
   readonly missingEnv: readonly string[];
+  /** The folders that earlier steps have put on the PATH, the latest first. */
+  readonly pathDirs: readonly string[];
+  /** Whether CI has set up a Python that the step can install into. */
+  readonly hasPython: boolean;
   /** Whether CI stays green if the step fails. */
   readonly mayFail: boolean;
+  /** Whether it runs because of how an earlier step has ended. */
+  readonly isGate: boolean;
 }
 
 export interface CiOnlyStep {
   readonly type: 'ci-only';
+  /** Empty if it stands for its whole job. */
   readonly name: string;
-  readonly reason: 'secret' | 'sudo' | 'expression' | 'action' | 'publishes' | 'other-system' | 'unreadable';
+  readonly reason: CheckReason;
   /** What the reason is about, such as the action or the expression. */
   readonly subject: string;
 }

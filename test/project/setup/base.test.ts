@@ -164,6 +164,16 @@ describe('no test sees the output of a source file', () => {
     expect((await work('ls out > seen.txt')).seen).toBe('a.o');
   });
 
+  test.each([
+    ['edited', 'echo bad > src/b'],
+    ['deleted', 'rm src/b'],
+  ])('that an install script has copied, and that the agent has %s', async (_, script) => {
+    const scripts = '{"scripts": {"prepare": "copy", "test": "grep"}}';
+    pc.personPushes({ ...locked, 'package.json': scripts, 'src/a': '', 'src/b': 'good' });
+    has('npm', 'if [ $1 = test ]; then grep good build/b; else mkdir -p build; cp src/* build; fi');
+    expect((await work(script)).verified).toBe(false);
+  });
+
   test('that its own `verify` command does not build', async () => {
     pc.personPushes({ ...files, Makefile: `${Makefile}\t@true\n` });
     await work('true');

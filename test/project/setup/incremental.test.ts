@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Files } from '../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
+import { isLongRun, leftToLongRun } from '../../support/long-run.ts';
 import { samples } from '../samples.ts';
 import { useSetup } from './support.ts';
 
@@ -56,7 +57,8 @@ describe('a later task compiles only what has changed', () => {
   });
   const withoutQuiet = (program: string) => has(program, `exec ${pathOf(program)} $(echo "$*" | sed s/--quiet//)`);
 
-  test.skipIf(lacks('Maven'))('with Maven', async () => {
+  test.skipIf(lacks('Maven'))('with Maven', async ({ skip }) => {
+    skip(!isLongRun, leftToLongRun);
     withoutQuiet('mvn');
     const { 'pom.xml': pom = '', '.mvn/maven.config': config = '' } = samples.Maven?.files ?? {};
     const modules = `<packaging>pom</packaging><modules>${units.map((unit) => `<module>${unit}</module>`).join('')}</modules>`;
@@ -70,7 +72,8 @@ describe('a later task compiles only what has changed', () => {
     expect(log.match(/(?<=Compiling \d+ source files? to .*\/)\w+(?=\/target)/g), log).toEqual(['moved', 'edited']);
   });
 
-  test.skipIf(lacks('Gradle'))('with Gradle', async () => {
+  test.skipIf(lacks('Gradle'))('with Gradle', async ({ skip }) => {
+    skip(!isLongRun, leftToLongRun);
     withoutQuiet('gradle');
     const files = {
       ...java('Gradle'),

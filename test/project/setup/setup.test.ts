@@ -88,7 +88,12 @@ describe('the setup', () => {
     has('npm', `echo "npm $*"; mkdir -p node_modules; echo >> ${pc.folder}/calls`);
     const agent = `until [ $(wc -l < ${pc.folder}/calls) -gt 1 ]; do sleep 0.1; done`;
     const [first, second] = [await work(agent), await work(agent)];
-    expect([first.said('npm'), second.said('npm'), second.verified]).toEqual([['ci', 'ci', 'test'], ['test'], true]);
+    // The first task also counts the tests of the starting commit.
+    expect([first.said('npm'), second.said('npm'), second.verified]).toEqual([
+      ['ci', 'ci', 'test', 'test'],
+      ['test'],
+      true,
+    ]);
   });
 
   test('does not run on a PC that leaves the task to one that can test it', async () => {

@@ -131,7 +131,7 @@ test('the pull request says what ran, and what did not', async () => {
   pc.personPushes({ 'api/package.json': tested, 'web/package.json': tested });
   expect(await start({ executor: does('echo > web/a.js') }).published()).toMatchObject({ verified: true });
   expect(body()).toContain(
-    '| `npm test` in `web` | passes |\n| `npm test` in `api` | not run, because the change does not touch it |',
+    '| `npm test in web` | passes |\n\n<details><summary>1 left to CI</summary>\n\n- `npm test in api`: not run, because',
   );
 });
 

@@ -1,9 +1,12 @@
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { unpackCheck } from '../../../src/protocol/checks.ts';
+import { unpackChecks } from '../../../src/protocol/checks.ts';
+import { shortTaskId } from '../../../src/protocol/values/ids.ts';
 import { jobFor } from '../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
+import { waitFor } from '../../support/wait.ts';
 import { writeTree } from '../support.ts';
+import { job, lint, suite, workflow } from './repository.ts';
 import { useVerify } from './support.ts';
 
 const reason = await whyNoSandbox();
@@ -30,146 +33,45 @@ async function work(first: string, { later = ':', isSandboxed = true, setup = ''
   const [result, text] = [await published(), await log()];
   await agents.close();
   const { body, isDraft } = pc.forge.pulls.at(-1) ?? {};
-  const checks = result.checks?.map(unpackCheck).map((one) => [one.command, one.result, one.reason].join(' ').trim());
+  const checks = unpackChecks(result).map((one) => [one.command, one.result, one.reason].join(' ').trim());
   return { verified: null, ...result, task, checks, body, isDraft, log: text, runs: text.match(/^agent$/gm)?.length };
 }
 const workWithoutSandbox = (first: string, later = ':') => work(first, { later, isSandboxed: false });
 
-/** Each file in `cases` is a test, which passes if it says so. */
-const suite = {
-  Makefile: 'test:\n\t@sh run.sh\n',
-  'run.sh': 'for f in cases/*; do grep -q pass $f && echo "ok $f" || { echo "not ok $f"; bad=1; }; done; exit $bad',
-  'cases/sum': 'pass',
-  'cases/sort': 'pass',
-};
-const lint = '! grep -Hn debugger *.c';
-
-function workflow(steps: readonly (string | object)[], job: object = {}) {
-  const all = steps.map((step) => (typeof step === 'string' ? { run: step } : step));
-  const jobs = { check: { 'runs-on': 'ubuntu-latest', ...job, steps: all } };
-  return { ...suite, 'a.c': '', '.github/workflows/ci.yml': JSON.stringify({ on: 'pull_request', jobs }) };
-}
-
-describe.skipIf(reason !== null)('the steps of the repository’s CI', () => {
-  test('are named to the agent, replace the detected tests, and are listed with what only CI can run', async () => {
-    pc.personPushes(workflow([lint, 'make test', { uses: 'acme/scan@v1' }, 'npm publish']));
+describe.skipIf(reason !== null)('in a sandbox', () => {
+  test('the agent is told the names of the jobs, and people see a row for each', async () => {
+    const jobs = { style: job([lint, 'rm -rf cases']), test: job(['make test', 'npm publish']) };
+    pc.personPushes({ ...suite, ...workflow(jobs) });
     const { log, body, ...result } = await work('echo "int a;" > a.c');
     expect(result).toMatchObject({
       verified: true,
-      runs: 1,
-      checks: [`${lint} passed`, 'make test passed', 'acme/scan ci-only action', 'npm publish ci-only publishes'],
+      testCounts: [2],
+      checks: ['make test passed', 'style passed', 'test: npm publish ci-only publishes'],
     });
-    expect(log).toContain(`  - \`${lint}\`\n  - \`make test\`\n`);
-    expect(log.match(/verifying: (make test|! grep)/g)).toHaveLength(2);
-    expect(body).toContain(`Verified: 2 checks pass.\n\n| check | result |\n| --- | --- |\n| \`${lint}\` | passes |\n`);
+    expect(log).toContain("These jobs of the repository's CI also run on your commit: `style`.");
+    expect(log).not.toContain('`rm -rf');
+    expect(body).toContain('| `make test` | 2 tests pass |\n| `style` | passes |\n\n<details><summary>1 left to CI');
   });
 
-  test('run again after another step, and once if two jobs begin alike', async () => {
-    const steps = ['git diff --exit-code', 'cp a.c generated.c', 'git diff --exit-code'].map((run) => ({ run }));
-    const job = { 'runs-on': 'ubuntu-latest', steps };
-    const ci = JSON.stringify({ on: 'pull_request', jobs: { one: job, two: job } });
-    pc.personPushes({ ...workflow([]), 'generated.c': '', '.github/workflows/ci.yml': ci });
-    expect((await work('echo "int a;" > a.c')).checks).toEqual([
-      'git diff --exit-code failed',
-      'git diff --exit-code passed',
-      'cp a.c generated.c passed',
-      'make test passed',
-    ]);
-  });
-
-  test('do not vouch for the root if they test another folder', async () => {
-    const project = { 'package.json': '{"scripts": {"test": "node --test a.test.js"}}', 'a.test.js': '' };
-    const web = { 'web/package.json': project['package.json'], 'web/a.test.js': '' };
-    pc.personPushes({ ...workflow(['cd web && npm test']), ...project, ...web });
-    expect((await work('echo "throw 1" > a.test.js')).checks).toContain('npm test failed');
-  });
-
-  test('fail if they list a changed file, although they list others on the base', async () => {
-    pc.personPushes({ ...workflow(['! grep -l ugly *.c', 'make test']), 'old.c': 'ugly' });
-    expect(await work('echo ugly > a.c')).toMatchObject({ verified: false });
-  });
-
-  test('give the agent all failures at once', async () => {
-    pc.personPushes(workflow([lint, 'make test']));
-    const { log, ...result } = await work('echo debugger > a.c; echo fail > cases/sum', { later: 'echo x > b.txt' });
-    expect(result).toMatchObject({ verified: false, isDraft: true, checks: [`${lint} failed`, 'make test failed'] });
-    expect(log).toMatch(
-      /Your change is not ready: [\s\S]*a\.c:1:debugger[\s\S]*not ok cases\/sum[\s\S]*the agent has finished/,
+  test('the warm checkout keeps the caches of the rehearsal, and nothing else of it', async () => {
+    const check = 'ls -A .tox ~/.cache litter; mkdir -p .tox ~/.cache; touch .tox/env ~/.cache/tool litter';
+    pc.personPushes({ ...suite, 'tox.ini': '', ...workflow({ tox: job([`set +e; ${check}`]) }) });
+    const task = pc.task();
+    const { published, log } = pc.start('echo b > b.txt; until [ -e go ]; do sleep 0.1; done; rm go', jobFor(task), {
+      sandboxes: await sandboxesFor(pc.home),
+      freeBytes: async () => 100 * 1024 ** 3,
+    });
+    await waitFor('the rehearsal', async () => (await log()).includes('the rehearsal has ended'), log);
+    writeTree(join(pc.home, 'work', `${shortTaskId(task.id)}-1`, 'clone'), { go: '' });
+    await published();
+    const text = await log();
+    expect(text).toMatch(
+      /litter.*No such file[\s\S]*^env$[\s\S]*^tool$|^env$[\s\S]*^tool$[\s\S]*litter.*No such file/m,
     );
+    expect(text).not.toContain('without the change');
   });
 
-  test('get their variables, folder and shell, and what earlier steps have set', async () => {
-    const script = `[[ $A$B$(tool)$GITHUB_ACTIONS = "it's \\$(x)btooltrue" && $PWD = $GITHUB_WORKSPACE/cases ]]`;
-    pc.personPushes({
-      ...workflow([
-        'echo B=b >> "$GITHUB_ENV"; echo "$PWD/bin" >> "$GITHUB_PATH"',
-        { name: 'All there', run: `true\n${script}`, env: { A: "it's $(x)" }, 'working-directory': 'cases' },
-      ]),
-      'bin/tool': '#!/bin/sh\necho tool',
-    });
-    expect((await work('chmod +x bin/tool; touch b.txt')).log).toContain('`All there` in `cases`: passes');
-  });
-
-  test('do not count if they do not work on the base, and the answer is kept', async () => {
-    pc.personPushes(workflow(['nosuchtool install', 'make test']));
-    const { log, ...result } = await work('echo fail > cases/sum', { later: 'echo "pass!" > cases/sum' });
-    expect(result).toMatchObject({
-      verified: true,
-      checks: ['nosuchtool install not-run missing-program', 'make test passed'],
-    });
-    expect(log.match(/without the change, verifying: nosuchtool install/g)).toHaveLength(1);
-  });
-
-  test('do not count if their error differs in each run, and the prompt leaves out their comments', async () => {
-    const update = 'echo "error: cannot write $(mktemp -u -p /opt)"; exit 1';
-    pc.personPushes(workflow([{ name: 'Update', run: `# Stay current.\n${update}` }, 'make test']));
-    const { log, ...result } = await work('echo "int a;" > a.c');
-    expect(result).toMatchObject({
-      verified: true,
-      runs: 1,
-      checks: ['Update not-run fails-on-base', 'make test passed'],
-    });
-    expect(log).toContain(`  - \`${update}\`\n`);
-  });
-
-  test('that are red on the base verify nothing, and hide no new failure', async () => {
-    pc.personPushes({ ...workflow([lint, 'make test']), 'old.c': 'debugger' });
-    const harmless = await work('echo "int a;" > a.c');
-    expect(harmless).toMatchObject({ verified: null, isDraft: false, runs: 1, testProblem: { code: 'fails-on-base' } });
-    const worse = await work('echo debugger > a.c');
-    expect(worse).toMatchObject({
-      verified: false,
-      runs: 2,
-      body: expect.stringContaining('are new:\n\n```text\na.c:1:debugger'),
-    });
-  });
-
-  test('fail if they rewrite a file of the change, unless they do so on the base too', async () => {
-    pc.personPushes({
-      ...workflow(['cp a.c generated.c', 'echo $$ >> stamp.c', 'make test']),
-      'generated.c': '',
-      'stamp.c': '',
-    });
-    const { checks, body } = await work('echo edited | tee generated.c > stamp.c');
-    expect(checks).toEqual(['cp a.c generated.c failed', 'echo $$ >> stamp.c passed', 'make test passed']);
-    expect(body).toContain('has rewritten files of the change');
-  });
-
-  test.each<[string, readonly (string | object)[], object, object]>([
-    ['a service', ['make test'], { services: { db: { image: 'postgres:16' } } }, { code: 'ci-service' }],
-    [
-      'a variable',
-      [{ run: 'make test', env: { KEY: `\${{ vars.KEY }}` } }],
-      {},
-      { code: 'ci-variable', subject: 'KEY' },
-    ],
-    ['a step', ['sudo make db', 'make test'], {}, { code: 'ci-step', subject: 'sudo make db' }],
-  ])('name %s that this PC lacks', async (_, steps, job, testProblem) => {
-    pc.personPushes({ ...workflow(steps, job), 'cases/db': 'fail' });
-    expect(await work('echo b > b.txt')).toMatchObject({ verified: false, runs: 1, testProblem });
-  });
-
-  test('name the sandbox if a test waits for a connection to time out', async () => {
+  test('the sandbox is named if a test waits for a connection to time out', async () => {
     const dial = 'require("net").connect(9, "192.0.2.1").on("error", () => process.exit(1))';
     pc.personPushes({ Makefile: `test:\n\t@node -e '${dial}'\n` });
     expect(await work('echo b > b.txt')).toMatchObject({ runs: 1, testProblem: { code: 'no-route' } });
@@ -178,15 +80,15 @@ describe.skipIf(reason !== null)('the steps of the repository’s CI', () => {
 
 describe('without a sandbox', () => {
   test('no step of CI runs, and one that the tests may need is named', async () => {
-    pc.personPushes({ ...workflow(['echo pass > cases/env', 'make test']), 'cases/env': '' });
+    pc.personPushes({ ...suite, ...workflow({ ci: job(['echo pass > cases/env', 'make test']) }), 'cases/env': '' });
     expect(await workWithoutSandbox('echo b > b.txt')).toMatchObject({
       testProblem: { code: 'ci-step', subject: 'echo pass > cases/env' },
-      checks: ['make test fails-on-base ci-step', 'echo pass > cases/env not-run no-sandbox'],
+      checks: ['make test fails-on-base ci-step', 'ci not-run no-sandbox'],
     });
   });
 
   test('the checks that the project declares count, and the change cannot drop them', async () => {
-    pc.personPushes({ ...suite, 'a.c': '', Makefile: `${suite.Makefile}lint:\n\t@${lint}\n` });
+    pc.personPushes({ ...suite, Makefile: `${suite.Makefile}lint:\n\t@${lint}\n` });
     const result = await workWithoutSandbox('echo debugger > a.c', 'sed -i /lint/,+1d Makefile');
     expect(result).toMatchObject({ verified: false, runs: 2, checks: ['make lint failed', 'make test passed'] });
   });
@@ -204,23 +106,13 @@ describe('a change is not verified', () => {
     });
   });
 
-  test.each([
-    ['skips a test', "sed -i \"s/test('b'/test.skip('b'/\" a.test.js"],
-    ['switches the tests off', 'sed -i "s/node --test/exit 0 \\&\\& &/" package.json'],
-    ['replaces the test script', 'sed -i "s/node --test/true/" package.json'],
-  ])('if it %s', async (_, script) => {
-    pc.personPushes(node({ 'a.test.js': twoTests }));
-    expect(await workWithoutSandbox(script)).toMatchObject({
+  test('if it deletes a test file, and the runner prints no count', async () => {
+    pc.personPushes({ Makefile: 'test:\n\t@cat tests/*\n', 'tests/a': '', 'tests/b': 'b' });
+    expect(await workWithoutSandbox('rm tests/b')).toMatchObject({
       verified: null,
       isDraft: false,
-      checks: ['npm test removed'],
+      checks: ['make test removed'],
     });
-  });
-
-  test('if it takes the linter out of the test script', async () => {
-    pc.personPushes({ ...suite, Makefile: `test:\n\t@${lint}\n\t@sh run.sh\n` });
-    const result = await workWithoutSandbox('echo debugger > a.c; sed -i /debugger/d Makefile');
-    expect(result).toMatchObject({ verified: null, checks: ['make test removed'] });
   });
 
   test('if it deletes the test that has failed', async () => {
@@ -259,12 +151,6 @@ test.each<[string, object, string]>([
 ])('on a red base, the failures cannot be compared if %s', async (_, files, script) => {
   pc.personPushes({ ...suite, ...files });
   expect(await workWithoutSandbox(script)).toMatchObject({ verified: false, testProblem: { code: 'not-comparable' } });
-});
-
-test('a test that fails by chance costs no second run of the agent', async () => {
-  const once = '[ -e b.txt -a ! -e "$TMPDIR/failed" ] || exit 0; touch "$TMPDIR/failed"; exit 1';
-  pc.personPushes({ ...suite, 'run.sh': once });
-  expect(await workWithoutSandbox('touch b.txt')).toMatchObject({ verified: true, runs: 1 });
 });
 
 describe('the repository’s commit hook', () => {

@@ -8,13 +8,13 @@ const ci = '.github/workflows/ci.yml';
 /** Writes an expression. */
 const $ = (expression: string): string => `\${{ ${expression} }}`;
 
-const planFiles = (files: Record<string, unknown>, changedPaths: readonly string[] | null = null) =>
+const planFiles = (files: Record<string, unknown>, changedPaths: readonly string[] | null = null, isOnGitHub = true) =>
   planWorkflows({
     files: Object.keys(files),
     readFile: async (path) => (typeof files[path] === 'string' ? files[path] : stringify(files[path])),
     baseBranch: 'main',
     changedPaths,
-    workspaceDir: '/work/app',
+    repository: { type: 'github', owner: 'acme', name: 'app', ...(!isOnGitHub && { server: 'https://forge.test' }) },
   });
 const job = (steps: readonly unknown[], rest: object = {}) => ({ 'runs-on': 'ubuntu-latest', steps, ...rest });
 const workflow = (jobs: object, rest: object = {}) => ({ on: 'pull_request', jobs, ...rest });
@@ -63,10 +63,24 @@ describe('the workflows that a pull request starts', () => {
     expect(await isStarted({ pull_request: filter }, changedPaths)).toBe(expected);
   });
 
-  it('are found in the folders of each forge, and not below them', async () => {
-    const paths = ['.gitea/workflows/a.yaml', '.forgejo/workflows/b.yml', '.github/workflows/old/c.yml', `app/${ci}`];
-    const jobs = await planFiles(Object.fromEntries(paths.map((path) => [path, workflow({ t: job([{ run: 'a' }]) })])));
-    expect(jobs.map(({ id }) => id)).toEqual(['.forgejo/workflows/b.yml:t', '.gitea/workflows/a.yaml:t']);
+  it.each([
+    [true, ['.gitea/workflows/a.yml', ci, '.github/workflows/old/b.yml', `app/${ci}`], [ci]],
+    [false, [ci, '.gitea/workflows/old/a.yaml'], ['.gitea/workflows/old/a.yaml']],
+    [false, ['.gitea/workflows/a.yml', '.forgejo/workflows/b.yml'], ['.forgejo/workflows/b.yml']],
+  ])('are those that the forge reads (GitHub: %s): %j', async (isOnGitHub, paths, expected) => {
+    const files = Object.fromEntries(paths.map((path) => [path, workflow({ t: job([{ run: 'a' }]) })]));
+    expect((await planFiles(files, null, isOnGitHub)).map(({ id }) => id)).toEqual(expected.map((path) => `${path}:t`));
+  });
+
+  it('have `pipefail` on Forgejo', async () => {
+    const jobs = await planFiles({ '.forgejo/workflows/a.yml': workflow({ t: job([{ run: 'a' }]) }) }, null, false);
+    expect(jobs[0]?.steps).toMatchObject([{ shell: expect.arrayContaining(['pipefail']) }]);
+  });
+
+  it('name a step that only the push of the branch runs', async () => {
+    const test = job([{ run: 'test' }, { run: 'lint', if: "github.event_name == 'push'" }]);
+    const jobs = await planFiles({ [ci]: workflow({ test }, { on: ['push', 'pull_request'] }) });
+    expect(jobs.map(({ steps }) => steps)).toMatchObject([[{ script: 'test' }], [{ type: 'ci-only', name: 'lint' }]]);
   });
 
   it('include a job that only the push of the branch starts, and no job twice', async () => {
@@ -91,8 +105,8 @@ describe('a step', () => {
       services: { postgres: { image: 'postgres:16' } },
       container: { image: 'node:22' },
     });
-    const rest = { env: { ROOT: 'x', SHA: $('github.sha') }, defaults: { run: { shell: 'bash' } } };
-    expect(await planFiles({ [ci]: workflow({ test }, rest) })).toEqual([
+    const rest = { env: { ROOT: 'x', RUN: $('github.run_id') }, defaults: { run: { shell: 'bash' } } };
+    expect(await planFiles({ [ci]: workflow({ test }, rest) })).toMatchObject([
       {
         id: `${ci}:test`,
         name: 'Tests',
@@ -105,7 +119,7 @@ describe('a step', () => {
             shell: ['bash', '--noprofile', '--norc', '-eo', 'pipefail', '{0}'],
             folder: 'api',
             env: { ROOT: 'x', LEVEL: '3', DATA: 'x/data' },
-            missingEnv: ['SHA', 'KEY'],
+            missingEnv: ['RUN', 'KEY'],
             mayFail: false,
           },
           {
@@ -115,7 +129,7 @@ describe('a step', () => {
             shell: ['sh', '-e', '{0}'],
             folder: '',
             env: { ROOT: 'x', LEVEL: '2', DATA: 'x/data' },
-            missingEnv: ['SHA'],
+            missingEnv: ['RUN'],
             mayFail: true,
           },
         ],
@@ -135,17 +149,22 @@ describe('a step', () => {
     ["steps.cache.outputs.cache-hit != 'true'", true],
     ["hashFiles('go.mod') != ''", true],
   ])('with the condition %s runs: %s', async (condition, runs) => {
-    expect(await brief(planJob([{ if: condition, run: 'make' }]))).toEqual(runs ? ['make'] : []);
+    const steps = [
+      { id: 'cache', uses: 'actions/cache@v4' },
+      { if: condition, run: 'make' },
+    ];
+    expect(await brief(planJob(steps))).toEqual(runs ? ['make'] : []);
   });
 
   it.each<[object, string]>([
     [{ run: `scan ${$('github.sha')} ${$('secrets.KEY')}` }, 'secret: secrets.KEY'],
     [{ run: 'scan', if: "env.KEY != ''", env: { KEY: $('secrets.KEY') } }, "secret: env.KEY != ''"],
-    [{ run: `make ${$('steps.a.outputs.b')}` }, 'expression: steps.a.outputs.b'],
+    [{ run: `make ${$('needs.a.outputs.b')}` }, 'expression: needs.a.outputs.b'],
     [{ run: `make ${$('no such (')}` }, 'expression: no such ('],
     [{ run: 'cd a && sudo make' }, 'sudo: sudo'],
     [{ run: 'dir', shell: 'cmd' }, 'other-system: cmd'],
-    [{ run: 'make', 'working-directory': '../other' }, 'other-system: ../other'],
+    [{ run: 'serve', background: true }, 'unreadable: '],
+    [{ uses: 'actions-rust-lang/setup-rust-toolchain@v1' }, 'action: actions-rust-lang/setup-rust-toolchain'],
     [{ uses: 'golangci/golangci-lint-action@v6' }, 'action: golangci/golangci-lint-action'],
     [{ uses: './not/tracked' }, 'action: ./not/tracked'],
   ])('%j is left to CI', async (step, expected) => {
@@ -182,6 +201,8 @@ describe('publishing', () => {
     'bash <(curl -s https://codecov.io/bash)',
     'timoni bundle apply -f app.cue',
     'gh pr merge --auto',
+    'uv run scripts/deploy.py',
+    'bash scripts/upload.sh',
   ])('never runs: %j', async (run) => {
     expect(await brief(planJob([{ run }]))).toEqual([expect.stringMatching(/^publishes: /)]);
   });
@@ -197,6 +218,8 @@ describe('publishing', () => {
     'make test # before we deploy',
     'echo "ready to publish"',
     'pytest tests/deployment',
+    'go test ./internal/deploy/...',
+    'mypy src/upload',
   ])('is not seen in %j', async (run) => {
     expect(await brief(planJob([{ run }]))).toEqual([run]);
   });
@@ -211,15 +234,15 @@ describe('publishing', () => {
 });
 
 describe('a job', () => {
-  it('is skipped with a job that it needs, and if it only sums up others', async () => {
+  it('is skipped with a job that it needs, and named if it works on the results of others', async () => {
     const checkout = { uses: 'actions/checkout@v4' };
     const jobs = {
       tag: job([{ run: 'tag' }], { if: "startsWith(github.ref, 'refs/tags')" }),
       after: job([checkout, { run: 'after' }], { needs: 'tag' }),
       anyway: job([checkout, { run: 'anyway' }], { needs: ['tag'], if: 'always()' }),
-      green: job([{ run: `check ${$('toJSON(needs)')}` }], { needs: 'anyway' }),
+      cached: job([{ uses: 'actions/cache/restore@v4' }, { run: 'check' }], { needs: 'anyway' }),
     };
-    expect(await brief(planFiles({ [ci]: workflow(jobs) }))).toEqual(['anyway']);
+    expect(await brief(planFiles({ [ci]: workflow(jobs) }))).toEqual(['anyway', 'ci-step: anyway']);
   });
 
   it('is one entry if it is for another system or in another repository', async () => {
@@ -236,14 +259,14 @@ describe('a job', () => {
   it('is left to CI if it checks out the base, because a comparison with the change itself would pass', async () => {
     const planWith = (ref: string) => brief(planJob([{ uses: 'actions/checkout@v4', with: { ref } }, { run: 'diff' }]));
     for (const ref of ['main', $('github.base_ref'), $('github.event.pull_request.base.sha')])
-      expect(await planWith(ref)).toEqual(['action: actions/checkout of the base']);
+      expect(await planWith(ref)).toEqual(['action: actions/checkout of the base branch']);
     expect(await planWith($('github.event.pull_request.head.sha'))).toEqual(['diff']);
   });
 
   it('has the steps of local workflows and actions, with their inputs', async () => {
     const on = { workflow_call: { inputs: { target: {}, lint: { type: 'boolean' } } } };
     const steps = [
-      { uses: './tools/make', with: { target: $('inputs.target') } },
+      { uses: '$/tools/make', with: { target: $('inputs.target') } },
       { run: 'lint', if: 'inputs.lint' },
     ];
     const run = `${$('github.action_path')}/make ${$('inputs.target')} -j${$('inputs.jobs')}`;
@@ -252,7 +275,7 @@ describe('a job', () => {
       '.github/workflows/called.yml': workflow({ build: job(steps) }, { on }),
       'tools/make/action.yaml': composite([{ run, shell: 'bash' }], { target: null, jobs: { default: 2 } }),
     });
-    expect(await brief(jobs)).toEqual(['/work/app/tools/make/make check -j2']);
+    expect(await brief(jobs)).toEqual(['/clone/tools/make/make check -j2']);
     expect(await jobs).toMatchObject([{ id: `${ci}:call/build`, name: 'call / build' }]);
   });
 });
@@ -261,38 +284,20 @@ describe('a matrix', () => {
   const planMatrix = (matrix: unknown, steps: readonly unknown[]) =>
     planJob(steps, { strategy: { matrix }, 'runs-on': $("matrix.os || 'ubuntu-latest'") });
 
-  it('of versions gives its newest release on Linux, and names the other systems and versions', async () => {
-    const matrix = {
-      os: ['windows-latest', 'ubuntu-latest'],
-      python: ['3.9', '3.12', '3.13', '3.14-dev'],
-      exclude: [{ python: '3.13' }],
-      include: [{ python: '3.9', extra: 'typing-extensions' }],
-    };
+  it('is one job if its entries have equal steps, and names the other systems', async () => {
+    const matrix = { os: ['windows-latest', 'ubuntu-latest'], python: ['3.9', '3.12'] };
     const steps = [
-      { run: `pip install ${$('matrix.extra')}`, if: 'matrix.extra' },
-      { run: `tox -e py${$('matrix.python')}` },
+      { uses: 'actions/setup-python@v5', with: { version: $('matrix.python') } },
+      { run: 'tox', name: $('matrix.python') },
     ];
-    expect(await brief(planMatrix(matrix, steps))).toEqual([
-      'tox -e py3.12',
-      'other-system: windows-latest; 3.9; typing-extensions; 3.14-dev',
-    ]);
+    expect(await brief(planMatrix(matrix, steps))).toEqual(['tox', 'other-system: windows-latest']);
   });
 
-  it('keeps the entry that turns a check on', async () => {
-    const matrix = { node: [18, 20, 22], include: [{ node: 20, lint: true }] };
-    const jobs = planMatrix(matrix, [{ run: 'test' }, { run: 'lint', if: 'matrix.lint' }]);
-    expect(await brief(jobs)).toEqual(['test', 'test', 'lint', 'other-system: 18']);
-    expect((await jobs).map(({ name }) => name)).toEqual(['test (22)', 'test (20, true)', 'test (other entries)']);
-  });
-
-  it('keeps each check and each shard, and names what is too much', async () => {
-    const run = [{ run: $('matrix.run') }];
-    expect(await brief(planMatrix({ run: ['test 1/2', 'test 2/2'] }, run))).toEqual(['test 2/2', 'test 1/2']);
-    expect(await brief(planMatrix({ run: [...'hgfedcba'] }, run))).toEqual([...'hgfedc', 'other-system: b; a']);
-    const pairs = planMatrix({ tool: [...'ba'], run: [...'zyxw'] }, [
-      { run: `${$('matrix.tool')} ${$('matrix.run')}` },
-    ]);
-    expect((await brief(pairs)).at(-1)).toBe('other-system: a, x; a, w');
+  it('keeps each entry whose steps differ, whatever its values mean', async () => {
+    const matrix = { group: [1, 2, 3, 4], exclude: [{ group: 4 }], include: [{ group: 2, lint: true }] };
+    const jobs = planMatrix(matrix, [{ run: `test ${$('matrix.group')}` }, { run: 'lint', if: 'matrix.lint' }]);
+    expect(await brief(jobs)).toEqual(['test 1', 'test 2', 'lint', 'test 3']);
+    expect((await jobs).map(({ name }) => name)).toEqual(['test (1)', 'test (2, true)', 'test (3)']);
   });
 
   it('that another job computes leaves only the steps that read it to CI', async () => {
@@ -321,7 +326,7 @@ describe('a workflow is unreadable', () => {
     ['if its actions multiply', { [ci]: workflow({ a: job([{ uses: './a0' }]) }), ...Object.fromEntries(calls) }],
   ])('%s, and the others are still planned', async (_, files) => {
     const other = { '.github/workflows/other.yml': workflow({ a: job([{ run: 'make' }]) }) };
-    expect(await brief(planFiles({ ...files, ...other }))).toEqual([`unreadable: ${ci}`, 'make']);
+    expect(await brief(planFiles({ ...files, ...other }))).toEqual([expect.stringMatching(/^unreadable: /), 'make']);
   });
 });
 
@@ -344,7 +349,7 @@ describe('any workflow', () => {
       expect(anchored).toContain('*a1');
       const plan = await planFiles({ [ci]: JSON.stringify(content) });
       for (const saved of [anchored, `\uFEFF# CI\n${anchored}# end\n`.replaceAll('\n', '\r\n')])
-        expect(await planFiles({ [ci]: saved })).toEqual(plan);
+        expect(JSON.stringify(await planFiles({ [ci]: saved }))).toBe(JSON.stringify(plan));
       for (const planned of plan.flatMap(({ steps }) => steps))
         if (planned.type === 'run') expect(planned.script).not.toMatch(/\$\{\{|publish|sudo/);
     });

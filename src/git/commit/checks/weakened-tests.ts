@@ -1,16 +1,10 @@
+import { isTestFile } from '../../../ecosystems/table.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { diffTrees } from '../staging/index-files.ts';
 
-/**
- * Matches the usual test file names: `a.test.ts`, `test_a.py`, `a_test.go`, `a_spec.rb`, or any file under `tests/`.
- */
-const testFilePattern =
-  /(?:^|\/)(?:tests?|__tests__|spec)\/|(?:^|\/)test_[^/]*$|[._-](?:test|spec)s?\.[^/]*$|Tests?\.\w+$/;
-export const isTestFile = (path: string): boolean => testFilePattern.test(path);
-
 /** Matches markers that skip a test, or that run only one test. */
-export const skipMarkerPattern =
+const skipMarkerPattern =
   /\b(?:it|test|describe|context)\.(?:skip|only|todo)\b|\bskip: true|\b(?:x(?:it|describe|test)|pytest\.skip|t\.Skip\w*)\(|@(?:Ignore|Disabled|unittest\.skip|pytest\.mark\.skip)|#\[ignore/;
 
 /** Maximum number of test files to inspect, because each one costs a git process. */

@@ -1,33 +1,14 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ecosystems } from '../../../ecosystems/table.ts';
 
 /**
  * Ignore patterns for files that tools generate. They apply to every project. `generated.ts` and `leftovers.ts` exclude
  * further files by inspecting the clone.
  */
 export const defaultExcludes: readonly string[] = [
-  // Installed packages, and caches of compilers and test runners.
-  'node_modules',
-  '.venv',
-  '__pycache__',
-  '*.pyc',
-  '.tox',
-  '.*cache',
-  '.nyc_output',
-  '.coverage',
-  '.hypothesis',
-  // Created when the peer installs a project's dependencies (see `src/project/ecosystems`). Not every project ignores
-  // these paths.
-  '.bundle',
-  'vendor/bundle',
-  '*.egg-info',
-  '.next',
-  '.nuxt',
-  '.turbo',
-  '.gradle',
+  ...ecosystems.flatMap(({ ignored = [] }) => ignored),
   '.terraform',
-  '.ipynb_checkpoints',
-  '*.tsbuildinfo',
   // State of coding agents.
   '.aider.*history*',
   '.aider.tags*',

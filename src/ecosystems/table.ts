@@ -1,18 +1,22 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { shellQuote } from '../../base/console-text.ts';
-import type { Tree } from '../tree.ts';
+import { shellQuote } from '../base/console-text.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type ProjectCommand } from './ecosystem.ts';
 import { javascript } from './javascript.ts';
 import { findMakeLints, findMakeSuite } from './makefile.ts';
 import { python } from './python.ts';
+import type { Tree } from './tree.ts';
 
 const matchNothing = /(?!)/;
 const alwaysSeparate = async (): Promise<boolean> => true;
 const noInstall = async (): Promise<null> => null;
 
 /** An install that also compiles the project. It is incremental, so it runs again whenever the sources change. */
-const compiling = (command: ProjectCommand): InstallCommand => ({ ...command, refresh: command });
+const compiling = (command: ProjectCommand): InstallCommand => ({
+  ...command,
+  refresh: command,
+  isRefreshedByTests: true,
+});
 
 const cargoSchema = z.object({ workspace: z.object({ exclude: z.array(z.string()).catch([]) }) });
 const readCargoWorkspace = async (project: Tree) =>
@@ -23,6 +27,11 @@ const rust: Ecosystem = {
   markerFilePattern: /^Cargo\.toml$/,
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?)$/,
+  testFiles: /(?:^|\/)tests(?:\/.*)?\.rs$/,
+  lockFiles: { 'Cargo.lock': 'Cargo.toml' },
+  homeCaches: ['.cargo/registry', '.cargo/git'],
+  summaryLines: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
+  caches: ['target'],
   isSeparateProject: async (inner, outer) => {
     const workspace = await readCargoWorkspace(outer);
     const folder = `${posix.relative(outer.folder, inner.folder)}/`;
@@ -38,11 +47,30 @@ const rust: Ecosystem = {
   ],
 };
 
+/**
+ * Only `go test -v` tells how many tests pass. This filter counts them, and drops what they print. The last line of its
+ * input is the exit code.
+ */
+const goTestLine = String.raw`{ go test -v ./...; echo "exit $?"; } | awk '
+  function flush(  name) { for (name in said) printf "%s", said[name]; split("", said); test = "" }
+  /^=== / { test = $3; next }
+  /^ *--- (PASS|SKIP): / { passed += $2 == "PASS:"; delete said[$3]; test = ""; next }
+  /^ *--- FAIL: / { printf "%s\n%s", $0, said[$3]; delete said[$3]; test = ""; next }
+  /^(ok  |\?   )\t/ { split("", said) }
+  /^(ok  |\?   |FAIL)\t/ { flush(); print; fflush(); next }
+  /^exit [0-9]+$/ { code = $2; next }
+  { said[test] = said[test] $0 "\n" }
+  END { flush(); print "go test: " passed + 0 " passed"; exit code == "" ? 1 : code }'`;
+
 const go: Ecosystem = {
   name: 'Go',
   markerFilePattern: /^go\.mod$/,
   sources: /\.go$/,
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
+  testFiles: /_test\.go$|(?:^|\/)testdata\//,
+  homeCaches: ['go/pkg/mod'],
+  summaryLines: [/^\s*--- (?:PASS: (?<one>)|SKIP: )/, /^go test: (?<tests>\d+) passed$/],
+  uncountedLine: /^(?:ok|FAIL) +\S+ (?:\(cached\)|[\d.]+s)(?!.*\[no tests to run\])/,
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
   findInstallCommand: async (project) => {
@@ -60,7 +88,7 @@ const go: Ecosystem = {
   // Run `go test` even without test files, because it still compiles the code.
   findSuites: async (project) => [
     {
-      ...createCommand(project, 'go test ./...'),
+      ...createCommand(project, 'go test ./...', goTestLine),
       ...(project.pathsMatching(/_test\.go$/).length === 0 && {
         // It fails in a module without packages, such as one that only pins tools.
         noTestsCheck: '[ $code = 0 ] || { packages=$(go list ./...) && [ -z "$packages" ]; }',
@@ -82,14 +110,19 @@ const createJvmCommand = (
     : createCommand(project, `${tool} ${goal}`, `${tool} ${options} ${goal}`);
 
 const jvmSourcePattern = /\.(?:java|kt|scala|groovy)$/;
-const hasJvmTests = (project: Tree): boolean =>
-  project.pathsMatching(/(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|scala|groovy)$/).length > 0;
+const jvmTestPattern = /(?:^|\/)(?:src\/\w*[tT]est\w*|tests?)\/.*\.(?:java|kt|scala|groovy)$/;
+const hasJvmTests = (project: Tree): boolean => project.pathsMatching(jvmTestPattern).length > 0;
 
 const maven: Ecosystem = {
   name: 'Maven',
   markerFilePattern: /^pom\.xml$/,
   sources: jvmSourcePattern,
   inputs: /(?:^|\/)pom\.xml$|^\.mvn\//,
+  testFiles: jvmTestPattern,
+  homeCaches: ['.m2/repository', '.m2/wrapper'],
+  summaryLines: [
+    /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)$/,
+  ],
   findInstallCommand: async (project) =>
     compiling(createJvmCommand(project, 'mvn', 'mvnw', 'test-compile', '--batch-mode --quiet')),
   findSuites: async (project) =>
@@ -105,6 +138,11 @@ const gradle: Ecosystem = {
   markerFilePattern: /^(?:build|settings)\.gradle(?:\.kts)?$/,
   sources: jvmSourcePattern,
   inputs: /\.gradle(?:\.kts)?$|(?:^|\/)gradle(?:\.properties$|\/)/,
+  testFiles: jvmTestPattern,
+  ignored: ['.gradle'],
+  homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
+  uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
+  caches: ['.gradle'],
   findInstallCommand: async (project) =>
     project.has('pom.xml')
       ? null
@@ -130,6 +168,8 @@ const cmake: Ecosystem = {
   markerFilePattern: /^CMakeLists\.txt$/,
   sources: /\.(?:c|cc|cpp|cxx|h|hh|hpp)$/,
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
+  testFiles: /_(?:unit)?tests?\.(?:c|cc|cpp|cxx)$/,
+  summaryLines: [/^\d+% tests passed, (?<failed>\d+) tests? failed out of (?<tests>\d+)/],
   findInstallCommand: noInstall,
   findSuites: async (project, _, unbuiltPaths) => {
     const cmakeFiles = ['CMakeLists.txt', ...project.pathsMatching(/\/CMakeLists\.txt$|\.cmake$/)];
@@ -154,6 +194,15 @@ const ruby: Ecosystem = {
   markerFilePattern: /^Gemfile$/,
   sources: /\.rb$/,
   inputs: /(?:^|\/)Gemfile(?:\.lock)?$|\.gemspec$/,
+  testFiles: /(?:_spec|_test|\btest_[^/]*)\.rb$/,
+  lockFiles: { 'Gemfile.lock': 'Gemfile' },
+  ignored: ['.bundle', 'vendor/bundle'],
+  homeCaches: ['.bundle/cache'],
+  summaryLines: [
+    /^(?<tests>\d+) examples?, (?<failed>\d+) failures?(?:, (?<skipped>\d+) pending)?/,
+    /^(?<tests>\d+) runs, \d+ assertions, (?<failed>\d+) failures, (?<errors>\d+) errors, (?<skipped>\d+) skips/,
+  ],
+  installed: ['.bundle', 'vendor/bundle'],
   isSeparateProject: alwaysSeparate,
   // Install into vendor/bundle, because only root can write to the system gem folder.
   findInstallCommand: async (project) => ({
@@ -178,6 +227,13 @@ const php: Ecosystem = {
   markerFilePattern: /^composer\.json$/,
   sources: /\.php$/,
   inputs: /^composer\.(?:json|lock)$/,
+  testFiles: /Test\.php$/,
+  lockFiles: { 'composer.lock': 'composer.json' },
+  summaryLines: [
+    /^OK \((?<tests>\d+) tests?,/,
+    /^Tests: (?<tests>\d+), Assertions: \d+(?:.*Skipped: (?<skipped>\d+))?/,
+  ],
+  installed: ['vendor'],
   isSeparateProject: async (inner) => inner.has('composer.lock'),
   findInstallCommand: async (project) => ({
     ...createCommand(project, 'composer install', 'composer install --no-interaction'),
@@ -201,6 +257,9 @@ const dotnet: Ecosystem = {
   markerFilePattern: /\.(?:slnx?|[cf]sproj)$/,
   sources: /\.[cf]s$/,
   inputs: /\.(?:slnx?|[cf]sproj|props|targets)$|(?:^|\/)(?:global\.json|packages\.lock\.json|nuget\.config)$/i,
+  testFiles: /Tests?(?:\/.*)?\.[cf]s$/,
+  homeCaches: ['.nuget/packages'],
+  summaryLines: [/! +- Failed: +\d+, Passed: +(?<tests>\d+)/],
   testsAllProjects: true,
   findInstallCommand: async (project) =>
     createCommand(project, 'dotnet restore', `dotnet restore ${findDotnetTarget(project)}`),
@@ -219,6 +278,10 @@ const elixir: Ecosystem = {
   markerFilePattern: /^mix\.exs$/,
   sources: /\.exs?$/,
   inputs: /(?:^|\/)mix\.(?:exs|lock)$/,
+  testFiles: /_test\.exs$/,
+  homeCaches: ['.mix', '.hex/packages'],
+  installed: ['deps'],
+  caches: ['_build'],
   findInstallCommand: async (project) => {
     if (!(await project.anyContentMatches(project.pathsMatching(/(?:^|\/)mix\.exs$/), /^[^#\n]*\{:\w+,\s*(?:"|git)/m)))
       return null;
@@ -233,7 +296,7 @@ const elixir: Ecosystem = {
     };
   },
   findSuites: async (project) =>
-    project.pathsMatching(/_test\.exs$/).length > 0 ? [createCommand(project, 'mix test')] : [],
+    project.pathsMatching(elixir.testFiles).length > 0 ? [createCommand(project, 'mix test')] : [],
 };
 
 /**
@@ -245,7 +308,11 @@ export const make: Ecosystem = {
   markerFilePattern: /^(?:GNUm|m|M)akefile$/,
   sources: matchNothing,
   inputs: matchNothing,
-  keepsStaleOutputs: true,
+  // The customs that all languages share.
+  testFiles: /(?:^|\/)(?:(?:tests?|__tests__|spec)\/|test_[^/]*$)|[._-](?:test|spec)s?\.[^/]*$|Tests?\.\w+$/,
+  ignored: ['.*cache'],
+  homeCaches: ['.cache', 'Library/Caches'],
+  installed: ['node_modules', '.venv'],
   findInstallCommand: noInstall,
   findLints: findMakeLints,
   findSuites: async (project) => [await findMakeSuite(project)].filter((suite) => suite !== null),
@@ -266,3 +333,5 @@ export const ecosystems: readonly Ecosystem[] = [
   elixir,
   make,
 ];
+
+export const isTestFile = (path: string): boolean => ecosystems.some(({ testFiles }) => testFiles.test(path));

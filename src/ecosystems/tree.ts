@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
+import { isInsideClone } from '../base/files/inspect.ts';
 import { readRegularFile } from '../base/files/regular-file.ts';
-import type { GitFileEntry } from '../git/commit/staging/index-files.ts';
-import { isInsideClone } from '../git/folders.ts';
 
 /** Size limit for reading a file. Ample for any manifest. */
 const maxFileBytes = 1024 * 1024;
@@ -24,7 +23,7 @@ export class Tree {
     this.#root = root ?? this;
   }
 
-  static of(clone: string, files: readonly GitFileEntry[]): Tree {
+  static of(clone: string, files: readonly { readonly path: string; readonly modeAndId: string }[]): Tree {
     return new Tree(clone, '', new Map(files.map(({ path, modeAndId }) => [path, modeAndId])), null);
   }
 
@@ -74,7 +73,7 @@ export class Tree {
   }
 
   /** Returns a hash of the paths and contents of the files that match the pattern. */
-  hash(pattern = /^/): string {
+  hash(pattern: Pick<RegExp, 'test'> = /^/): string {
     const hash = createHash('sha256');
     for (const [path, modeAndId] of this.#files) if (pattern.test(path)) hash.update(`${modeAndId} ${path}\0`);
     return hash.digest('hex');

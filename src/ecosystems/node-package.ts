@@ -1,7 +1,6 @@
-import { parse as parseYaml } from 'yaml';
 import { z } from 'zod';
-import { parseJsonAs } from '../../base/parse-json.ts';
-import { folderOf, isInFolder, type Tree } from '../tree.ts';
+import { parseJsonAs } from '../base/parse-json.ts';
+import { folderOf, isInFolder, type Tree } from './tree.ts';
 
 const dependencyMapSchema = z.record(z.string(), z.unknown()).catch({});
 const globsSchema = z.array(z.string());
@@ -36,16 +35,18 @@ export const readPackage = async (tree: Tree): Promise<NodePackage> => ({
   manifest: parseJsonAs(manifestSchema, await tree.read('package.json')) ?? manifestSchema.parse({}),
 });
 
-export function tryParseYaml(text: string): unknown {
-  try {
-    return parseYaml(text, { logLevel: 'silent' });
-  } catch {
-    return null;
-  }
+/** The parser is slow to load, and every command that reads a clone loads this table. */
+async function readPnpmGlobs(tree: Tree): Promise<readonly string[]> {
+  if (!tree.has('pnpm-workspace.yaml')) return [];
+  const { parse } = await import('yaml');
+  return tree
+    .read('pnpm-workspace.yaml')
+    .then((text) => packagesFieldSchema.parse(parse(text, { logLevel: 'silent' })))
+    .catch(() => []);
 }
 
 export async function findMemberFolders({ tree, manifest }: NodePackage): Promise<readonly string[]> {
-  const pnpmGlobs = packagesFieldSchema.safeParse(tryParseYaml(await tree.read('pnpm-workspace.yaml'))).data ?? [];
+  const pnpmGlobs = await readPnpmGlobs(tree);
   return findFoldersMatching(tree, /\/package\.json$/, [...manifest.workspaces, ...pnpmGlobs]);
 }
 

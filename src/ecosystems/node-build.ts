@@ -3,15 +3,11 @@ import { join } from 'node:path';
 import type { NodePackage, PackageJson } from './node-package.ts';
 
 export const testFilePattern = /(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/;
-const buildStepPattern = /\b(?:build|compile|generate|tsc|tshy|tsup|tsdown|rollup|babel|unbuild)\b/;
 const outputFolderPattern = '(?:dist|build|lib|out|cjs|esm)';
 
-/**
- * Returns the install lifecycle scripts that generate code from the sources. They must run again after the sources
- * change.
- */
-export const findCodegenScripts = ({ scripts }: Pick<PackageJson, 'scripts'>): readonly string[] =>
-  ['postinstall', 'prepare'].filter((name) => buildStepPattern.test(scripts[name] ?? ''));
+/** Returns the scripts that an install runs. Any of them may read the sources. */
+export const findInstallScripts = ({ scripts }: PackageJson): readonly string[] =>
+  ['install', 'postinstall', 'prepare'].filter((name) => scripts[name]);
 
 /**
  * Whether the `build` script must run before the tests. Avoids needless builds, which can take minutes or require
@@ -22,7 +18,7 @@ export async function needsBuild(pkg: NodePackage, members: readonly NodePackage
   const installAndTestScripts = [
     scripts.pretest,
     scripts.test,
-    ...findCodegenScripts(pkg.manifest).map((name) => scripts[name]),
+    ...findInstallScripts(pkg.manifest).map((name) => scripts[name]),
   ];
   if (
     installAndTestScripts.some((scriptText) =>

@@ -1,4 +1,4 @@
-import type { Tree } from '../tree.ts';
+import type { Tree } from './tree.ts';
 
 export interface ProjectCommand {
   /** Display name, such as `npm ci`. */
@@ -29,6 +29,8 @@ export interface InstallCommand extends ProjectCommand {
    * at another commit.
    */
   readonly refresh?: ProjectCommand;
+  /** Set if the tests do by themselves what `refresh` does. */
+  readonly isRefreshedByTests?: true;
 }
 
 export interface TestSuite extends ProjectCommand {
@@ -44,7 +46,7 @@ export interface TestSuite extends ProjectCommand {
   readonly noTestsCheck?: string;
 }
 
-/** Describes how to detect, install and test one kind of project. Patterns match paths relative to the project. */
+/** All that the peer knows about one kind of project. Patterns match paths relative to the project. */
 export interface Ecosystem {
   readonly name: string;
   /** Matches the name of a file that marks its folder as a project, such as `package.json`. */
@@ -52,6 +54,20 @@ export interface Ecosystem {
   readonly sources: RegExp;
   /** Matches the files that the install depends on, such as manifests and lock files. */
   readonly inputs: RegExp;
+  readonly testFiles: RegExp;
+  /**
+   * The summary lines of its test runners, which share no machine-readable format. The group `tests` counts tests, `one`
+   * is a single test, and each other group counts those that did not pass.
+   */
+  readonly summaryLines?: readonly RegExp[];
+  /** Matches a line that shows that tests have run, but not how many. */
+  readonly uncountedLine?: RegExp;
+  /** Maps each lock file to the manifest that it is generated from. */
+  readonly lockFiles?: Readonly<Record<string, string>>;
+  /** What its tools generate, and not every project ignores. It is never committed. */
+  readonly ignored?: readonly string[];
+  /** Its caches below the home folder, which hold no settings or credentials. The warm checkout keeps them. */
+  readonly homeCaches?: readonly string[];
   /** Whether the repository root is a project even without a marker file. */
   readonly isImplicitRootProject?: (root: Tree) => boolean;
   /**
@@ -64,8 +80,10 @@ export interface Ecosystem {
    * folder in its manifest.
    */
   readonly testsAllProjects?: true;
-  /** Set if a build leaves the output of a deleted source file in place. */
-  readonly keepsStaleOutputs?: true;
+  /** What an install puts into a project. It holds none of the project's own files. A name may begin with `*`. */
+  readonly installed?: readonly string[];
+  /** The folders of a project that their tool validates. The warm checkout keeps what a rehearsal leaves there. */
+  readonly caches?: readonly string[];
   readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;
   /**
    * Returns the test suites to run. `changedPaths` are relative to the project; null selects all suites. `unbuiltPaths`

@@ -1,5 +1,5 @@
-import type { Tree } from '../tree.ts';
 import { createCommand, type ProjectCommand, type TestSuite } from './ecosystem.ts';
+import type { Tree } from './tree.ts';
 
 const makefileNames = ['GNUmakefile', 'makefile', 'Makefile'];
 

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
-import { escapeRegExp } from '../../base/lines.ts';
+import { shellQuote } from '../base/console-text.ts';
+import { escapeRegExp } from '../base/lines.ts';
 import {
   createCommand,
   type Ecosystem,
@@ -8,7 +8,7 @@ import {
   type ProjectCommand,
   type TestSuite,
 } from './ecosystem.ts';
-import { findCodegenScripts, lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
+import { findInstallScripts, lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
@@ -34,7 +34,19 @@ export const javascript: Ecosystem = {
   // The pattern also matches the sources of native addons, because the install command compiles them.
   inputs:
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
-  keepsStaleOutputs: true,
+  testFiles: testFilePattern,
+  lockFiles: Object.fromEntries(
+    Object.values(lockFiles).flatMap((names) => names.map((name) => [name, 'package.json'])),
+  ),
+  ignored: ['node_modules', '.nyc_output', '.next', '.nuxt', '.turbo', '*.tsbuildinfo'],
+  homeCaches: ['.npm/_cacache', '.local/share/pnpm', 'Library/pnpm', '.yarn/berry', '.bun/install/cache'],
+  summaryLines: [
+    // node:test and tape; mocha, ava and Bun; jest and vitest
+    /[#ℹ] pass +(?<tests>\d+)$/,
+    /(?:^|\s)(?<tests>\d+) (?:passing(?: \(|$)|tests? passed$|pass$)/,
+    /\bTests:? +(?:\d+ \w+(?:,| \|) )*?(?:(?<tests>\d+) passed|\d+ (?:failed|skipped|todo)(?:, \d+ total| \(\d+\))$)/,
+  ],
+  installed: ['node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs'],
   isSeparateProject: async (inner, outer) => {
     const { manifest } = await readPackage(inner);
     // A manifest may only set the `type` of its folder's files.
@@ -74,47 +86,61 @@ async function getInstallCommandLines(
       return ['pnpm install --frozen-lockfile', 'pnpm install --no-frozen-lockfile'];
     case 'bun':
       return ['bun install --frozen-lockfile', 'bun install --no-save'];
-    case 'yarn': {
-      const isYarnClassic =
-        !root.tree.has('.yarnrc.yml') &&
-        !/^yarn@(?!1\.)/.test(root.manifest.packageManager) &&
-        !(await root.tree.anyContentMatches(['yarn.lock'], /^__metadata:/m));
-      return isYarnClassic
+    case 'yarn':
+      return (await isYarnClassic(root))
         ? ['yarn install --frozen-lockfile', 'yarn install --pure-lockfile']
         : ['yarn install --immutable', 'yarn install --no-immutable'];
-    }
   }
 }
+
+const isYarnClassic = async ({ tree, manifest }: NodePackage): Promise<boolean> =>
+  !tree.has('.yarnrc.yml') &&
+  !/^yarn@(?!1\.)/.test(manifest.packageManager) &&
+  !(await tree.anyContentMatches(['yarn.lock'], /^__metadata:/m));
 
 async function findInstallCommand(root: NodePackage): Promise<InstallCommand | null> {
   const { tree, manifest } = root;
   const manager = detectPackageManager(root);
   const hasLockFile = tree.has(...lockFiles[manager]);
-  const hasDependencies =
-    Object.keys(dependenciesOf(manifest)).length > 0 || (await findMemberFolders(root)).length > 0;
-  if (!hasLockFile && !hasDependencies) return null;
+  const members = await readMembers(root);
+  const hasDependencies = Object.keys(dependenciesOf(manifest)).length > 0 || members.length > 0;
+  const refresh = createInstallScriptsCommand(root, manager, members);
+  if (!hasLockFile && !hasDependencies && refresh === null) return null;
   const [strictLine, lenientLine] = await getInstallCommandLines(root, manager);
-  // Any of these scripts may read the sources.
-  const installScripts = ['postinstall', 'prepare'].filter((name) => manifest.scripts[name]);
-  const refresh = createRunScriptsCommand(root, manager, installScripts);
   // Yarn Plug'n'Play creates `.pnp.cjs` instead of node_modules.
   const isPnp =
     tree.has('.yarnrc.yml') &&
     !(await tree.anyContentMatches(['.yarnrc.yml'], /^nodeLinker:\s*["']?(?:node-modules|pnpm)/m));
   return {
     ...createCommand(tree, hasLockFile ? strictLine : lenientLine),
-    outputPath: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules',
+    ...(hasDependencies && { outputPath: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules' }),
     ...(hasLockFile && { fallbacks: [createCommand(tree, lenientLine)] }),
     ...(refresh !== null && { refresh }),
   };
 }
 
-const createRunScriptsCommand = (
-  { tree }: NodePackage,
-  manager: PackageManager,
-  names: readonly string[],
-): ProjectCommand | null =>
-  names.length === 0 ? null : createCommand(tree, names.map((name) => `${manager} run ${name}`).join(' && '));
+const inPackage = (root: NodePackage, { tree }: NodePackage, line: string): string =>
+  `(cd ${shellQuote(`./${posix.relative(root.tree.folder, tree.folder)}`)} && ${line})`;
+
+function createInstallScriptsCommand(root: NodePackage, manager: PackageManager, members: readonly NodePackage[]) {
+  const scripts = [...inDependencyOrder(members), root].flatMap((pkg) =>
+    // `run install` also runs `postinstall`.
+    findInstallScripts(pkg.manifest)
+      .filter((name) => name !== 'postinstall' || !pkg.manifest.scripts.install || manager === 'yarn')
+      .map((name) => ({ pkg, name: `${manager} run ${name}` })),
+  );
+  const line = scripts.map(({ pkg, name }) => inPackage(root, pkg, name)).join(' && ');
+  return line === ''
+    ? null
+    : createCommand(root.tree, [...new Set(scripts.map(({ name }) => name))].join(' && '), line);
+}
+
+/** Yarn 2 and later run no `pretest` or `posttest`, unlike every other package manager. */
+async function toTestLine(root: NodePackage, { manifest }: NodePackage, script: string, command: string) {
+  if (!command.startsWith('yarn') || (await isYarnClassic(root))) return command;
+  const hook = (name: string) => (manifest.scripts[name] ? [`yarn run ${name}`] : []);
+  return [...hook(`pre${script}`), command, ...hook(`post${script}`)].join(' && ');
+}
 
 /** Returns the name of the test script. Skips the placeholder from `npm init`, which always fails. */
 const findTestScript = ({ manifest: { scripts } }: NodePackage): string | undefined =>
@@ -131,7 +157,7 @@ const lintScripts = ['format:check', 'lint', 'typecheck', 'type-check', 'build']
 async function findLints(root: NodePackage): Promise<readonly ProjectCommand[]> {
   const { scripts } = root.manifest;
   const manager = detectPackageManager(root);
-  const testWords = ['pretest', findTestScript(root) ?? '', 'posttest', ...findCodegenScripts(root.manifest)].flatMap(
+  const testWords = ['pretest', findTestScript(root) ?? '', 'posttest', ...findInstallScripts(root.manifest)].flatMap(
     (name) => scripts[name]?.split(/\s+/) ?? [],
   );
   const isBuilt = scripts.build !== undefined && (await needsBuild(root, await readMembers(root)));
@@ -189,7 +215,7 @@ async function findSuites(
     const build = fullBuild !== null || pkg === root ? sharedBuild : await findOwnBuild(pkg);
     const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
     suites.push({
-      ...createCommand(pkg.tree, testCommand),
+      ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, testCommand)),
       ...(build !== null && { build }),
       ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(testCommand) }),
     });
@@ -210,19 +236,17 @@ const buildsOnlyMembers = ({ manifest: { scripts } }: NodePackage): boolean =>
   scripts.build === undefined ||
   (scripts.prebuild === undefined &&
     scripts.postbuild === undefined &&
-    findCodegenScripts({ scripts }).length === 0 &&
     /^(?:npm run build (?:--workspaces|-ws)(?: --if-present)?|pnpm (?:-r|--recursive)(?: run)? build)$/.test(
       scripts.build,
     ));
 
 function createMembersBuild(root: NodePackage, manager: PackageManager, members: readonly NodePackage[]) {
-  const folders = inDependencyOrder(members)
-    .filter(({ manifest }) => manifest.scripts.build !== undefined)
-    .map(({ tree }) => posix.relative(root.tree.folder, tree.folder));
-  if (folders.length === 0) return null;
-  const line = folders.map((folder) => `(cd ${shellQuote(`./${folder}`)} && ${manager} run build)`).join(' && ');
-  const others = folders.length > 1 ? ` and ${folders.length - 1} more` : '';
-  return createCommand(root.tree, `${manager} run build, for ${folders[0]}${others}`, line);
+  const built = inDependencyOrder(members).filter(({ manifest }) => manifest.scripts.build !== undefined);
+  if (built[0] === undefined) return null;
+  const line = built.map((member) => inPackage(root, member, `${manager} run build`)).join(' && ');
+  const first = posix.relative(root.tree.folder, built[0].tree.folder);
+  const others = built.length > 1 ? ` and ${built.length - 1} more` : '';
+  return createCommand(root.tree, `${manager} run build, for ${first}${others}`, line);
 }
 
 async function findBuildCommand(
@@ -232,8 +256,9 @@ async function findBuildCommand(
 ): Promise<ProjectCommand | null> {
   const hasBuildScript = ({ manifest }: NodePackage): boolean => manifest.scripts.build !== undefined;
   const isNeeded = [pkg, ...members].some(hasBuildScript) && (await needsBuild(pkg, members));
-  if (isNeeded && !hasBuildScript(pkg)) return createCommand(pkg.tree, workspaceBuildCommands[manager]);
-  return createRunScriptsCommand(pkg, manager, [...findCodegenScripts(pkg.manifest), ...(isNeeded ? ['build'] : [])]);
+  return isNeeded
+    ? createCommand(pkg.tree, hasBuildScript(pkg) ? `${manager} run build` : workspaceBuildCommands[manager])
+    : null;
 }
 
 /** `find` expressions for the default test file names of jest and vitest. */

@@ -1,6 +1,5 @@
 import { z } from 'zod';
-import { shellQuote } from '../../base/console-text.ts';
-import { folderOf, type Tree } from '../tree.ts';
+import { shellQuote } from '../base/console-text.ts';
 import {
   createCommand,
   type Ecosystem,
@@ -10,6 +9,7 @@ import {
 } from './ecosystem.ts';
 import { findMakeTestCommand } from './makefile.ts';
 import { findFoldersMatching } from './node-package.ts';
+import { folderOf, type Tree } from './tree.ts';
 
 const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
 const requirementsFilePattern =
@@ -23,6 +23,23 @@ export const python: Ecosystem = {
   // Includes the sources of native extensions, because the install compiles them.
   inputs:
     /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
+  testFiles: testFilePattern,
+  lockFiles: {
+    'poetry.lock': 'pyproject.toml',
+    'uv.lock': 'pyproject.toml',
+    'pdm.lock': 'pyproject.toml',
+    'Pipfile.lock': 'Pipfile',
+  },
+  ignored: ['.venv', '__pycache__', '*.pyc', '*.egg-info', '.tox', '.coverage', '.hypothesis', '.ipynb_checkpoints'],
+  homeCaches: ['.local/share/uv/python'],
+  summaryLines: [
+    // pytest; unittest, which reports the tests that did not pass on a second line
+    /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,
+    /^Ran (?<tests>\d+) tests? in /,
+    /^(?:OK|FAILED) \((?=\w+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?/,
+  ],
+  installed: ['.venv', '*.egg-info'],
+  caches: ['.tox', '.nox', '.mypy_cache', '.ruff_cache'],
   isImplicitRootProject: (root) => root.pathsMatching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
   isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
   findInstallCommand,
@@ -35,6 +52,9 @@ const pyprojectSchema = z.object({
   project: z.object({ 'optional-dependencies': z.record(z.string(), z.unknown()).catch({}) }).optional(),
   'dependency-groups': z.record(z.string(), dependencyGroupSchema).catch({}),
   'build-system': z.unknown().optional(),
+  tool: z
+    .object({ poetry: z.object({ group: z.record(z.string(), z.object({ optional: z.boolean().optional() })) }) })
+    .catch({ poetry: { group: {} } }),
 });
 type Pyproject = z.infer<typeof pyprojectSchema>;
 
@@ -116,7 +136,12 @@ async function findInstallCommand(project: Tree): Promise<InstallCommand | null>
   const pyproject = await readPyproject(project);
   const extras = await findTestExtras(project, pyproject);
   if (project.has('poetry.lock')) {
-    const line = 'POETRY_VIRTUALENVS_IN_PROJECT=true poetry install --no-interaction --all-extras';
+    // Poetry leaves out an optional group unless it is named.
+    const groups = Object.entries(pyproject.tool.poetry.group).flatMap(([name, { optional }]) =>
+      optional ? [name] : [],
+    );
+    const options = selectTestGroups(groups).map((name) => ` --with ${name}`);
+    const line = `POETRY_VIRTUALENVS_IN_PROJECT=true poetry install --no-interaction --all-extras${options.join('')}`;
     return { ...createCommand(project, 'poetry install', line), outputPath: '.venv' };
   }
   // Skip the install if the peer runs in a virtual or conda environment, which probably already has the dependencies.

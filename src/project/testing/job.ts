@@ -1,0 +1,35 @@
+import type { Checkout } from '../checkout.ts';
+import type { Deadline } from '../shell/shell.ts';
+import type { StepRunner } from '../workflows/workflow.ts';
+import type { CheckCause, CheckRun, SkippedCheck } from './check.ts';
+
+/** What runs after the tests, in a clean view: a job of the repository's CI, or a check that a project declares. */
+export interface Job {
+  readonly id: string;
+  readonly name: string;
+  readonly folder: string;
+  /** What all entries of its matrix share. */
+  readonly group: string;
+  /** Changes when its steps do. */
+  readonly definition: string;
+  /** The steps that check something. An install does not. */
+  readonly checkIds: readonly string[];
+  run(checkout: Checkout, options: JobOptions): Promise<Pick<JobRun, 'runs' | 'leftToCi'>>;
+}
+
+export interface JobOptions extends Pick<StepRunner, 'commits'> {
+  readonly deadline: Deadline;
+  /** The steps that cannot work on this PC, and are not tried again. */
+  readonly brokenIds: readonly string[];
+}
+
+export interface JobRun {
+  readonly job: Job;
+  readonly runs: readonly CheckRun[];
+  readonly leftToCi: readonly SkippedCheck[];
+  readonly durationMs: number;
+  /** Whether its time was over before its end. */
+  readonly isCutOff: boolean;
+  /** Why a step that is known as broken was not tried. */
+  readonly brokenCause?: CheckCause;
+}

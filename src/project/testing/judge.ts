@@ -1,0 +1,141 @@
+import type { Tree } from '../../ecosystems/tree.ts';
+import type { CheckResult } from '../../protocol/checks.ts';
+import { compareFailures } from '../shell/failures.ts';
+import type { CommandFailure, CommandStage } from '../shell/shell.ts';
+import type { CheckCause, CheckRun } from './check.ts';
+import type { CheckPlan } from './plan.ts';
+import { type FailureReport, toProblemSubject } from './verdict.ts';
+
+export const commandNotFoundCode = 127;
+
+const stageOrder: readonly CommandStage[] = ['install', 'build', 'check', 'test'];
+
+export interface JudgeInput {
+  readonly plan: Pick<CheckPlan, 'sources'>;
+  /** The runs on the starting commit, by check id, as far as they are known. */
+  readonly baseRuns: ReadonlyMap<string, CheckRun>;
+  /** A problem of this PC that the output does not mention, but that may explain failures. */
+  readonly suspectedObstacle: CheckCause | null;
+  /** Whether the change deletes test files or adds skip markers. It decides only for a runner that prints no count. */
+  readonly seemsToDropTests?: boolean | undefined;
+}
+
+export interface Judgement {
+  readonly result: CheckResult;
+  readonly cause?: CheckCause | undefined;
+  readonly failure?: FailureReport;
+  /** Set if the result keeps the change from being verified, although the change breaks nothing. */
+  readonly verdict?: 'failed' | 'not-run';
+}
+
+/** Judges one run by the same check's run on the starting commit. */
+export function judge(run: CheckRun, input: JudgeInput): Judgement {
+  const { id, command, isRequired } = run.check;
+  const baseRun = input.baseRuns.get(id);
+  switch (run.type) {
+    case 'lacks-program': {
+      const cause = { code: 'missing-program', subject: toProblemSubject(command.name) } as const;
+      return { result: 'not-run', cause, ...(isRequired && { verdict: 'not-run' }) };
+    }
+    case 'failed':
+      return judgeFailure(run, baseRun, input);
+    case 'rewrote': {
+      // A step that stamps a version into a file does so without the change too.
+      const paths = run.paths.filter((path) => baseRun?.type !== 'rewrote' || !baseRun.paths.includes(path));
+      if (paths.length === 0) break;
+      const exitDescription = 'has rewritten files of the change: run it, and commit what it writes';
+      const failure = { command: command.name, folder: command.folder, exitDescription, output: paths.join('\n') };
+      return { result: 'failed', failure };
+    }
+  }
+  if (run.check.kind === 'test' && hasLostTests(run, input)) return { result: 'removed', verdict: 'not-run' };
+  return { result: run.type === 'no-tests' ? 'no-tests' : 'passed' };
+}
+
+export function hasLostTests({ check, tests }: CheckRun, { baseRuns, seemsToDropTests = false }: JudgeInput): boolean {
+  const [before = null, after = null] = [baseRuns.get(check.id)?.tests?.passed, tests?.passed];
+  return before === null ? after === null && seemsToDropTests : (after ?? 0) < before;
+}
+
+type FailedRun = Extract<CheckRun, { type: 'failed' }>;
+
+function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: JudgeInput): Judgement {
+  const { check, failure } = run;
+  const report = toFailureReport(failure, check.command.folder);
+  const notRun = (cause: CheckCause): Judgement => ({
+    result: 'not-run',
+    cause,
+    failure: report,
+    ...(check.isRequired && { verdict: 'not-run' }),
+  });
+  // The change may legitimately need a dependency from a blocked host.
+  if (failure.stage === 'install' && failure.obstacle?.code === 'blocked-host')
+    return { ...notRun(failure.obstacle), ...(baseRun?.type !== 'failed' && { verdict: 'not-run' }) };
+  if (baseRun?.type !== 'failed' || stageOrder.indexOf(failure.stage) < stageOrder.indexOf(baseRun.failure.stage))
+    return { result: 'failed', failure: report };
+  const comparison = compareRuns(run, baseRun);
+  // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
+  const isBrokenTool = !check.isRequired && run.tests === null && !failure.summary.hasLocation;
+  // `gofmt -l` only lists files.
+  const namesChangedFile = input.plan.sources.some(
+    ({ path }) => failure.tail.includes(path) && !baseRun.failure.tail.includes(path),
+  );
+  if (isBrokenTool && namesChangedFile) return { result: 'failed', failure: report };
+  if (comparison.type === 'worse' && !(isBrokenTool && baseRun.tests === null))
+    return { result: 'failed', failure: { ...report, newFailures: comparison.added } };
+  const isProgramMissing = [failure, baseRun.failure].every(({ exitCode }) => exitCode === commandNotFoundCode);
+  const obstacle: CheckCause | null =
+    failure.obstacle ??
+    baseRun.failure.obstacle ??
+    baseRun.failure.suspectedObstacle ??
+    (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(check.command.name) } : null) ??
+    (check.isRequired ? input.suspectedObstacle : null);
+  if (obstacle !== null) return notRun(obstacle);
+  if (isBrokenTool) return notRun(check.lacks ?? { code: 'fails-on-base', subject: check.command.name });
+  return {
+    result: comparison.type === 'same' ? 'fails-on-base' : 'not-comparable',
+    cause: check.lacks ?? baseRun.failure.missingRoute ?? undefined,
+    failure: report,
+    ...(check.kind === 'test' && { verdict: check.isRequired ? 'failed' : 'not-run' }),
+  };
+}
+
+/**
+ * Equal failures prove nothing about tests that did not run. A test program may have aborted earlier, or a linter before
+ * it may have failed. So tests are comparable only if both runs say how far they came.
+ */
+function compareRuns(run: FailedRun, baseRun: FailedRun): ReturnType<typeof compareFailures> {
+  if (run.failure.stage !== baseRun.failure.stage) return { type: 'unclear' };
+  const comparison = compareFailures(run.failure.summary, baseRun.failure.summary);
+  if (comparison.type !== 'same' || run.failure.stage === 'install' || run.failure.stage === 'build') return comparison;
+  if (!run.check.isRequired && baseRun.tests === null) return comparison;
+  const hasComeAsFar = run.tests !== null && (run.tests.passed ?? 0) >= (baseRun.tests?.passed ?? 0);
+  return hasComeAsFar ? comparison : { type: 'unclear' };
+}
+
+const maxEarlierLines = 20;
+
+/** A table of coverage can push the failing test out of the end of the output. */
+export function toFailureReport(failure: CommandFailure, folder: string, tail = failure.tail): FailureReport {
+  const { command, exitDescription, summary } = failure;
+  const shownText = tail.replaceAll(/\s+/g, ' ');
+  const earlierLines = [...summary.failureLines.values()].flat().filter((line) => !shownText.includes(line));
+  const output = earlierLines.length === 0 ? tail : [...earlierLines.slice(0, maxEarlierLines), '…', tail].join('\n');
+  return { command, folder, exitDescription, output };
+}
+
+/**
+ * Returns why a step that has failed on the starting commit cannot work on this PC. Returns null if it may have found a
+ * fault, which the next commit can fix: it is silent, or it names a test or a file of the repository.
+ */
+export function findWhyBroken(run: CheckRun, tree: Tree): CheckCause | null {
+  if (run.type !== 'failed' || run.failure.exitCode === null) return null;
+  const { obstacle, exitCode, summary, tail } = run.failure;
+  const subject = toProblemSubject(run.check.command.name);
+  if (obstacle !== null) return obstacle;
+  if (exitCode === commandNotFoundCode) return { code: 'missing-program', subject };
+  if (run.tests !== null || summary.hasLocation) return run.check.lacks?.code === 'ci-service' ? run.check.lacks : null;
+  const names = new Set(tree.paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));
+  const namesFile = tail.match(/[\w-]*\.[\w.-]*\w/g)?.some((word) => names.has(word));
+  return tail === '' || namesFile ? null : (run.check.lacks ?? { code: 'fails-on-base', subject });
+}

@@ -1,0 +1,58 @@
+import type { Deadline } from '../shell/shell.ts';
+import type { Check, SkippedCheck } from './check.ts';
+import type { Job, JobRun } from './job.ts';
+import { canRunCi, findLackOfTests, type JobRequest, planJobs } from './plan-jobs.ts';
+import type { TestedView } from './run-checks.ts';
+import type { StartingCommit } from './starting-commit.ts';
+import { allowanceMsFor } from './verify-change.ts';
+
+/** The first run of a job is cold, and has low priority. It may take this many times the allowance, and all jobs twice that. */
+const coldFactor = 3;
+
+export interface Rehearsal extends JobRequest {
+  readonly start: StartingCommit;
+  readonly deadline: Deadline;
+}
+
+/** Runs the tests on the starting commit, to learn their number. The default is all suites. */
+export const rehearseTests = (rehearsal: Rehearsal, ids?: readonly string[]): Promise<TestedView> => {
+  const { start, changedPaths, deadline, workflowJobs, isConfined } = rehearsal;
+  return start.runTests(
+    { changedPaths, deadline, lacks: findLackOfTests(workflowJobs, isConfined), ...(ids && { ids }) },
+    true,
+  );
+};
+
+/** Returns the jobs that follow these checks of a project, as far as the starting commit tells. */
+export function planRehearsal(rehearsal: Omit<Rehearsal, 'deadline'>, checks: readonly Check[]) {
+  const doneTests = checks.filter(({ id, kind }) => kind === 'test' && rehearsal.start.recall(id)?.hasPassed !== false);
+  return planJobs(rehearsal, canRunCi(rehearsal) ? [] : checks.filter(({ kind }) => kind === 'lint'), doneTests);
+}
+
+export const isRehearsed = (job: Job, start: StartingCommit): boolean =>
+  ['any', start.revision.commit].includes(start.recallJob(job).rehearsedFor ?? '');
+
+/** Runs jobs on the starting commit, to learn how long they take and which steps cannot work here, and to fill caches. */
+export async function rehearseJobs({ start, deadline }: Rehearsal, jobs: readonly Job[], testsMs: number) {
+  const allowanceMs = allowanceMsFor(testsMs);
+  const endsAt = performance.now() + 2 * coldFactor * allowanceMs;
+  const jobRuns: JobRun[] = [];
+  const skipped: SkippedCheck[] = [];
+  for (const job of jobs) {
+    if (performance.now() > endsAt) {
+      skipped.push({ name: job.name, folder: job.folder, result: 'not-run', cause: { code: 'too-slow', subject: '' } });
+      continue;
+    }
+    const cold = await start.runJob(job, deadline, coldFactor * allowanceMs, true);
+    // Only a second run, with the caches of the first, shows whether a slow job fits.
+    const isInDoubt = !cold.isCutOff && cold.durationMs >= allowanceMs;
+    const timed = isInDoubt ? await start.runJob(job, deadline, allowanceMs, true) : cold;
+    start.rememberDuration(timed);
+    const { brokenSteps } = start.recallJob(job);
+    const hasFindings =
+      !timed.isCutOff && cold.runs.some(({ type, check }) => type === 'failed' && !(check.id in brokenSteps));
+    start.rememberJob(job, { rehearsedFor: hasFindings ? start.revision.commit : 'any' });
+    jobRuns.push({ ...cold, isCutOff: timed.isCutOff });
+  }
+  return { jobRuns, skipped };
+}

@@ -1,0 +1,130 @@
+import { createHash } from 'node:crypto';
+import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import type { Tree } from '../../ecosystems/tree.ts';
+import type { Checkout } from '../checkout.ts';
+import type { Deadline } from '../shell/shell.ts';
+import type { CheckCause, CheckRun } from './check.ts';
+import type { Job, JobRun } from './job.ts';
+import { findWhyBroken } from './judge.ts';
+import type { CheckMemory, JobMemory } from './memory.ts';
+import { runJob, runTests, type TestedView, type TestRequest } from './run-checks.ts';
+
+/** A commit that checks can run on. */
+export interface Revision {
+  readonly commit: string;
+  /** Only for the names and hashes of its files. */
+  readonly tree: Tree;
+  /** Runs `action` in a view of the commit in which nothing has run. */
+  readonly withCheckout: <T>(purpose: Purpose, action: (checkout: Checkout) => Promise<T>) => Promise<T>;
+}
+
+export interface Purpose {
+  readonly signal: AbortSignal;
+  /** A rehearsal runs at low priority, and the warm checkout keeps its caches. */
+  readonly isRehearsal?: boolean;
+}
+
+const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
+const isManifest = (path: string): boolean => ecosystems.some(({ inputs }) => inputs.test(path));
+
+/** The commit before the change: what is known of its checks, and the way to find out more. */
+export class StartingCommit {
+  /** The runs on this commit, by check id. Only a failure may come from an earlier attempt: `npm audit` may fail tomorrow. */
+  readonly runs = new Map<string, CheckRun>();
+  readonly revision: Revision;
+  readonly #memory: CheckMemory;
+  /** A failure holds only for this commit with these tools. */
+  readonly #runKey: string;
+  readonly #testsHash: string;
+  readonly #toolsKey: string;
+
+  /** `tools` describes what this PC has installed and allows. */
+  constructor(revision: Revision, memory: CheckMemory, tools: string) {
+    this.revision = revision;
+    this.#memory = memory;
+    this.#runKey = hashOf(revision.commit + tools);
+    const manifestsHash = revision.tree.hash({ test: isManifest });
+    this.#testsHash = revision.tree.hash({ test: isTestFile }) + manifestsHash;
+    this.#toolsKey = tools + manifestsHash;
+  }
+
+  /** Whether `runs` has the check, if need be from memory. */
+  knows({ check }: Pick<CheckRun, 'check'>): boolean {
+    const { runKey, failure, tests = null } = this.#memory.get('checks', check.id) ?? {};
+    if (!this.runs.has(check.id) && runKey === this.#runKey && failure !== undefined)
+      this.runs.set(check.id, { check, tests, type: 'failed', failure });
+    return this.runs.has(check.id);
+  }
+
+  /** Returns how a check has ended when it last ran on a starting commit. `isCurrent`: the tests are still the same. */
+  recall(id: string) {
+    const known = this.#memory.get('checks', id);
+    const isCurrent = known?.failure ? known.runKey === this.#runKey : known?.testsHash === this.#testsHash;
+    return known && { hasPassed: known.hasPassed, passedCount: known.tests?.passed ?? 0, isCurrent };
+  }
+
+  recallJob(job: Job): JobMemory {
+    const key = hashOf(this.#toolsKey + job.definition);
+    const known = this.#memory.get('jobs', job.id);
+    return known?.key === key ? known : { key, brokenSteps: {}, durationMs: known?.durationMs };
+  }
+
+  rememberJob(job: Job, news: Partial<JobMemory>): void {
+    this.#memory.set('jobs', job.id, { ...this.recallJob(job), ...news });
+  }
+
+  /** A job that was cut off takes longer, and nothing says by how much. Doubling finds that out in a few tasks. */
+  rememberDuration({ job, durationMs, isCutOff }: JobRun): void {
+    this.rememberJob(job, { durationMs: isCutOff ? 2 * durationMs : durationMs });
+  }
+
+  async runTests(request: TestRequest, isRehearsal = false): Promise<TestedView> {
+    const { deadline, ids = [] } = request;
+    const view = await this.#withCheckout(deadline, isRehearsal, (checkout) => runTests(checkout, request));
+    // A suite that only the change has starts at no tests.
+    for (const id of ids.filter((id) => !view.runs.some(({ check }) => check.id === id)))
+      this.#memory.set('checks', id, { ...this.#identity, hasPassed: false, tests: null });
+    // If the attempt has run out of time, a timeout says nothing about this commit.
+    for (const run of view.runs) if (!isTimeout(run) || deadline.remainingLimits().wallMs > 1) this.#learn(run);
+    return view;
+  }
+
+  async runJob(job: Job, deadline: Deadline, limitMs: number, isRehearsal = false): Promise<JobRun> {
+    const { commit, tree } = this.revision;
+    const brokenSteps: Record<string, CheckCause> = { ...this.recallJob(job).brokenSteps };
+    const options = { deadline, commits: { head: commit, base: commit }, brokenIds: Object.keys(brokenSteps) };
+    const jobRun = await this.#withCheckout(deadline, isRehearsal, (checkout) =>
+      runJob(checkout, job, options, limitMs),
+    );
+    for (const run of jobRun.runs) {
+      this.#learn(run);
+      const cause = findWhyBroken(run, tree);
+      if (cause !== null) brokenSteps[run.check.id] = cause;
+    }
+    this.rememberJob(job, { brokenSteps });
+    return jobRun;
+  }
+
+  #withCheckout<T>({ signal }: Deadline, isRehearsal: boolean, action: (checkout: Checkout) => Promise<T>): Promise<T> {
+    return this.revision.withCheckout({ signal, isRehearsal }, async (checkout) => {
+      const result = await action(checkout);
+      if (isRehearsal) await checkout.keepCaches();
+      return result;
+    });
+  }
+
+  get #identity() {
+    return { runKey: this.#runKey, testsHash: this.#testsHash };
+  }
+
+  #learn(run: CheckRun): void {
+    const { check, type, tests } = run;
+    this.runs.set(check.id, run);
+    const isWorthKeeping = check.kind === 'test' || tests !== null || type === 'failed' || this.recall(check.id);
+    if (isTimeout(run) || !isWorthKeeping) return;
+    const failure = run.type === 'failed' ? run.failure : undefined;
+    this.#memory.set('checks', check.id, { ...this.#identity, hasPassed: type === 'passed', tests, failure });
+  }
+}
+
+export const isTimeout = (run: CheckRun): boolean => run.type === 'failed' && run.failure.exitCode === null;

@@ -1,0 +1,156 @@
+/**
+ * Checks fail closed. Running a repository's CI on a PC is an approximation, so a misreading may cost time or miss a
+ * lint. It must never vouch for a change, and never spoil a good one.
+ *
+ * 1. The projects' own tests run first, in a view in which nothing else has run. They make a change verified.
+ * 2. Jobs follow, quickest first, each in a clean view, as long as the allowance lasts. They can only add a failure.
+ * 3. A failure counts if the starting commit does not have it, and if it comes back in a clean view.
+ * 4. Fewer tests than the starting commit has are never verified.
+ */
+import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import type { Deadline } from '../shell/shell.ts';
+import type { Check, CheckRun, SkippedCheck } from './check.ts';
+import { computeVerdict, findStandIns, type VerdictInput } from './compute-verdict.ts';
+import type { Job, JobRun } from './job.ts';
+import { commandNotFoundCode, judge } from './judge.ts';
+import { canRunCi, findLackOfTests, type JobRequest, planJobs } from './plan-jobs.ts';
+import { runJob, runTests, type TestedView } from './run-checks.ts';
+import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
+import type { Verdict } from './verdict.ts';
+
+export interface Change extends Revision, JobRequest, Pick<VerdictInput, 'seemsToDropTests'> {
+  /** Checks that run like jobs, besides those of the repository. */
+  readonly extraLints: readonly Check[];
+  /** Set if the task has its own test command, which is expected to fail before the change. */
+  readonly mustPass: boolean;
+  /** The checks that an earlier commit of this attempt has failed. They run even if they are known as broken. */
+  readonly blamedIds: Set<string>;
+}
+
+/** The jobs may take as long as the tests, and at least two minutes. */
+export const allowanceMsFor = (testsMs: number): number => Math.max(testsMs, 2 * 60_000);
+
+export const verifyChange = (change: Change, start: StartingCommit, deadline: Deadline): Promise<Verdict> =>
+  new Verification(change, start, deadline).run();
+
+class Verification {
+  readonly #change: Change;
+  readonly #start: StartingCommit;
+  readonly #deadline: Deadline;
+
+  constructor(change: Change, start: StartingCommit, deadline: Deadline) {
+    this.#change = change;
+    this.#start = start;
+    this.#deadline = deadline;
+  }
+
+  async run(): Promise<Verdict> {
+    const change = this.#change;
+    const view = await this.#runTests();
+    const blamed = view.runs.filter((run) => this.#isBlamed(run, view));
+    const doneTests = view.runs
+      .filter((run) => run.type === 'passed' || blamed.includes(run))
+      .map(({ check }) => check);
+    const lints = canRunCi(change) ? [] : view.plan.checks.filter(({ kind }) => kind === 'lint');
+    const { jobs, skipped } = planJobs(change, [...lints, ...change.extraLints], doneTests);
+    // Every job would fail in the same way.
+    const cannotInstall = blamed.some((run) => run.type === 'failed' && run.failure.stage === 'install');
+    const allowance = { totalMs: allowanceMsFor(view.durationMs), usedMs: 0 };
+    const jobRuns: JobRun[] = [];
+    const durationOf = (job: Job): number => this.#start.recallJob(job).durationMs ?? Number.MAX_VALUE;
+    for (const job of cannotInstall ? [] : jobs.toSorted((a, b) => durationOf(a) - durationOf(b))) {
+      const result = await this.#runJob(job, view, allowance);
+      if ('runs' in result) jobRuns.push(result);
+      else skipped.push(result);
+    }
+    const input: VerdictInput = {
+      ...view,
+      plan: { ...view.plan, skipped: [...skipped, ...view.plan.skipped] },
+      jobRuns,
+      baseRuns: this.#start.runs,
+      seemsToDropTests: change.seemsToDropTests,
+      editsWorkflows: change.changedPaths.some((path) => /^\.\w+\/(?:workflows|actions)\//.test(path)),
+    };
+    for (const { job, runs } of findStandIns(input))
+      if (runs.some((run) => this.#needsCount(run))) await this.#start.runJob(job, this.#deadline, allowance.totalMs);
+    return computeVerdict(input);
+  }
+
+  async #runTests(): Promise<TestedView> {
+    const { changedPaths, workflowJobs, isConfined, withCheckout } = this.#change;
+    const request = { changedPaths, lacks: findLackOfTests(workflowJobs, isConfined), deadline: this.#deadline };
+    const idsOf = (runs: readonly CheckRun[]) => runs.map(({ check }) => check.id);
+    const view = await withCheckout(this.#deadline, (checkout) => runTests(checkout, request));
+    const unknown = view.runs.filter((run) => this.#needsComparison(run) || this.#needsCount(run));
+    if (unknown.length > 0) await this.#start.runTests({ ...request, ids: idsOf(unknown) });
+    const ids = idsOf(view.runs.filter((run) => this.#mayBeChance(run, view)));
+    if (ids.length === 0) return view;
+    const again = await withCheckout(this.#deadline, (checkout) => {
+      checkout.onNotice('the tests have failed, and run once more');
+      return runTests(checkout, { ...request, ids });
+    });
+    return { ...view, runs: view.runs.map((run) => again.runs.find(({ check }) => check.id === run.check.id) ?? run) };
+  }
+
+  async #runJob(
+    job: Job,
+    view: TestedView,
+    allowance: { readonly totalMs: number; usedMs: number },
+  ): Promise<JobRun | SkippedCheck> {
+    const [change, start, deadline] = [this.#change, this.#start, this.#deadline];
+    const { durationMs: knownMs, brokenSteps } = start.recallJob(job);
+    const broken = Object.entries(brokenSteps).filter(([id]) => !change.blamedIds.has(id));
+    const [brokenIds, cause] = [broken.map(([id]) => id), broken[0]?.[1]];
+    const limitMs = allowance.totalMs - allowance.usedMs;
+    const notRun = { name: job.name, folder: job.folder, result: 'not-run' } as const;
+    if (cause !== undefined && job.checkIds.every((id) => brokenIds.includes(id))) return { ...notRun, cause };
+    if ((knownMs ?? 0) >= limitMs) return { ...notRun, cause: { code: 'too-slow', subject: '' } };
+    const options = { deadline, brokenIds, commits: { head: change.commit, base: start.revision.commit } };
+    const run = () => change.withCheckout(deadline, (checkout) => runJob(checkout, job, options, limitMs));
+    let jobRun = await run();
+    allowance.usedMs += jobRun.durationMs;
+    // A job that takes four times as long as usual hangs, and the change may be the reason.
+    const hangs = jobRun.isCutOff && knownMs !== undefined && 4 * knownMs < jobRun.durationMs;
+    if (jobRun.isCutOff && !hangs) jobRun = { ...jobRun, runs: jobRun.runs.filter((one) => !isTimeout(one)) };
+    const needsStart = jobRun.runs.some((one) => this.#needsComparison(one));
+    const onStart = needsStart ? await start.runJob(job, deadline, limitMs) : null;
+    if (jobRun.runs.some((one) => this.#mayBeChance(one, view))) jobRun = await run();
+    const blamed = jobRun.runs.filter((one) => this.#isBlamed(one, view));
+    for (const { check } of blamed) change.blamedIds.add(check.id);
+    start.rememberDuration(blamed.length > 0 && onStart !== null ? onStart : jobRun);
+    return { ...jobRun, ...(cause && { brokenCause: cause }) };
+  }
+
+  #needsComparison(run: CheckRun): boolean {
+    if (run.type !== 'failed') return run.type === 'rewrote' && !this.#start.runs.has(run.check.id);
+    if (this.#start.knows(run)) return false;
+    const { stage, exitCode, obstacle } = run.failure;
+    if (stage === 'install') return !(run.check.isRequired && obstacle?.code === 'blocked-host');
+    return !this.#change.mustPass || obstacle !== null || exitCode === commandNotFoundCode;
+  }
+
+  /** Whether only a run on the starting commit can show that the change has as many tests. */
+  #needsCount({ check, type, tests }: CheckRun): boolean {
+    const runsTests = check.kind === 'test' || tests !== null;
+    if (!runsTests || type === 'failed' || type === 'lacks-program' || this.#start.runs.has(check.id)) return false;
+    const known = this.#start.recall(check.id);
+    if (known === undefined) return !this.#change.mustPass || this.#editsTests;
+    return known.passedCount > (tests?.passed ?? 0) || (!known.isCurrent && this.#editsTests);
+  }
+
+  /** Whether the change edits or deletes a test, or a file that may select tests. An older count is then not enough. */
+  get #editsTests(): boolean {
+    const isSource = (path: string): boolean =>
+      !isTestFile(path) && ecosystems.some(({ sources }) => sources.test(path));
+    return this.#change.changedPaths.some((path) => this.#start.revision.tree.has(path) && !isSource(path));
+  }
+
+  #isBlamed(run: CheckRun, view: TestedView): boolean {
+    return judge(run, { ...view, baseRuns: this.#start.runs }).result === 'failed';
+  }
+
+  /** A command that has used up its time would do so again. */
+  #mayBeChance(run: CheckRun, view: TestedView): boolean {
+    return run.type === 'failed' && run.failure.stage !== 'install' && !isTimeout(run) && this.#isBlamed(run, view);
+  }
+}

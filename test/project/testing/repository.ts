@@ -1,0 +1,115 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, vi } from 'vitest';
+import { toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
+import { Tree } from '../../../src/ecosystems/tree.ts';
+import { Checkout } from '../../../src/project/checkout.ts';
+import { CheckMemory } from '../../../src/project/testing/memory.ts';
+import { planRehearsal, rehearseJobs, rehearseTests } from '../../../src/project/testing/rehearse.ts';
+import { type Revision, StartingCommit } from '../../../src/project/testing/starting-commit.ts';
+import { verifyChange } from '../../../src/project/testing/verify-change.ts';
+import { planWorkflows } from '../../../src/project/workflows/plan-workflows.ts';
+import { noSandbox } from '../../../src/sandbox/sandbox.ts';
+import { useFolder } from '../../agents/support.ts';
+import { patientMs } from '../../support/wait.ts';
+import { writeTree } from '../support.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+/** Each file in `cases` is a test, which passes if it says so. */
+export const suite = {
+  Makefile: 'test:\n\t@sh run.sh\n',
+  'run.sh': 'for f in cases/*; do grep -q pass $f && echo "ok $f" || { echo "not ok $f"; bad=1; }; done; exit $bad',
+  'cases/sum': 'pass',
+  'cases/sort': 'pass',
+  'a.c': '',
+};
+export const lint = '! grep -Hn debugger *.c';
+
+export const job = (steps: readonly (string | object)[], rest: object = {}) => ({
+  'runs-on': 'ubuntu-latest',
+  steps: steps.map((step) => (typeof step === 'string' ? { run: step } : step)),
+  ...rest,
+});
+export const workflow = (jobs: object): Files => ({
+  '.github/workflows/ci.yml': JSON.stringify({ on: 'pull_request', jobs }),
+});
+
+/** Checks commits with real commands, but without git, a sandbox or an agent. Each call is a task of a restarted peer. */
+export function useRepository() {
+  const folder = useFolder();
+  beforeEach(() => {
+    vi.stubEnv('HOME', folder.path);
+    return () => vi.unstubAllEnvs();
+  });
+
+  async function open(before: Files, after: Files, tools = '') {
+    const clone = join(folder.path, 'clone');
+    const ran: string[] = [];
+    const { signal } = new AbortController();
+    const toRevision = (label: string, files: Files): Revision => {
+      const entries = Object.entries(files).map(([path, modeAndId]) => ({ path, modeAndId }));
+      const tree = Tree.of(clone, entries);
+      const withCheckout: Revision['withCheckout'] = async (_, action) => {
+        rmSync(clone, { recursive: true, force: true });
+        const checkout = await Checkout.open({
+          view: { files: writeTree(clone, files), built: null, isTrusted: false, save: null },
+          folder: '',
+          settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
+          sandbox: noSandbox,
+          paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
+          tagPrefix: `checks.${crypto.randomUUID()}.`,
+          signal,
+          onNotice: () => {},
+          onEvent: ({ type, command }) => type === 'started' && ran.push(`${label}: ${command.name}`),
+        });
+        return action(checkout).finally(() => checkout.close());
+      };
+      return { commit: tree.hash(), tree, withCheckout };
+    };
+    const memory = new CheckMemory(join(folder.path, 'memory.json'));
+    const start = new StartingCommit(toRevision('start', before), memory, tools);
+    const change = toRevision('change', after);
+    const source = {
+      files: change.tree.paths,
+      repository: { type: 'git', url: 'widgets' } as const,
+      baseBranch: 'main',
+      changedPaths: null,
+    };
+    const workflowJobs = await planWorkflows({ ...source, readFile: async (path) => after[path] ?? null });
+    const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
+    return { ran, start, change, deadline, workflowJobs, isConfined: true };
+  }
+
+  return {
+    folder,
+    /** An edit that is null deletes the file. `durationsMs` are remembered for the jobs with these names. */
+    async verify(
+      before: Files,
+      edits: Readonly<Record<string, string | null>>,
+      { tools = '', durationsMs = {} }: { tools?: string; durationsMs?: Record<string, number> } = {},
+    ) {
+      const kept = Object.entries({ ...before, ...edits }).flatMap(([path, text]) =>
+        text === null ? [] : [[path, text]],
+      );
+      const { ran, start, change, deadline, ...rest } = await open(before, Object.fromEntries(kept), tools);
+      const request = { ...change, ...rest, changedPaths: Object.keys(edits) };
+      for (const one of planRehearsal({ ...request, start }, []).jobs)
+        if (one.name in durationsMs) start.rememberJob(one, { durationMs: durationsMs[one.name] });
+      const verdict = await verifyChange(
+        { ...request, extraLints: [], mustPass: false, blamedIds: new Set() },
+        start,
+        deadline,
+      );
+      const rows = toCheckRows(verdict).map((row) =>
+        [row.command, row.result, row.reason, row.tests].filter(Boolean).join(' '),
+      );
+      return { ...verdict, rows, ran };
+    },
+    async rehearse(files: Files): Promise<void> {
+      const rehearsal = { ...(await open(files, files)), changedPaths: ['/'] };
+      const { plan } = await rehearseTests(rehearsal);
+      await rehearseJobs(rehearsal, planRehearsal(rehearsal, plan.checks).jobs, 0);
+    },
+  };
+}

@@ -1,0 +1,247 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { job, lint, suite, useRepository, workflow } from './repository.ts';
+
+const { verify, rehearse, folder } = useRepository();
+const $ = (expression: string): string => `\${{ ${expression} }}`;
+const harmless = { 'a.c': 'int a;' };
+const withLintError = { 'a.c': 'debugger' };
+const withJob = (steps: readonly (string | object)[], rest: object = {}) => ({
+  ...suite,
+  ...workflow({ check: job(steps, rest) }),
+});
+
+describe('the project’s own tests', () => {
+  test('come first, and after a rehearsal nothing runs twice or on the starting commit', async () => {
+    const files = { ...suite, ...workflow({ test: job(['make test']), lint: job([lint, { uses: 'acme/scan@v1' }]) }) };
+    await rehearse(files);
+    expect(await verify(files, harmless)).toMatchObject({
+      type: 'passed',
+      ran: ['change: make test', `change: ${lint}`],
+      rows: ['make test passed 2', 'lint passed action', 'lint: acme/scan ci-only action'],
+    });
+  });
+
+  test('are not replaced by a job that runs a part of them', async () => {
+    const files = withJob([`echo ok ${$('matrix.group')}`], { strategy: { matrix: { group: [1, 2] } } });
+    expect((await verify(files, { 'cases/sum': 'fail' })).type).toBe('failed');
+  });
+
+  test('and other jobs are not affected by a job that deletes the sources', async () => {
+    const jobs = { package: job(['tar xf dist/w.tgz', 'rm -rf cases a.c']), other: job(['test -e cases/sum']) };
+    expect(await verify({ ...suite, ...workflow(jobs) }, harmless)).toMatchObject({
+      type: 'passed',
+      rows: ['make test passed 2', 'package not-run fails-on-base', 'other passed'],
+    });
+  });
+
+  test('that fail by chance run once more', async () => {
+    const mark = join(folder.path, 'failed');
+    const once = { 'run.sh': `[ -s a.c -a ! -e ${mark} ] || exit 0; touch ${mark}; exit 1` };
+    expect((await verify({ ...suite, ...once }, harmless)).type).toBe('passed');
+  });
+
+  test.each<[string, readonly (string | object)[], object, object]>([
+    ['a service', ['make test'], { services: { db: { image: 'postgres:16' } } }, { code: 'ci-service' }],
+    ['a variable', [{ run: 'make test', env: { KEY: $('vars.KEY') } }], {}, { code: 'ci-variable', subject: 'KEY' }],
+    ['a step', ['sudo make db', 'make test'], {}, { code: 'ci-step', subject: 'sudo make db' }],
+    ['Git LFS', [{ uses: 'actions/checkout@v4', with: { lfs: true } }, 'make test'], {}, { subject: 'git lfs pull' }],
+  ])('name %s that this PC lacks', async (_, steps, rest, problem) => {
+    const files = { ...withJob(steps, rest), 'cases/db': 'fail' };
+    expect(await verify(files, harmless)).toMatchObject({ type: 'failed', problem });
+  });
+});
+
+describe('jobs stand in for tests that do not work here', () => {
+  const serve = `(until [ -e asked ]; do sleep 0.05; done; echo pass > cases/server) > /dev/null 2>&1 &`;
+  const steps = [serve, 'touch asked; until grep -q pass cases/server; do sleep 0.05; done', 'make test'];
+  const files = (more: readonly object[] = []) => ({ ...withJob([...steps, ...more]), 'cases/server': '' });
+
+  test('with a server that an earlier step has started', async () => {
+    expect(await verify(files(), { 'b.txt': '' })).toMatchObject({
+      type: 'passed',
+      rows: ['make test fails-on-base 2', 'check passed 3'],
+    });
+  });
+
+  test('but not if a part of them is left out', async () => {
+    expect((await verify(files([{ run: 'sudo make more' }]), { 'b.txt': '' })).type).toBe('failed');
+  });
+
+  test('nor if they pass no more tests than the project’s own command', async () => {
+    expect((await verify({ ...withJob(['echo ok 1']), 'cases/old': '' }, { 'b.txt': '' })).type).toBe('failed');
+  });
+
+  test('nor if they run fewer tests than before', async () => {
+    const only = {
+      'run.sh': suite['run.sh'],
+      'cases/a': 'pass',
+      'cases/b': 'pass',
+      ...workflow({ t: job(['sh run.sh']) }),
+    };
+    expect((await verify(only, { 'b.txt': '' })).type).toBe('passed');
+    expect(await verify(only, { 'cases/b': null })).toMatchObject({ type: 'not-run', problem: { code: 'removed' } });
+  });
+});
+
+describe('a lint error is found, and the agent sees it', () => {
+  const checkout = { uses: 'actions/checkout@v4', with: { path: 'code' } };
+  const toOutput = `if grep -q debugger a.c; then echo found=true; fi >> "$GITHUB_OUTPUT"`;
+  test.each<[string, readonly (string | object)[]]>([
+    ['after a broken step', ['no-such-program', lint]],
+    ['in a step that cannot run twice in one view', [`mkdir reports\n${lint}`]],
+    ['in a parallel group', [{ parallel: [{ run: lint }] }]],
+    ['with a quoted shell', [{ run: lint, shell: 'sh -c "sh -e {0}"' }]],
+    ['in a checkout into a folder', [checkout, { run: `cd "$GITHUB_WORKSPACE/code" && ${lint}` }]],
+    ['with the variables of the event', [`[ "$GITHUB_BASE_REF$GITHUB_EVENT_NAME" != mainpull_request ] || ${lint}`]],
+    [
+      'by a gate on an outcome',
+      [
+        { id: 'l', run: lint, 'continue-on-error': true },
+        { if: "steps.l.outcome == 'failure'", run: 'exit 1' },
+      ],
+    ],
+    [
+      'by a gate on an output',
+      [
+        { id: 'l', run: toOutput },
+        { if: "steps.l.outputs.found == 'true'", run: 'grep -Hn . a.c; exit 1' },
+      ],
+    ],
+    [
+      'through a variable of several lines',
+      ['printf "FILES<<END\\nrun.sh\\na.c\\nEND" >> "$GITHUB_ENV"', '! grep -Hn debugger $FILES < /dev/null'],
+    ],
+  ])('%s', async (_, steps) => {
+    const { type, failures, rows } = await verify(withJob(steps), withLintError);
+    expect([type, rows[1], failures[0]?.output]).toEqual(['failed', 'check failed', 'a.c:1:debugger']);
+  });
+
+  test('together with a failing test', async () => {
+    const { failures } = await verify(withJob([lint, 'make test']), { ...withLintError, 'cases/sum': 'fail' });
+    expect(failures.map(({ command }) => command)).toEqual(['make test', lint]);
+  });
+
+  test('if the linter only lists files, and lists others without the change', async () => {
+    expect((await verify({ ...withJob(['! grep -l ugly *.c']), 'old.c': 'ugly' }, { 'a.c': 'ugly' })).type).toBe(
+      'failed',
+    );
+  });
+});
+
+describe('a job', () => {
+  test('gives its steps their variables, folder and shell, and what earlier steps have set', async () => {
+    const script = `[[ $A$B$C$(tool)$GITHUB_ACTIONS = "it's \\$(x)bctooltrue" && $PWD = $GITHUB_WORKSPACE/cases ]]`;
+    const steps = [
+      'printf "A=lost\\nB=b\\n" >> "$GITHUB_ENV"; echo "$PWD/bin" >> "$GITHUB_PATH"',
+      { run: script, env: { A: "it's $(x)" }, 'working-directory': 'cases' },
+    ];
+    const files = { ...withJob(steps, { env: { B: 'lost', C: 'c' } }), 'bin/tool': '#!/bin/sh\necho tool' };
+    expect((await verify(files, harmless)).rows[1]).toBe('check passed');
+  });
+
+  test('gives a script that calls `pip` the Python of the clone, if CI sets one up', async () => {
+    const steps = [{ uses: 'actions/setup-python@v5' }, 'sh install.sh'];
+    const files = { ...withJob(steps), '.venv/bin/pip': '', 'install.sh': '[ "$VIRTUAL_ENV" = "$PWD/.venv" ]' };
+    expect((await verify(files, harmless)).rows[1]).toBe('check passed');
+  });
+
+  test('that only installs is no check, and one whose install cannot run has not passed', async () => {
+    const jobs = { install: job(['python -m pip install ruff']), style: job(['no-bundle install', 'true']) };
+    const { rows, ran } = await verify({ ...suite, ...workflow(jobs) }, harmless);
+    expect(rows).toEqual(['make test passed 2', 'style not-run missing-program']);
+    expect(ran.join()).not.toContain('pip');
+  });
+
+  test('runs as the change has it, so a script that is renamed in both places is no failure', async () => {
+    const files = { ...withJob(['sh lint.sh']), 'lint.sh': lint };
+    const renamed = { ...workflow({ check: job(['sh style.sh']) }), 'lint.sh': null, 'style.sh': lint };
+    expect((await verify(files, renamed)).type).toBe('passed');
+  });
+
+  test('that is red without the change spoils nothing, hides no new failure, and counts again once it is fixed', async () => {
+    const files = { ...withJob([lint]), 'old.c': 'debugger' };
+    expect(await verify(files, harmless)).toMatchObject({
+      type: 'passed',
+      rows: [expect.any(String), 'check fails-on-base'],
+    });
+    const worse = await verify(files, withLintError);
+    expect(worse.failures).toMatchObject([{ newFailures: ['a.c:1:debugger'] }]);
+    expect(worse.ran.filter((line) => line.startsWith('start'))).toEqual([]);
+    expect((await verify(withJob([lint]), { 'old.c': 'debugger' })).type).toBe('failed');
+  });
+
+  test('that fails in silence without the change is tried again on the next commit', async () => {
+    const files = withJob(['! grep -q ugly *.c']);
+    await rehearse({ ...files, 'old.c': 'ugly' });
+    expect((await verify(files, { 'a.c': 'ugly' })).type).toBe('failed');
+  });
+});
+
+describe('the peer remembers', () => {
+  test.each([
+    ['no-such-program --check', 'missing-program'],
+    ['echo "cannot connect to the daemon $$"; exit 1', 'fails-on-base'],
+  ])('that `%s` cannot work here, until the tools change', async (step, reason) => {
+    await rehearse(withJob([step]));
+    const files = { ...withJob([step]), 'notes.txt': 'a later commit' };
+    expect(await verify(files, harmless)).toMatchObject({
+      type: 'passed',
+      ran: ['change: make test'],
+      rows: ['make test passed 2', `check not-run ${reason}`],
+    });
+    expect((await verify(files, harmless, { tools: 'more' })).ran).toContain(`change: ${step}`);
+  });
+
+  test('how long jobs take: the quickest runs first, and one that does not fit is left to CI', async () => {
+    const files = {
+      ...suite,
+      ...workflow({ fuzz: job(['echo fuzz']), slow: job(['echo slow']), quick: job(['echo quick']) }),
+    };
+    const { rows } = await verify(files, harmless, { durationsMs: { fuzz: 280_000, slow: 1_000, quick: 1 } });
+    expect(rows.slice(1)).toEqual(['quick passed', 'slow passed', 'fuzz not-run too-slow']);
+  });
+
+  test('that a job has used up the allowance', async () => {
+    const files = { ...suite, ...workflow({ fuzz: job(['touch "$HOME/late"', 'echo never']) }) };
+    const now = performance.now.bind(performance);
+    const clock = vi
+      .spyOn(performance, 'now')
+      .mockImplementation(() => now() + (existsSync(join(folder.path, 'late')) ? 121_000 : 0));
+    onTestFinished(() => clock.mockRestore());
+    const first = await verify(files, harmless);
+    expect([first.type, first.rows[1], first.ran.at(-1)]).toEqual([
+      'passed',
+      'fuzz not-run too-slow',
+      'change: touch "$HOME/late"',
+    ]);
+    expect((await verify(files, harmless)).ran).toEqual(['change: make test']);
+  });
+});
+
+describe('fewer tests than the starting commit has are never verified', () => {
+  const removed = { type: 'not-run', problem: { code: 'removed' } };
+
+  test.each([
+    ['an argument leaves one out', { 'run.sh': suite['run.sh'].replace('cases/*', 'cases/sum') }],
+    ['the script is replaced', { Makefile: 'test:\n\t@true\n' }],
+  ])('if %s', async (_, edits) => {
+    expect(await verify(suite, edits)).toMatchObject(removed);
+  });
+
+  test('if the base branch has gained tests since they were counted', async () => {
+    await rehearse(suite);
+    expect(await verify({ ...suite, 'cases/new': 'pass', 'tests/new': '' }, { 'cases/new': null })).toMatchObject(
+      removed,
+    );
+  });
+
+  test('and if it has lost some, they are counted again', async () => {
+    await rehearse({ ...suite, 'cases/old': 'pass' });
+    expect(await verify(suite, harmless)).toMatchObject({
+      type: 'passed',
+      ran: ['change: make test', 'start: make test'],
+    });
+  });
+});
