@@ -1,5 +1,6 @@
 /** The HTTP layer of every forge: timeouts, redirects, retries, redaction, errors, and the parsing of answers. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Octokit } from '@octokit/rest';
 import { z } from 'zod';
 import { messageOf } from '../base/exit.ts';
 import { oneLine } from '../base/lines.ts';
@@ -15,6 +16,7 @@ const maxRateLimitWaitMs = 10_000;
 const maxRedirects = 3;
 
 export type Query = Readonly<Record<string, string | number>>;
+type HeaderValues = Readonly<Record<string, string>>;
 
 export interface ApiRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -22,7 +24,7 @@ export interface ApiRequest {
   readonly path: string;
   readonly query?: Query;
   readonly body?: object | undefined;
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: HeaderValues;
   /** Set if the answer is a file, such as a log. It may come from another server, which does not get the token. */
   readonly isFile?: boolean;
   /** Set for a POST that is safe to repeat. */
@@ -33,7 +35,7 @@ export interface Answer {
   readonly request: ApiRequest;
   readonly status: number;
   readonly headers: Headers;
-  /** The parsed JSON, or the text of a file. */
+  /** The parsed JSON, or the text of a file. Undefined if it is neither. */
   readonly data: unknown;
   /** Set if the forge has only confirmed that `data` is unchanged. The headers may then be stale. */
   readonly isCached?: boolean;
@@ -50,9 +52,18 @@ interface ApiServer {
 
 export const isWrite = ({ method, isRepeatable }: ApiRequest): boolean => method !== 'GET' && !isRepeatable;
 
+const noop = (): void => {};
+const log = { debug: noop, info: noop, warn: noop, error: noop };
+
+/** What Octokit throws for an answer that is no success. */
+const failureSchema = z.object({
+  response: z.object({ status: z.int(), headers: z.record(z.string(), z.string()), data: z.unknown() }),
+});
+
 /** A forge adds its login, its paging and its advice. All methods throw ForgeError. */
 export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
   readonly #server: ApiServer;
+  readonly #octokit = new Octokit({ userAgent: 'issue-mesh', log, request: { log } });
   protected readonly options: ForgeOptions;
   readonly now: () => number;
 
@@ -85,6 +96,7 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
 
   /** Names the request and the field if the answer does not fit. A retry would not help then. */
   parse<T>(schema: z.ZodType<T>, { request, data }: Pick<Answer, 'request' | 'data'>): T {
+    if (data === undefined) throw this.#notTheForgeError();
     const result = schema.safeParse(data);
     if (result.success) return result.data;
     const [{ path = [], message = '' } = {}] = result.error.issues;
@@ -93,56 +105,55 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     throw new ForgeError('malformed', problem, 'update issue-mesh, or report this message', 200);
   }
 
-  protected urlOf({ path, query = {} }: ApiRequest): string {
-    const search = new URLSearchParams(
-      Object.entries(query).map(([name, value]): [string, string] => [name, `${value}`]),
-    );
-    return `${this.#server.apiUrl}${path}${search.size === 0 ? '' : `?${search}`}`;
-  }
-
   /** Follows the redirect to a repository's new name by itself: `fetch` would turn a write into a read. */
-  protected async exchange(request: ApiRequest, login: Readonly<Record<string, string>>): Promise<Answer> {
-    const { name, apiUrl, addressFix } = this.#server;
-    let url = this.urlOf(request);
-    for (let redirects = 0; ; redirects += 1) {
-      const { status, headers, text } = await this.#fetch(url, request, login);
-      const location = status >= 300 && status < 400 ? headers.get('location') : null;
-      if (location === null) {
-        const isFile = request.isFile === true && status < 300;
-        const data = isFile ? text : parseJson(text);
-        const isComplete = data !== undefined || (isWrite(request) && text === '');
-        if (status >= 300 || isComplete) return { request, status, headers, data };
-        // Typical causes are a captive portal and a truncated body.
-        throw new ForgeError('network', `something else answers in place of ${name}`, addressFix, null);
-      }
-      const target = URL.parse(location, url);
-      if (redirects === maxRedirects || !target?.href.startsWith(`${apiUrl}/`))
-        throw new ForgeError('network', `${new URL(url).origin} redirects to ${target?.origin}`, addressFix, null);
-      url = target.href;
+  protected async exchange(request: ApiRequest, login: HeaderValues, baseUrl = this.#server.apiUrl): Promise<Answer> {
+    const { addressFix } = this.#server;
+    let answer = await this.#fetch(request, login, baseUrl);
+    for (
+      let redirects = 0;
+      answer.status >= 300 && answer.status < 400 && answer.headers.has('location');
+      redirects += 1
+    ) {
+      const target = URL.parse(answer.headers.get('location') ?? '', baseUrl);
+      if (redirects === maxRedirects || !target?.href.startsWith(`${baseUrl}/`))
+        throw new ForgeError('network', `${new URL(baseUrl).origin} redirects to ${target?.origin}`, addressFix, null);
+      answer = await this.#fetch({ ...request, path: target.href.slice(baseUrl.length), query: {} }, login, baseUrl);
+    }
+    if (answer.status < 300 && answer.data === undefined && !isWrite(request)) throw this.#notTheForgeError();
+    return { ...answer, request };
+  }
+
+  async #fetch(request: ApiRequest, login: HeaderValues, baseUrl: string): Promise<Answer> {
+    const { name, addressFix, fetch, timeoutMs } = this.#server;
+    const { method, path: url, query, body, isFile = false } = request;
+    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), this.options.signal ?? []].flat());
+    try {
+      const { status, headers, data } = await this.#octokit
+        .request({
+          ...query,
+          // Everybody who can read the repository sees what is written to it.
+          ...(body && { data: isWrite(request) ? secrets.redactDeep(body) : body }),
+          method,
+          baseUrl,
+          url,
+          headers: { ...login, ...request.headers },
+          request: { fetch, signal, redirect: isFile ? 'follow' : 'manual', parseSuccessResponseBody: !isFile },
+        })
+        .catch((error) => failureSchema.safeParse(error).data?.response ?? Promise.reject(error));
+      const answer = { request, status, headers: new Headers(headers as HeaderValues) };
+      if (isFile && status < 300) return { ...answer, data: await new Response(data).text() };
+      // Octokit passes on as text what is not declared as JSON, or is broken.
+      return { ...answer, data: typeof data === 'string' ? parseJson(data) : data };
+    } catch (cause) {
+      const problem = `${name} cannot be reached at ${baseUrl} (${oneLine(messageOf(cause), 300)})`;
+      throw new ForgeError('network', problem, addressFix, null, { cause });
     }
   }
 
-  async #fetch(url: string, request: ApiRequest, login: Readonly<Record<string, string>>) {
-    const { name, apiUrl, addressFix, fetch, timeoutMs } = this.#server;
-    // Everybody who can read the repository sees what is written to it.
-    const body = request.body && JSON.stringify(isWrite(request) ? secrets.redactDeep(request.body) : request.body);
-    const type = body && { 'content-type': 'application/json' };
-    try {
-      const response = await fetch(url, {
-        method: request.method,
-        headers: { 'user-agent': 'issue-mesh', ...type, ...login, ...request.headers },
-        body: body ?? null,
-        redirect: request.isFile ? 'follow' : 'manual',
-        signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), this.options.signal ?? []].flat()),
-      });
-      return { status: response.status, headers: response.headers, text: await response.text() };
-    } catch (cause) {
-      // `fetch` itself says only "fetch failed".
-      const reason = oneLine(messageOf((cause instanceof Error && cause.cause) || cause) || messageOf(cause), 300);
-      throw new ForgeError('network', `${name} cannot be reached at ${apiUrl} (${reason})`, addressFix, null, {
-        cause,
-      });
-    }
+  /** Typical causes of an answer that is not JSON are a captive portal and a truncated body. */
+  #notTheForgeError(): ForgeError {
+    const { name, addressFix } = this.#server;
+    return new ForgeError('network', `something else answers in place of ${name}`, addressFix, null);
   }
 
   async #sendOnce(request: Request): Promise<Answer> {

@@ -41,7 +41,8 @@ async function packagesLoadedBy(args: readonly string[]): Promise<readonly strin
   return [...new Set([...parts].map(([, name = '']) => name))].sort();
 }
 
-const slow = /^(?:libp2p|@libp2p\/.+|@chainsafe\/.+|@anthropic-ai\/sdk|undici|(?:classic-)?level|pino|yaml)$/;
+const slow =
+  /^(?:libp2p|@libp2p\/.+|@chainsafe\/.+|@octokit\/.+|@anthropic-ai\/sdk|undici|(?:classic-)?level|pino|yaml)$/;
 
 it.each(['--version', '__complete ', '__complete cancel ', '__complete start --sandbox '])(
   '`peer %s` loads only the package that parses the command line',

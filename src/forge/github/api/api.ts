@@ -57,15 +57,17 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
   }
 
   protected async attempt(request: GitHubRequest): Promise<Answer> {
-    const { login } = this.settings;
+    const { apiUrl, login } = this.settings;
     const token = await login.token(request.about ?? null);
     const cached = this.#cache?.find(request);
-    const answer = await this.exchange(request, {
-      accept: 'application/vnd.github+json',
+    const headers = {
       'x-github-api-version': '2022-11-28',
       ...(token !== null && { authorization: `Bearer ${token}` }),
       ...(cached && { 'if-none-match': cached.etag }),
-    });
+    };
+    // Enterprise Server has GraphQL beside its REST API, and not below it.
+    const baseUrl = request.path === graphqlPath ? apiUrl.replace(/\/api\/v3$/, '/api') : apiUrl;
+    const answer = await this.exchange(request, headers, baseUrl);
     const quota = this.#quotaOf(request);
     quota.update(Object.fromEntries(answer.headers));
     if (isRateLimit(answer)) {
@@ -75,11 +77,6 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
     }
     if (answer.status < 400 || answer.status === 401) recordAuthResult(login, answer.status !== 401);
     return this.#cache?.update(answer, cached) ?? answer;
-  }
-
-  /** Enterprise Server has GraphQL beside its REST API, and not below it. */
-  protected override urlOf(request: ApiRequest): string {
-    return super.urlOf(request).replace(/\/api\/v3\/graphql$/, '/api/graphql');
   }
 
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { request, headers }: Answer): string {

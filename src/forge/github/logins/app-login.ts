@@ -1,4 +1,4 @@
-import { createPrivateKey, type KeyObject, sign } from 'node:crypto';
+import { createPrivateKey } from 'node:crypto';
 import { isAbsolute } from 'node:path';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { readText } from '../../../base/user-input/text-file.ts';
@@ -13,8 +13,11 @@ interface AppSettings extends Omit<GitHubSettings, 'login'> {
   readonly keyFile: string;
 }
 
-/** A JWT may be valid for 10 minutes by GitHub's clock. Half of them lie in the past, to tolerate a wrong clock. */
-const jwtMarginS = 300;
+/**
+ * Backdates the App's JWT, which is valid for 10 minutes by GitHub's clock. The JWT library backdates it by another 30
+ * seconds. The validity period is then centered on the current time, which tolerates 5 minutes of clock skew.
+ */
+const jwtTimeOffsetSeconds = -270;
 /** An installation's token lives for an hour. The rest of it is for a long push. */
 const tokenTtlMs = 50 * 60_000;
 
@@ -28,7 +31,7 @@ export class AppLogin implements GitHubLogin {
   readonly renewalHint = 'check GITHUB_APP_ID, and that GITHUB_APP_PRIVATE_KEY_FILE names a key of that App';
   readonly #settings: AppSettings;
   readonly #tokens = new Map<string, { readonly at: number; readonly token: Promise<string> }>();
-  #key: KeyObject | null = null;
+  #key: string | null = null;
 
   constructor(settings: AppSettings) {
     this.#settings = settings;
@@ -43,11 +46,9 @@ export class AppLogin implements GitHubLogin {
   async #signJwt(): Promise<string> {
     const { appId, keyFile } = this.#settings;
     this.#key ??= await readPrivateKey(appId, keyFile);
-    const nowS = Math.floor(Date.now() / 1_000);
-    const claims = { iss: appId, iat: nowS - jwtMarginS, exp: nowS + jwtMarginS };
-    const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
-    const text = `${encode({ alg: 'RS256', typ: 'JWT' })}.${encode(claims)}`;
-    return `${text}.${sign('sha256', Buffer.from(text), this.#key).toString('base64url')}`;
+    const { createAppAuth } = await import('@octokit/auth-app');
+    const auth = createAppAuth({ appId, privateKey: this.#key, timeDifference: jwtTimeOffsetSeconds });
+    return (await auth({ type: 'app' })).token;
   }
 
   #installationToken(slug: string): Promise<string> {
@@ -69,7 +70,11 @@ export class AppLogin implements GitHubLogin {
 /** Maximum size of the key file. GitHub's keys are smaller than 2 KiB. */
 const maxKeyBytes = 64 * 1024;
 
-async function readPrivateKey(appId: string, file: string): Promise<KeyObject> {
+/**
+ * Reads the private key and converts it to PKCS #8, which every JavaScript runtime supports. GitHub's key files use an
+ * older format.
+ */
+async function readPrivateKey(appId: string, file: string): Promise<string> {
   const configError = (problem: string, fix: string, cause?: unknown): ForgeError =>
     new ForgeError('unauthorized', problem, fix, null, { cause });
   if (appId === '' || file === '') {
@@ -92,7 +97,7 @@ async function readPrivateKey(appId: string, file: string): Promise<KeyObject> {
   });
   secrets.register('the key of the GitHub App', text);
   try {
-    return createPrivateKey(text);
+    return createPrivateKey(text).export({ type: 'pkcs8', format: 'pem' }).toString();
   } catch (cause) {
     const fix = 'create a private key on the App’s page and give the downloaded .pem file';
     throw configError(`${file} contains no private key`, fix, cause);
