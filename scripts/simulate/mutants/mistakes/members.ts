@@ -1,6 +1,11 @@
-import type { Mutant } from '../mutant.ts';
+import type { Edit, Mutant } from '../mutant.ts';
 
 const list = 'src/peer/core/mesh/member-list.ts';
+
+const withoutHearsay: readonly Edit[] = [
+  { file: 'src/peer/core/mesh/members.ts', find: '...authors, ...heardOf, ', replace: '' },
+  { file: 'src/peer/core/mesh/known-peers.ts', find: 'this.#peers.has(peer) ||', replace: 'true ||' },
+];
 
 /** Mistakes about who belongs to the mesh. */
 export const memberMutants: readonly Mutant[] = [
@@ -77,11 +82,7 @@ export const memberMutants: readonly Mutant[] = [
         find: 'if (previous === undefined) step.persist(record);',
         replace: 'if (previous === undefined) step.persistLazily(record);',
       },
-      {
-        file: 'src/peer/core/mesh/known-peers.ts',
-        find: "step.persist({ kind: 'peer',",
-        replace: "step.persistLazily({ kind: 'peer',",
-      },
+      ...withoutHearsay,
     ],
   },
   {
@@ -89,9 +90,6 @@ export const memberMutants: readonly Mutant[] = [
     mistake: 'Members: the PC that closes the mesh admits only the PCs that it has met itself',
     breaks: ['I23'],
     profile: 'members',
-    edits: [
-      { file: 'src/peer/core/mesh/members.ts', find: '...authors, ...heardOf, ', replace: '' },
-      { file: 'src/peer/core/mesh/known-peers.ts', find: 'this.#peers.has(peer) ||', replace: 'true ||' },
-    ],
+    edits: withoutHearsay,
   },
 ];
