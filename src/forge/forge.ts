@@ -107,8 +107,8 @@ export interface Forge {
   hold?(pull: number, hold: Hold): Promise<void>;
   /** Replaces the mesh's section of the description: see `text/description.ts`. */
   describe?(pull: number, section: VerdictSection): Promise<void>;
-  /** Turns a draft into a normal pull request. Call it when the tests pass. */
-  markReady?(pull: number): Promise<void>;
+  /** Turns a draft into a normal pull request. Call it when `commit` has passed its checks. */
+  markReady?(pull: number, commit: CommitId): Promise<void>;
 }
 
 /**

@@ -6,7 +6,7 @@
  */
 import type { CommitId, WallMs } from '../protocol/values/ids.ts';
 import type { MeshComments } from './comments.ts';
-import { nullIfRefused } from './errors.ts';
+import { ForgeError, nullIfRefused } from './errors.ts';
 import type { Pull, Reviews } from './reviews.ts';
 import { holdMarkerPrefix } from './text/marker.ts';
 import type { Comment } from './tracker.ts';
@@ -33,13 +33,15 @@ export async function holdPull(
   { number, isDraft, isAutoMergeEnabled }: Pick<Pull, 'number' | 'isDraft' | 'isAutoMergeEnabled'>,
   { commit, reason, mayDraft }: Hold,
 ): Promise<void> {
-  if (isAutoMergeEnabled) await reviews.disableAutoMerge(number);
-  // Some plans of GitHub have no drafts.
+  // Gitea lets a writer cancel only their own auto-merge, and some plans of GitHub have no drafts. Either step suffices.
+  const isDisabled = isAutoMergeEnabled && (await nullIfRefused(reviews.disableAutoMerge(number))) !== null;
   const isDrafted = mayDraft && !isDraft && (await nullIfRefused(reviews.markDraft(number))) !== null;
-  const steps = [isAutoMergeEnabled && 'turned auto-merge off', isDrafted && 'made this a draft'].filter(Boolean);
+  if (isAutoMergeEnabled && !isDisabled && !isDraft && !isDrafted)
+    throw new ForgeError('invalid', `auto-merge would take a bad commit into #${number}`, 'turn it off', null);
+  const steps = [isDisabled && 'turned auto-merge off', isDrafted && 'made this a draft'].filter(Boolean);
   const effect = steps.length === 0 ? '' : `\n\nSo it has ${steps.join(' and ')}, until a later commit passes.`;
   const marker = `${holdMarkerPrefix}${commit}`;
-  const record = `${marker}${isDrafted ? ' draft' : ''}${isAutoMergeEnabled ? ' auto-merge' : ''} -->`;
+  const record = `${marker}${isDrafted ? ' draft' : ''}${isDisabled ? ' auto-merge' : ''} -->`;
   const body = `${record}\n**issue-mesh** advises against merging ${commit.slice(0, 7)}: ${reason}${effect}`;
   // A locked conversation must not keep the work from being published.
   await nullIfRefused(comments.ensure(number, { marker, body, isFinal: true }));

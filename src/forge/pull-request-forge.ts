@@ -3,6 +3,7 @@ import { isCommitMessageOfTask } from '../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../git/git.ts';
 import type { Fork } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
+import type { CommitId } from '../protocol/values/ids.ts';
 import type { RepositoryInfo } from './code-host.ts';
 import { ensureSection, MeshComments } from './comments.ts';
 import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullOn } from './errors.ts';
@@ -175,10 +176,10 @@ export class PullRequestForge implements Forge {
     await nullIfInaccessible(ensureSection(reviews, pull, section));
   }
 
-  async markReady(pull: number): Promise<void> {
+  async markReady(pull: number, commit: CommitId): Promise<void> {
     const current = await this.#startLookup().current;
-    const { draftedAt } = await findHolds(new MeshComments(current), await current.tracker.listComments(pull));
-    await nullIfInaccessible(current.reviews.markReady(pull, draftedAt));
+    const { commits, draftedAt } = await findHolds(new MeshComments(current), await current.tracker.listComments(pull));
+    if (!commits.includes(commit)) await nullIfInaccessible(current.reviews.markReady(pull, draftedAt));
   }
 
   #urlOf({ owner, name }: RepositoryName): string {

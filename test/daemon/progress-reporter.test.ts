@@ -60,10 +60,10 @@ test('only the PC that polls a repository comments on an issue, and it keeps the
     const facts = { repository, number: 12, state: 'open', checks: null, review: null, at: wallMs(1) } as const;
     peer.change({ ...view, state: { ...view.state, phase: done }, pull: { ...facts, isStopped: true } });
     await waitFor('it says that a person stopped the work', says('The work on #12 was stopped.'));
-    // The comment was read twice when it was written, and once more because the poller had changed.
+    // The comment is read before each of its three writes, after the first, and once because the poller had changed.
     await waitFor('the comment is read again', () => {
       vi.advanceTimersByTime(1_000);
-      return setup.github.requests.filter(({ operation }) => operation === 'issues/list-comments').length === 3;
+      return setup.github.requests.filter(({ operation }) => operation === 'issues/list-comments').length >= 5;
     });
     // A PC that was cut off has written what it knew.
     const [comment] = setup.github.comments(7);

@@ -93,6 +93,7 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     await runner.end(await runner.take(), 'SUCCESS');
     expect(await repository.pull(number)).toMatchObject({ merged: false });
 
+    await until('each commit is explained', async () => (await repository.comments(number)).length === 3);
     await repository.review(number, { event: 'APPROVED' });
     await until('the merge', async () => (await repository.pull(number)).merged);
     await until('the mesh knows of the merge', async () =>
@@ -106,7 +107,11 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     expect(await repository.timeline(issue)).toContain('close');
     const [request, ...replies] = await repository.lineComments(number);
     expect(replies).toMatchObject([{ position: 1, body: expect.stringContaining(`About ${request?.id}.`) }]);
-    expect(await repository.comments(number)).toMatchObject([{ body: expect.stringContaining('About [this review]') }]);
+    expect(await repository.comments(number)).toMatchObject(
+      ['About [this review]', 'fix the failed checks', 'resolve the conflicts'].map((text) => ({
+        body: expect.stringContaining(text),
+      })),
+    );
     const issueTasks = (await living().status()).tasks.filter(({ key }) => key.includes('#'));
     expect(new Set(issueTasks.map(({ key }) => key))).toEqual(new Set([`github:${repository.slug}#${issue}`]));
     expect(await repository.reactions(`issues/${labelled}`)).toEqual(['confused']);

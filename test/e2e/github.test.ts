@@ -104,7 +104,7 @@ it('what still fails after two rounds of fixes is a draft pull request that says
   expect(pull).toMatchObject({ state: 'open', draft: true });
   // One line for the agent's first try, and one for each round.
   expect(pull?.body).toMatch(
-    /^Closes #90\.\n\n\*\*Not ready: .* ended with exit code 9\.\*\*\n\n```text\n3\nno hello for @everyone\n```/,
+    /^Closes #90\..*\*\*Not ready: .* ended with exit code 9\.\*\*.*```text\n3\nno hello for @everyone\n```/s,
   );
   expect(scene.github.violations()).toEqual([]);
   const { stdout } = await scene.peer('alpha').cli(['task', id]);

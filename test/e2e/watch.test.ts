@@ -199,7 +199,7 @@ it('its pull request is looked after until it is merged, though each of three PC
   const conversation = () => scene.github.comments(pull.number).map(({ body }) => body);
   await story.until(
     'the reviewer has all replies',
-    () => replies().length >= asked.length && conversation().length > 0,
+    () => replies().length >= asked.length && conversation().some((body) => body.startsWith('About ')),
   );
   expect(scene.parentsOf(tip())).toEqual([byHand]);
 
@@ -211,6 +211,7 @@ it('its pull request is looked after until it is merged, though each of three PC
   expect(scene.fileAt(tip(), 'greeting.txt')).toBe('hello\nhola\n');
   expect(scene.filesAt(tip())).toEqual(['by-hand.txt', 'greeting.txt', 'more.txt']);
 
+  await story.until('the merge is explained', () => conversation().length === 3);
   scene.github.mergePull(pull.number);
   await story.tell(examples['pull_request closed']);
   await waitFor('every PC knows that it is merged', async () => {
@@ -221,7 +222,11 @@ it('its pull request is looked after until it is merged, though each of three PC
   // One session for the issue, the failed check and the review.
   expect(answers.toSorted()).toEqual(asked.map(({ id }) => [id, 'mesh-bot', `About ${id}, run 3.`]));
   const review = discussion.reviews[0]?.id;
-  expect(conversation()).toEqual([expect.stringContaining(`\n\nAbout ${review}, run 3.\n\n`)]);
+  expect(conversation()).toEqual([
+    expect.stringContaining('is meant to fix the failed checks'),
+    expect.stringContaining(`\n\nAbout ${review}, run 3.\n\n`),
+    expect.stringContaining('is meant to resolve the conflicts'),
+  ]);
   expect(scene.pullsFor(firstIssue)).toBe(1);
   const first = (await tasksFor(living[0]?.name ?? '', firstIssue)).find(({ state }) => state === 'done');
   const told = await living[0]?.cli(['task', first?.id ?? '']);

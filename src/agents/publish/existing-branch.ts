@@ -54,7 +54,7 @@ export class ExistingBranchPublisher implements Publisher {
   }
 
   adoptCommit({ commit, checks }: PublishedWork): Promise<PublishOutcome> {
-    return this.#reply(commit, { summary: null, ...descriptionFromChecks(checks) });
+    return this.#reply(commit, { summary: null, ...descriptionFromChecks(checks) }, checks !== null);
   }
 
   /**
@@ -106,7 +106,7 @@ export class ExistingBranchPublisher implements Publisher {
    * Replies to the reviewers, or else explains the commit. Writes the verdict into the description, and ends a draft
    * whose checks pass now. `commit` is the branch's tip.
    */
-  async #reply(commit: CommitId, description: WorkDescription, hasPushed = true): Promise<PublishOutcome> {
+  async #reply(commit: CommitId, description: WorkDescription, hasVerdict = true): Promise<PublishOutcome> {
     const { job, event, forge, getNewCommentIds, backoffMs, signal } = this.#deps;
     const { branch, pull, followUp, isAdopted } = this.#target;
     const verified = toVerifiedFlag(description.verdict);
@@ -123,12 +123,13 @@ export class ExistingBranchPublisher implements Publisher {
     const explanation = isExplained
       ? []
       : [buildExplanation(job.task.body, agentText.summary, event, changes, omissions)];
-    const isReady = verified === true && findHoldReason(description) === null;
+    const isReady = verified === true && !isAdopted && findHoldReason(description) === null;
     const send = async (): Promise<void> => {
-      await acquireGrant(this.#deps, 'open', commit, commit);
+      // What only describes a pushed commit is true even if this attempt has lost the task.
+      if (replies.length > 0 || isReady) await acquireGrant(this.#deps, 'open', commit, commit);
       await forge.postReplies?.(pull.number, [...replies, ...explanation]);
-      if (hasPushed && !isAdopted) await forge.describe?.(pull.number, toVerdictSection(commit, description));
-      if (isReady && !isAdopted) await forge.markReady?.(pull.number);
+      if (hasVerdict && !isAdopted) await forge.describe?.(pull.number, toVerdictSection(commit, description));
+      if (isReady) await forge.markReady?.(pull.number, commit);
     };
     await withRetries(send, backoffMs, signal);
     return outcome;

@@ -34,6 +34,8 @@ export const formatSection = (section: VerdictSection): string =>
  */
 export function withSection(body: string, section: VerdictSection): string {
   const [current] = sectionPattern.exec(body) ?? [];
-  if (current?.startsWith(startOf(section))) return body;
+  // Other PCs cannot tell a follow-up that found no checks to run from one that ran none.
+  const verdicts = section.verdict === 'unchecked' ? (['unchecked', 'unverified'] as const) : [section.verdict];
+  if (verdicts.some((verdict) => current?.startsWith(startOf({ ...section, verdict })))) return body;
   return body.replace(current === undefined ? unmarkedPattern : sectionPattern, () => formatSection(section));
 }

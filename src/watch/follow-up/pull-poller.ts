@@ -48,7 +48,6 @@ export class PullPoller {
   readonly #now: () => WallMs;
   #states = new Map<number, PollState>();
   #fingerprintsFailSince: number | null = null;
-  #isRepositoryInDoubt = false;
 
   constructor(forge: ForgeRepository, mesh: Pick<FollowUpMesh, 'broadcastPulls'>, now: () => WallMs) {
     this.#forge = forge;
@@ -89,12 +88,6 @@ export class PullPoller {
     }
   }
 
-  async #requireRepository(): Promise<void> {
-    this.#isRepositoryInDoubt = true;
-    await this.#forge.host.fetchInfo();
-    this.#isRepositoryInDoubt = false;
-  }
-
   #isNews(status: PullRequestStatus, { lastBroadcast, broadcastAt }: PollState): boolean {
     const isSame = JSON.stringify({ ...lastBroadcast, at: 0 }) === JSON.stringify({ ...status, at: 0 });
     return !isSame || this.#now() - broadcastAt >= rebroadcastIntervalMs;
@@ -119,10 +112,9 @@ export class PullPoller {
       return last;
     }
     pollState.lastReadAt = this.#now();
-    if (this.#isRepositoryInDoubt) await this.#requireRepository();
     const read = await nullIfNotFound(this.#forge.reviews.fetchPull(number));
     // The pull request was deleted, unless this throws because the whole repository is out of sight.
-    if (read === null) await this.#requireRepository();
+    if (read === null) await this.#forge.host.fetchInfo();
     const state = read?.state ?? 'closed';
     const common = { repository: watchKeyOf(this.#forge.name), number, state, isStopped: false };
     if (read?.state !== 'open') {

@@ -9,7 +9,6 @@ import type { TriggerHistory } from './history.ts';
 import {
   clarify,
   findPullFor,
-  findStoppedPull,
   hasInstructions,
   type IssueRound,
   isInstructionDuringWork,
@@ -166,32 +165,17 @@ async function startOrStop(context: EventContext, trigger: TriggerEvent): Promis
     await context.stop(trigger);
     return null;
   }
-  if (await resumesStoppedPull(context, trigger)) return null;
-  const pull = trigger.event === 'comment' ? findPullFor(trigger.at, context.listRounds(trigger.issue)) : null;
-  if (pull !== null && (await context.wasOpen(pull, trigger.at))) return refuseForPull(context, trigger, pull);
+  const { event, issue, at } = trigger;
+  const isResume = context.history.stoppedSince(issue, at) !== null;
+  const pull = event === 'comment' || isResume ? findPullFor(at, context.listRounds(issue)) : null;
+  // The work goes on in the open pull request, whose follower reads the comment from the issue.
+  if (pull !== null && (await context.wasOpen(pull, at))) {
+    if (!context.isFollowed(pull)) return `#${pull} is open, but too old to be followed: ask for changes there`;
+    const hasEffect = isResume || hasInstructions(trigger, trigger.text) || trigger.earlierTexts?.length;
+    return hasEffect ? null : `#${pull} is open already: to change it, write \`/peer\` and what to do`;
+  }
   // Only a label waits for blocking issues. A `/peer` comment starts the work anyway.
-  return trigger.event === 'label' && (await context.reportIfBlocked(trigger.issue)) ? null : context.start(trigger);
-}
-
-/** A request goes to the open pull request, whose follower reads it from the issue. Returns why it cannot, or null. */
-function refuseForPull(context: EventContext, trigger: TriggerEvent, pull: number): string | null {
-  if (!context.isFollowed(pull)) return `#${pull} is open, but too old to be followed: repeat the request there`;
-  if (hasInstructions(trigger, trigger.text) || trigger.earlierTexts?.length) return null;
-  return `#${pull} is open already: to change it, write \`/peer\` and what to do`;
-}
-
-/**
- * Whether the trigger only resumes stopped work on an open pull request. Resuming must not start a new task, which
- * would open a second pull request.
- */
-async function resumesStoppedPull(
-  { history, listRounds, wasOpen }: EventContext,
-  { issue, at, isBareCommand }: TriggerEvent,
-): Promise<boolean> {
-  const stoppedAt = history.stoppedSince(issue, at);
-  if (!isBareCommand || stoppedAt === null) return false;
-  const pull = findStoppedPull(stoppedAt, listRounds(issue));
-  return pull !== null && wasOpen(pull, at);
+  return event === 'label' && (await context.reportIfBlocked(issue)) ? null : context.start(trigger);
 }
 
 async function refuse(context: EventContext, trigger: TriggerEvent, refusal: string): Promise<void> {

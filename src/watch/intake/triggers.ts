@@ -151,17 +151,6 @@ export function findPullFor(at: WallMs, rounds: readonly IssueRound[]): number |
 }
 
 /**
- * Returns the pull request to which a stop trigger at time `at` applied: the issue's newest pull request. Returns null
- * if the issue had none, or if the trigger cancelled an open task.
- */
-export function findStoppedPull(at: WallMs, rounds: readonly IssueRound[]): number | null {
-  const wasNotCancelledByStop = ({ requestedAt, endedAt, pull }: IssueRound): boolean =>
-    pull === null ? endedAt !== null && endedAt < at : requestedAt < at;
-  const pulls = rounds.flatMap(({ pull }) => pull ?? []);
-  return pulls.length > 0 && rounds.every(wasNotCancelledByStop) ? Math.max(...pulls) : null;
-}
-
-/**
  * Returns the last trigger of each issue, oldest first. A label that was added and then removed thus starts nothing.
  * Only the wish to run or to stop is decided this way. Texts add up.
  */

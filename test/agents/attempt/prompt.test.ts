@@ -87,7 +87,7 @@ test('a pull request closes its issue, and the agent’s summary triggers nothin
   expect(title).toBe('Fix it, fixes #\u200B45');
   expect(body.split('\n\n')[0]).toBe('Closes #7.');
   expect(body).toContain(
-    '\n\n### Summary by the agent\n\ndone @\u200Beveryone\n\n```\nCloses #\u200B1\n```\n\n---\n\n',
+    '\n\n### Summary by the agent\n\ndone @\u200Beveryone\n\n```\nCloses #\u200B1\n```\n\n### Checks by the mesh\n\n',
   );
   expect(body).toContain('Not verified: there are no tests.');
   expect(body.endsWith(`task \`${task.id.slice(0, 8)}\`.`)).toBe(true);
@@ -128,15 +128,13 @@ test('a pull request says what it cost, if that is known', () => {
   expect(costs(2, 1.234)).toMatch(/`\. It cost \$1\.23 over all attempts\.$/);
 });
 
-test('a pull request starts with what fails, and the output of the tests triggers nothing on GitHub', () => {
+test('a pull request says what it does, then what fails, and the output of the tests triggers nothing on GitHub', () => {
   const verdict = createVerdict('failed', {
     failures: [{ command: 'npm test', folder: '', exitDescription: 'ended with exit code 1', output: '@all ```' }],
   });
   const { body } = formatPullRequest(taskFor('/r', { source }), 1, head, { summary: 'done', verdict }, 0);
-  expect(body.split('\n\n').slice(1, 3)).toEqual([
-    '**Not ready: `npm test` ended with exit code 1.**',
-    "```text\n@all '''\n```",
-  ]);
+  expect(body).toMatch(/\n\ndone\n\n.*\*\*Not ready: `npm test` ended with exit code 1\.\*\*/s);
+  expect(body).toContain("```text\n@all '''\n```");
 });
 
 test('pictures reach the agent as files', async () => {

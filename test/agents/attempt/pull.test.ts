@@ -27,12 +27,10 @@ const pullTask = (changes: Partial<PullSource> = {}): Task =>
 const filesAt = (ref: string): readonly string[] => person(pc.origin, 'ls-tree', '-r', '--name-only', ref).split('\n');
 const parentsOf = (ref: string): readonly string[] => person(pc.origin, 'log', '-1', '--format=%P', ref).split(' ');
 
-/** Grants the push, and then the explanation. */
+/** Grants the push. Nothing else needs a grant if nobody is waiting for a reply. */
 async function pushed({ agents, reports, job }: Attempt): Promise<TaskResult> {
   await reports.wait('ready');
   agents.publish(job.run, 'push', validMs);
-  await reports.wait('ready', 2);
-  agents.publish(job.run, 'open', validMs);
   return (await reports.wait('done')).result;
 }
 
@@ -56,7 +54,8 @@ describe('more work on a pull request', () => {
     pc.opensPullRequests();
     pc.personPushes({ 'a.test.js': 'test\n' }, branch);
     const task = pc.task({ ...pullTask().body, verify: 'test ! -f broken.txt' });
-    const { commit } = await pushed(pc.start(`${command}; echo I fixed it.`, jobFor(task)));
+    const attempt = pc.start(`${command}; echo I fixed it.`, jobFor(task));
+    const { commit } = await (reason === null ? attempt.published() : pushed(attempt));
     const hold = { commit, reason: expect.stringMatching(reason ?? ''), mayDraft: true, isPushed: false };
     expect([pc.forge.holds, pc.forge.ready]).toEqual(reason === null ? [[], [12]] : [[hold], []]);
     expect(pc.forge.sections).toMatchObject([{ commit, verdict }]);

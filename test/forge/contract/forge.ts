@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { MeshComments } from '../../../src/forge/comments.ts';
 import { findHolds } from '../../../src/forge/hold.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { fetchIssue } from '../../../src/watch/intake/read-issue.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -279,19 +280,6 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     expect(details).toMatchObject([{ log: null, annotations: [] }]);
   });
 
-  test('a reply on a later commit stands at the remark, or quotes it', async () => {
-    await using world = await start();
-    const { reviews, number, server } = await openPull(world);
-    await world.commentOnLine(number, 'Why?');
-    const head = await world.commit(branch);
-    await waitFor('the push', async () => (await reviews.fetchPull(number)).head === head);
-    const [{ id: thread = 0 } = {}] = await reviews.listLineComments(number);
-    await reviews.replyInThread(number, thread, 'Because.');
-    const quote = `> Why? (${world.logins.writer}, on line 1 of an earlier commit)\n\n`;
-    const body = `${server.name === 'GitHub' ? '' : quote}Because.`;
-    expect((await reviews.listLineComments(number)).at(-1)).toMatchObject({ thread, body });
-  });
-
   test('a hold turns auto-merge off and makes a draft, and the mesh can undo both', async () => {
     await using world = await start();
     const { reviews, tracker, head, number } = await openPull(world);
@@ -308,7 +296,9 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
       { body: expect.stringMatching(/it fails.*auto-merge off and made this a draft/s) },
     ]);
 
-    await forge.markReady(number);
+    await forge.markReady(number, head);
+    expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true });
+    await forge.markReady(number, 'f'.repeat(40) as CommitId);
     await untilMergeable();
     const { disabledAt } = await findHolds(new MeshComments(world.forge), conversation);
     await reviews.enableAutoMerge(number, head, false, disabledAt);

@@ -129,6 +129,16 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set(['lint (push)']));
   });
 
+  test('a reply after a push quotes the remark, because other code may stand on its line', async () => {
+    const { repository, number, reviews } = await start();
+    await repository.review(number, onLine('Why?'), gitea.ann);
+    await repository.commit((await reviews.fetchPull(number)).branch, 'greeting.txt', 'first\nhello\n');
+    const [{ id: thread = 0 } = {}] = await reviews.listLineComments(number);
+    await reviews.replyInThread(number, thread, 'Because.');
+    const body = '> Why? (ann, on line 1 of an earlier commit)\n\nBecause.';
+    expect((await reviews.listLineComments(number)).at(-1)).toMatchObject({ thread, body });
+  });
+
   test('auto-merge needs more than a protected branch', async () => {
     const { repository, number, head, reviews } = await start();
     await repository.protect('main', {});

@@ -310,11 +310,11 @@ test('a draft can be marked as ready for review, also twice, unless a person has
   await setup.forge().openPullRequest({ ...draft, isDraft: true });
   expect(setup.github.pulls()).toMatchObject([{ number: 1, draft: true }]);
   setup.github.plan('graphql', { type: 'answer', status: 200, message: 'Something went wrong' });
-  await expect(setup.forge().markReady(1)).rejects.toMatchObject({ code: 'network' });
-  for (const _ of ['first', 'again']) await setup.forge().markReady(1);
+  await expect(setup.forge().markReady(1, draft.commit)).rejects.toMatchObject({ code: 'network' });
+  for (const _ of ['first', 'again']) await setup.forge().markReady(1, draft.commit);
   expect(setup.github.pulls()).toMatchObject([{ draft: false }]);
   setup.github.change('convert_to_draft', 1, 'ann');
-  await setup.forge().markReady(1);
+  await setup.forge().markReady(1, draft.commit);
   expect(setup.github.pulls()).toMatchObject([{ draft: true }]);
 });
 
@@ -332,7 +332,7 @@ test('a review’s own text gets one reply in the conversation, however often it
   await using setup = await Setup.start();
   const { branch: head } = await setup.pushed(setup.publisher.ours(task, 1));
   const pull = setup.github.openPull({ title: 'Work', head, base: 'main' });
-  const replies = ['1', '2'].map((n) => ({ threadId: null, marker: `<!-- ${n} -->`, body: `So. <!-- ${n} -->` }));
+  const replies = ['1', '2'].map((n) => ({ threadId: null, marker: `<!-- ${n} -->`, body: `So.\n\n<!-- ${n} -->` }));
   for (const _ of ['first', 'again']) await setup.forge().postReplies(pull, replies);
   expect(setup.github.comments(pull).map(({ body }) => body)).toEqual(replies.map(({ body }) => body));
 });
