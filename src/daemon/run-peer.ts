@@ -202,6 +202,7 @@ async function startNotifications(
       channels: createChannels(options, context),
       log,
       pageOf,
+      fetchLogin: async () => openForge(context.env).fetchLoginName(),
     }),
   );
 }

@@ -41,7 +41,8 @@ function useDraft(name: string, initial = '') {
 function follow(reply: SubmitReplyJson): string {
   if (reply.type === 'refused') throw new Error(reply.reason);
   location.hash = `/tasks/${reply.task}`;
-  return reply.type === 'noted' ? 'The agent has your note.' : 'The agent will get your note.';
+  if (reply.type === 'noted') return 'The agent has your note.';
+  return reply.type === 'note-pending' ? 'The agent will get your note.' : '';
 }
 
 const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;

@@ -78,7 +78,9 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
   const isCurrent = step === work.current;
   const name = followUpCauseOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : 'task');
   const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
-  const isShownAbove = step.result ? text === (work.origin.summary ?? work.published?.summary) : isCurrent;
+  const isShownAbove = step.result
+    ? text === (work.origin.summary ?? work.published?.summary)
+    : isCurrent && work.waitsFor !== null;
   const facts = [
     stepStatusWord(step),
     worker && nameOf(worker),

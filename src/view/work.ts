@@ -127,7 +127,7 @@ function stateOf(steps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costU
   const end = steps.find(({ status }) => status === 'merged') ?? steps.find(({ status }) => status === 'closed');
   if (end !== undefined) return { ...facts, current: end, status: end.status, waitsFor: null };
 
-  const failures = pull?.stopped ? [] : steps.filter((step, index) => stillFails(step, steps.slice(index + 1), pull));
+  const failures = pull?.stopped ? [] : steps.filter((step) => stillFails(step, steps, pull));
   const openStep = steps.findLast((step) => !isEnded(step));
   if (openStep === undefined && published !== null && pull?.requestWaiting)
     return { ...facts, failures, current: published, status: 'waiting', waitsFor: 'request' };
@@ -179,9 +179,11 @@ export const isRequested = ({ key }: TaskJson): boolean => (parsePullKey(key)?.e
  * A person's request stays failed until they ask again. Failed checks and conflicts belong to one commit: they are
  * history when the head moves, and the forge reports them anew if they remain.
  */
-function stillFails(step: TaskJson, laterSteps: readonly TaskJson[], pull: PullJson | null): boolean {
+function stillFails(step: TaskJson, steps: readonly TaskJson[], pull: PullJson | null): boolean {
   if (step.status !== 'failed' && step.status !== 'needs-answer') return false;
-  const later = laterSteps.filter(({ state }) => state !== 'cancelled');
+  // A network split may give one round two tasks, of which only one can publish.
+  if (steps.some(({ key, round, result }) => key === step.key && round === step.round && result !== null)) return false;
+  const later = steps.slice(steps.indexOf(step) + 1).filter(({ state }) => state !== 'cancelled');
   if (isRequested(step)) return !later.some(isRequested);
   const event = parsePullKey(step.key)?.event;
   if (later.some(({ key, result }) => key === step.key || (result !== null && result.commit !== event?.id)))

@@ -34,6 +34,10 @@ describe('one piece of work', () => {
     expect(workOf(step('issue', 2, pushed(1, true)), followUp('review:9', 1)).origin.title).toBe('issue');
   });
 
+  it('has the result of a round whose twin from a network split has failed', () => {
+    expect(stateOf(step('issue', 1, pushed(1, true)), step('twin', 2, failed))).toBe('in-review, review, issue');
+  });
+
   it('starts afresh after its pull request was closed', () => {
     const work = workOf(step('first', 1, pushed(1, true, { state: 'closed' })), step('again', 2, { round: 2 }));
     expect(work).toMatchObject({ status: 'waiting', waitsFor: 'pc', pull: null, head: null, steps: { length: 2 } });

@@ -6,9 +6,10 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import type { RetryRequest } from '../../peer/control/schemas.ts';
 import { parseDurationOption, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { pullKeyOf, warnAboutRepeating } from '../../view/follow-ups.ts';
+import { warnAboutRepeating } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
+import { placeOf } from '../../view/work.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
@@ -149,7 +150,7 @@ async function findRepeatWarning(client: ControlClient, taskRef: string): Promis
   if (task === null) return null;
   const isNamedByPull = parseReference(taskRef)?.number === task.result?.pullRequest?.number;
   const isRetriedInstead = (other: TaskJson): boolean =>
-    pullKeyOf(other) === pullKeyOf(task) && other.retriedAs === null && (other.state === 'failed' || !isEnded(other));
+    placeOf(other) === placeOf(task) && other.retriedAs === null && (other.state === 'failed' || !isEnded(other));
   const warning = warnAboutRepeating(task);
   if (warning === null || (isNamedByPull && (await client.tasks()).some(isRetriedInstead))) return null;
   // The peer refuses to repeat work that builds on a person's.

@@ -50,6 +50,7 @@ describe('a job', () => {
       type: 'done',
       result: { branch: resultBranchOf(job.task), commit: ready.commit, pullRequest: null },
       costUsd: null,
+      summary: 'working',
     });
     expect(pc.onBranch(job.task, 'log', '-1', '--format=%H %s')).toBe(`${ready.commit} Add a file`);
     expect(reports.all.at(-1)?.type).toBe('done');
