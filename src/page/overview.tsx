@@ -43,7 +43,7 @@ export function Facts({ work }: { work: Work }) {
   return (
     <span class="facts">
       <span class={`badge ${tone}`}>{text}</span>
-      <span class="clipped">{taskSubjectOf(work.origin).replace(/^\/.*\//, '')}</span>
+      <span class="clipped">{taskSubjectOf(work.origin).replace(/^.*\/(?=.)/, '')}</span>
       {work.costUsd !== null && <span>{formatUsd(work.costUsd)}</span>}
       <span>{ago(work.changedAt)}</span>
     </span>

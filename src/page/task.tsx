@@ -5,7 +5,7 @@ import { messageOf } from '../base/exit.ts';
 import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { checkResultText, foldChecks } from '../view/check-text.ts';
-import { followUpCauseOf } from '../view/follow-ups.ts';
+import { followUpGoalOf } from '../view/follow-ups.ts';
 import { verdictText } from '../view/status-label.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/task-text.ts';
@@ -76,7 +76,7 @@ const AgentText = ({ title, text }: { title: string; text: string }) => (
 function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: PeerNameLookup }) {
   const { id, attempt, worker, costUsd, continues } = step;
   const isCurrent = step === work.current;
-  const name = followUpCauseOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : 'task');
+  const name = followUpGoalOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : 'task');
   const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
   const isShownAbove = step.result
     ? text === (work.origin.summary ?? work.published?.summary)

@@ -3,10 +3,12 @@ import type { TaskJson } from './task-json.ts';
 
 const followUpLabels = { review: 'review', checks: 'failed checks', conflict: 'merge conflict' } as const;
 
-/** Returns what a follow-up reacts to, such as `failed checks`. Null for other tasks. */
-export function followUpCauseOf({ key }: Pick<TaskJson, 'key'>): string | null {
+const followUpGoals = { review: 'answering a review', checks: 'fixing CI', conflict: 'resolving a conflict' } as const;
+
+/** Returns what a follow-up is for, such as `fixing CI`. Null for other tasks. */
+export function followUpGoalOf({ key }: Pick<TaskJson, 'key'>): string | null {
   const followUp = parsePullKey(key);
-  return followUp && followUpLabels[followUp.event.kind];
+  return followUp && followUpGoals[followUp.event.kind];
 }
 
 /**

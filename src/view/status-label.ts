@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime } from '../base/console-text.ts';
-import { followUpCauseOf } from './follow-ups.ts';
+import { followUpGoalOf } from './follow-ups.ts';
 import type { GroupName } from './groups.ts';
 import type { TaskJson } from './task-json.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
@@ -42,7 +42,7 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   if (waitsFor === null) return [];
   if (waitsFor === 'request') return ['a request waits for an agent'];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
-    const texts = [followUpCauseOf(current), stepText(work, nameOf, nowMs), pull?.requestWaiting && 'a request waits'];
+    const texts = [followUpGoalOf(current), stepText(work, nameOf, nowMs), pull?.requestWaiting && 'a request waits'];
     return texts.filter((text) => typeof text === 'string');
   }
   const agentReview = head?.checkedBy?.result?.secondLook;

@@ -289,10 +289,15 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
   // This test stops a PC, so it comes last.
   it('shows in the morning what is new, what it does, and which PC is missing', async () => {
     await using context = await browser.newContext({ viewport: phone });
-    const [link, id] = await Promise.all([linkOf(), submit('Fix the greeting overnight')]);
+    const [link, id] = await Promise.all([
+      linkOf(),
+      submit('Fix the greeting overnight'),
+      submit('Fix the greeting by day'),
+    ]);
     const page = await signIn(context, link);
     const rows = page.getByRole('navigation').getByRole('link', { name: 'overnight' });
-    await rows.getByText('Should it say').waitFor();
+    const unchanged = page.getByRole('navigation').getByRole('link', { name: 'by day' });
+    for (const row of [rows, unchanged]) await row.getByText('Should it say').waitFor();
     await page.goto('about:blank');
     await peer.done((await peer.json<{ id: string }>(['answer', id, 'Use Hello'])).id);
     await mesh.peer('laptop').end('SIGTERM');
@@ -300,7 +305,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await page.goto(new URL('/', link).href);
     await page.getByText('laptop is not connected').waitFor();
     expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^New.*Ready/s)]);
-    expect(await page.locator('nav .new').count()).toBe(1);
+    expect(await unchanged.locator('.new').count()).toBe(0);
     expect(await page.locator('nav details a:visible').count()).toBe(0);
     await inspect(page, 'morning');
     await rows.click();
@@ -309,6 +314,6 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
       expect.stringContaining('answered'),
       expect.stringContaining('done'),
     ]);
-    expect(await page.locator('nav .new').count()).toBe(0);
+    expect(await page.locator('nav a', { hasText: 'overnight' }).locator('.new').count()).toBe(0);
   });
 });

@@ -1,6 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
-import { followUpCauseOf, taskSubjectOf } from '../../view/follow-ups.ts';
+import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import { verdictText } from '../../view/status-label.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { answerHint } from '../../view/task-text.ts';
@@ -55,7 +55,7 @@ export function newsOf(work: Work): News | null {
   const about = (step: TaskJson) => ({ step, topic: step.id, detail: pull?.url ?? published?.result?.branch ?? '' });
   const reason = clip(sanitizeLine(current.question ?? current.reason ?? ''), maxReasonLength);
   const failure = (title: string, hint: string): News => {
-    const detail = `${[followUpCauseOf(current) ?? [], reason].flat().join(': ')}; ${hint}`;
+    const detail = `${[followUpGoalOf(current) ?? [], reason].flat().join(': ')}; ${hint}`;
     return { ...about(current), event: 'failed', title, detail };
   };
   switch (waitsFor) {
