@@ -238,6 +238,8 @@ const php: Ecosystem = {
   findInstallCommand: async (project) => ({
     ...createCommand(project, 'composer install', 'composer install --no-interaction'),
     outputPath: 'vendor',
+    // The map of classes depends on the sources. This also runs the scripts that follow it.
+    refresh: createCommand(project, 'composer dump-autoload', 'composer dump-autoload --no-interaction'),
   }),
   findSuites: async (project) => {
     if (await project.anyContentMatches(['composer.json'], /"test"\s*:\s*["[]/))

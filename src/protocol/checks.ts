@@ -76,7 +76,7 @@ export interface CheckRow {
   readonly tests?: number;
 }
 
-export const unpackCheck = ([command, result, reason]: PackedChecks[number]): CheckRow => ({
+const unpackCheck = ([command, result, reason]: PackedChecks[number]): CheckRow => ({
   command,
   result: CheckResults[result] ?? 'newer',
   reason: reason === undefined ? null : (CheckReasons[reason] ?? 'newer'),

@@ -67,7 +67,9 @@ export function formatVerdictSection(verdict: Verdict): string | null {
   const reason = unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const heading = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
-  return [heading, ...table, ...formatFailures(verdict.failures)].join('\n\n');
+  const output = formatFailures(verdict.failures);
+  const foldedOutput = output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>'];
+  return [heading, ...table, ...foldedOutput].join('\n\n');
 }
 
 function formatFailures(failures: readonly FailureReport[]): readonly string[] {

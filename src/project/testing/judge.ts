@@ -16,7 +16,7 @@ export interface JudgeInput {
   readonly baseRuns: ReadonlyMap<string, CheckRun>;
   /** A problem of this PC that the output does not mention, but that may explain failures. */
   readonly suspectedObstacle: CheckCause | null;
-  /** Whether the change deletes test files or adds skip markers. It decides only for a runner that prints no count. */
+  /** Whether the change deletes test files or adds skip markers. It decides only where the counts cannot. */
   readonly seemsToDropTests?: boolean | undefined;
 }
 
@@ -53,8 +53,11 @@ export function judge(run: CheckRun, input: JudgeInput): Judgement {
 }
 
 export function hasLostTests({ check, tests }: CheckRun, { baseRuns, seemsToDropTests = false }: JudgeInput): boolean {
-  const [before = null, after = null] = [baseRuns.get(check.id)?.tests?.passed, tests?.passed];
-  return before === null ? after === null && seemsToDropTests : (after ?? 0) < before;
+  const baseRun = baseRuns.get(check.id);
+  const [before = null, after = null] = [baseRun?.tests?.passed, tests?.passed];
+  if (before === null) return after === null && seemsToDropTests;
+  // A failing test that was fixed adds to the count. One that was deleted does not.
+  return (after ?? 0) < before || (after === before && baseRun?.type === 'failed' && seemsToDropTests);
 }
 
 type FailedRun = Extract<CheckRun, { type: 'failed' }>;

@@ -132,7 +132,7 @@ class Verification {
   /** Whether only a run on the starting commit can show that the change has as many tests. */
   #needsCount({ check, type, tests }: CheckRun): boolean {
     const runsTests = check.kind === 'test' || tests !== null;
-    if (!runsTests || type === 'failed' || type === 'lacks-program' || this.#start.runs.has(check.id)) return false;
+    if (!runsTests || type === 'failed' || type === 'lacks-program' || this.#start.knows({ check })) return false;
     const known = this.#start.recall(check.id);
     if (known === undefined) return !this.#change.mustPass || this.#editsTests;
     return known.passedCount > (tests?.passed ?? 0) || (!known.isCurrent && this.#editsTests);

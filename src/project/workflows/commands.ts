@@ -36,7 +36,7 @@ export const onlySelectsToolchain = (script: string): boolean =>
   splitCommands(script).every((command) => /^rustup (?:default|update|component|self)\b/.test(command));
 
 const installPattern =
-  /^yarn$|^(?:python3? -I?m |uv )?(?:pip3?|pipx|p?npm|yarn|bun|corepack|bundle|gem|composer|poetry|pdm|uv|go|cargo|dotnet|apt(?:-get)?|apk|dnf|brew) (?:-\S+ |tool |mod )*(?:install|ci|i|sync|add|get|download|fetch|restore|enable|update)(?: |$)/;
+  /^cd |^yarn$|^(?:python3? -I?m |uv )?(?:pip3?|pipx|p?npm|yarn|bun|corepack|bundle|gem|composer|poetry|pdm|uv|go|cargo|dotnet|apt(?:-get)?|apk|dnf|brew) (?:-\S+ |tool |mod )*(?:install|ci|i|sync|add|get|download|fetch|restore|enable|update)(?: |$)/;
 
 /** An install prepares a check, and is none itself. */
 export const onlyInstalls = (script: string): boolean =>

@@ -110,7 +110,7 @@ describe('a change is not verified', () => {
     pc.personPushes({ Makefile: 'test:\n\t@cat tests/*\n', 'tests/a': '', 'tests/b': 'b' });
     expect(await workWithoutSandbox('rm tests/b')).toMatchObject({
       verified: null,
-      isDraft: false,
+      isDraft: true,
       checks: ['make test removed'],
     });
   });

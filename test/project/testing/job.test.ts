@@ -52,7 +52,9 @@ describe('work whose tests keep failing', () => {
     const { job, published } = start(fails);
     expect(await published()).toMatchObject({ verified: false });
     expect(pc.forge.pulls).toMatchObject([{ isDraft: true }]);
-    expect(pc.forge.pulls[0]?.body).toContain('ended with exit code 7.**\n\n```text\none is @wrong\n```');
+    expect(pc.forge.pulls[0]?.body).toContain(
+      'ended with exit code 7.**\n\n<details><summary>Output</summary>\n\n```text\none is @wrong\n```',
+    );
     expect(pc.onBranch(job.task, 'show', '--format=', '--name-only').trim()).toBe('b.txt');
     expect(pc.fileOf(job.task, 'b.txt')).toBe('3');
     expect(pc.trailerOf(job.task, verifyTrailer)).toBe('failed');

@@ -93,7 +93,12 @@ export function useRepository() {
         text === null ? [] : [[path, text]],
       );
       const { ran, start, change, deadline, ...rest } = await open(before, Object.fromEntries(kept), tools);
-      const request = { ...change, ...rest, changedPaths: Object.keys(edits) };
+      const request = {
+        ...change,
+        ...rest,
+        changedPaths: Object.keys(edits),
+        seemsToDropTests: Object.values(edits).includes(null),
+      };
       for (const one of planRehearsal({ ...request, start }, []).jobs)
         if (one.name in durationsMs) start.rememberJob(one, { durationMs: durationsMs[one.name] });
       const verdict = await verifyChange(

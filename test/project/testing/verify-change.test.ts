@@ -230,6 +230,12 @@ describe('fewer tests than the starting commit has are never verified', () => {
     expect(await verify(suite, edits)).toMatchObject(removed);
   });
 
+  test('if the test that fails on the starting commit is deleted, and not fixed', async () => {
+    const red = { ...suite, 'cases/old': 'fail' };
+    expect(await verify(red, { 'cases/old': null })).toMatchObject(removed);
+    expect((await verify(red, { 'cases/old': 'pass' })).type).toBe('passed');
+  });
+
   test('if the base branch has gained tests since they were counted', async () => {
     await rehearse(suite);
     expect(await verify({ ...suite, 'cases/new': 'pass', 'tests/new': '' }, { 'cases/new': null })).toMatchObject(

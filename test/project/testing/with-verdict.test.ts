@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
 import { createVerdict } from '../../../src/project/testing/verdict.ts';
 import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
-import { CheckResults, unpackCheck } from '../../../src/protocol/checks.ts';
+import { CheckResults, unpackChecks } from '../../../src/protocol/checks.ts';
 import { resultSchema } from '../../../src/protocol/state.ts';
 import { extensible } from '../../../src/protocol/values/bounds.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
@@ -23,6 +23,7 @@ test('a result with any checks is one that the first release accepts, and it kee
     name: fc.string({ unit: 'grapheme', maxLength: 100 }),
     folder: fc.constant(''),
     result: fc.constantFrom(...CheckResults),
+    passedCount: fc.nat(100_000),
   });
   fc.assert(
     fc.property(fc.array(check, { maxLength: 60 }), fc.nat(maxSubjectBytes), (checks, subjectBytes) => {
@@ -41,7 +42,8 @@ test('a result with any checks is one that the first release accepts, and it kee
       const { checks: kept = [], omittedChecks = 0 } = resultSchema.parse(sent);
       if (problem !== null) return;
       expect(kept.length + omittedChecks).toBe(checks.length);
-      if (checks.some(({ result }) => result === 'failed')) expect(kept.map(unpackCheck)[0]?.result).toBe('failed');
+      if (checks.some(({ result }) => result === 'failed'))
+        expect(unpackChecks({ checks: kept })[0]?.result).toBe('failed');
     }),
   );
 });
