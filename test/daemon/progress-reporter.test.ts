@@ -60,10 +60,12 @@ test('only the PC that polls a repository comments on an issue, and it keeps the
     const facts = { repository, number: 12, state: 'open', checks: null, review: null, at: wallMs(1) } as const;
     peer.change({ ...view, state: { ...view.state, phase: done }, pull: { ...facts, isStopped: true } });
     await waitFor('it says that a person stopped the work', says('The work on #12 was stopped.'));
-    // The comment is read before each of its three writes, after the first, and once because the poller had changed.
-    await waitFor('the comment is read again', () => {
+    const reads = () => setup.github.requests.filter(({ operation }) => operation === 'issues/list-comments').length;
+    const readsBefore = reads();
+    peer.emit({ type: 'watches' });
+    await waitFor('the comment is read again, because the poller may have changed', () => {
       vi.advanceTimersByTime(1_000);
-      return setup.github.requests.filter(({ operation }) => operation === 'issues/list-comments').length >= 5;
+      return reads() > readsBefore;
     });
     // A PC that was cut off has written what it knew.
     const [comment] = setup.github.comments(7);

@@ -203,6 +203,19 @@ test('earlier rounds and duplicates are not reported', async () => {
   expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
 });
 
+test('after a network split in which one side finished the task and the other failed, the comment shows the result', async () => {
+  const { setup, clock, poller, texts } = await start();
+  await using _ = setup;
+  const [left, right] = [poller(), poller()];
+  const failed = reported({ name: 'failed', reason: 'branch-taken' });
+  await left.report(name, [done], nameOf);
+  await right.report(name, [failed], nameOf);
+  expect(texts()).toEqual(['failed: branch-taken']);
+  await clock.pass(5_000);
+  await left.report(name, [done, failed], nameOf);
+  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+});
+
 test('a PC that was just started says nothing about older tasks until the others had time to tell it how they are', async () => {
   const { setup, clock, poller, texts } = await start();
   await using _ = setup;
