@@ -1,4 +1,3 @@
-import { compareStrings } from '../protocol/values/ids.ts';
 import { priorityRank } from '../protocol/values/names.ts';
 import type { Work } from './work.ts';
 
@@ -49,9 +48,10 @@ function groupOf({ status, waitsFor, pull, changedAt }: Work, nowMs: number): Gr
   return waitsFor === 'request' ? 'waiting' : 'review';
 }
 
-const byId = (a: Work, b: Work): number => compareStrings(a.origin.id, b.origin.id);
-const byLatestChange = (a: Work, b: Work): number => compareStrings(b.changedAt, a.changedAt) || byId(a, b);
-const byOldest = (a: Work, b: Work): number => compareStrings(a.current.createdAt, b.current.createdAt) || byId(a, b);
+const byId = (a: Work, b: Work): number => (a.id < b.id ? -1 : 1);
+const byLatestChange = (a: Work, b: Work): number => Date.parse(b.changedAt) - Date.parse(a.changedAt) || byId(a, b);
+const byOldest = (a: Work, b: Work): number =>
+  Date.parse(a.current.createdAt) - Date.parse(b.current.createdAt) || byId(a, b);
 
 /** Orders waiting work as it will start. A request has no task yet, so it comes last. */
 const byStartOrder = (a: Work, b: Work): number =>

@@ -2,7 +2,7 @@
  * An issue with its questions, retries, pull request and follow-ups is one piece of work, and tasks are its steps.
  * `piecesOfWork` is the only code that decides which task speaks for the work. Every PC computes the same result.
  */
-import { type CommitId, compareStrings } from '../protocol/values/ids.ts';
+import type { CommitId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import { parsePullKey } from '../protocol/values/task-key.ts';
 import type { Status } from './statuses.ts';
@@ -100,8 +100,8 @@ const addsToBranch = ({ continues, key }: TaskJson): boolean => continues !== un
 const byAge = (a: TaskJson, b: TaskJson): number =>
   Number(addsToBranch(a)) - Number(addsToBranch(b)) ||
   (a.key === b.key ? a.round - b.round : 0) ||
-  compareStrings(a.createdAt, b.createdAt) ||
-  compareStrings(a.id, b.id);
+  Date.parse(a.createdAt) - Date.parse(b.createdAt) ||
+  (a.id < b.id ? -1 : 1);
 
 /** Identifies the pull request, or else the branch, that a task has published or adds to. Null if there is none. */
 export function placeOf({ key, repository, result, continues }: TaskJson): string | null {
