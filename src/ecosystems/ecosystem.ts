@@ -55,6 +55,8 @@ export interface Ecosystem {
   /** Matches the files that the install depends on, such as manifests and lock files. */
   readonly inputs: RegExp;
   readonly testFiles: RegExp;
+  /** Set if tests usually stand inside the sources too. */
+  readonly hasInlineTests?: true;
   /**
    * The summary lines of its test runners, which share no machine-readable format. The group `tests` counts tests, `one`
    * is a single test, and each other group counts those that did not pass.

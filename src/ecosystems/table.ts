@@ -24,6 +24,7 @@ const readCargoWorkspace = async (project: Tree) =>
 
 const rust: Ecosystem = {
   name: 'Rust',
+  hasInlineTests: true,
   markerFilePattern: /^Cargo\.toml$/,
   sources: /\.rs$/,
   inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?)$/,

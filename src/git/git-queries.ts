@@ -51,6 +51,10 @@ export async function independentCommits(commits: readonly CommitId[], options: 
 export const findMergeBase = async (a: string, b: string, options: GitOptions): Promise<CommitId | null> =>
   commitIdSchema.safeParse(await gitOutputOrNull(['merge-base', a, b], options)).data ?? null;
 
+/** Returns all best common ancestors. After criss-cross merges, there are several. */
+export const findMergeBases = async (a: string, b: string, options: GitOptions): Promise<readonly string[]> =>
+  (await gitOutputOrNull(['merge-base', '--all', a, b], options))?.split('\n') ?? [];
+
 /** Resolves a revision to a commit id. Returns null if there is no such commit. */
 export const resolveCommit = async (name: string, options: GitOptions): Promise<CommitId | null> =>
   commitIdSchema

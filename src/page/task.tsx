@@ -4,7 +4,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
 import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import { checkResultText, foldChecks } from '../view/check-text.ts';
+import { checkResultText, foldChecks, proofTexts } from '../view/check-text.ts';
 import { followUpGoalOf } from '../view/follow-ups.ts';
 import { verdictText } from '../view/status-label.ts';
 import type { TaskJson } from '../view/task-json.ts';
@@ -130,7 +130,7 @@ function Fold(props: { title: ComponentChildren; isOpen: boolean; children: Comp
 const checkTones: Readonly<Record<string, string>> = { passed: 'good', failed: 'act', removed: 'act' };
 
 function Checks({ head }: { head: Head }) {
-  const { checks = [], omittedChecks, testProblem } = head.checkedBy?.result ?? {};
+  const { checks = [], omittedChecks, testProblem, proof } = head.checkedBy?.result ?? {};
   const { shown, folded, summary } = foldChecks(checks, omittedChecks);
   const toRow = ({ command, result, reason, tests }: CheckRow) => (
     <p key={command} class="row check">
@@ -145,6 +145,7 @@ function Checks({ head }: { head: Head }) {
         <code class="quiet">{head.commit?.slice(0, 7)}</code>
       </h3>
       {shown.map(toRow)}
+      {proof && <p>{proofTexts[proof]}</p>}
       {testProblem && <Line text={testProblemText(testProblem)} />}
       {summary && (
         <Fold title={summary} isOpen={false}>

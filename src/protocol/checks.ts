@@ -47,6 +47,10 @@ export const CheckReasons = [
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 
+/** What the project's tests do on the starting commit with only the change's test files. */
+export const Proofs = ['fails-without', 'passes-without', 'no-new-tests'] as const;
+export type Proof = (typeof Proofs)[number];
+
 export const maxPackedChecks = 16;
 export const maxCommandLength = 60;
 

@@ -198,7 +198,7 @@ export const handoverOf = ({ source }: { readonly source: TaskSource }): Checkpo
 export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'> {
   /** Whether a person opened the pull request. */
   readonly isAdopted: boolean;
-  /** Whether the task merges the branch that the pull request aims at, to resolve a conflict. */
+  /** Whether the task merges the branch that the pull request aims at. A conflict is in that merge, and CI tests it. */
   readonly mergesTarget: boolean;
   /** What happened on the pull request. Null if a person asked the mesh for more. */
   readonly followUp: Extract<TaskSource, { type: 'pull' }> | null;
@@ -208,7 +208,7 @@ export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'>
 export function existingBranchOf({ source }: { readonly source: TaskSource }): ExistingBranch | null {
   if (source.type === 'pull') {
     const { branch, number, url, adopted = false, why } = source;
-    return { branch, pull: { number, url }, isAdopted: adopted, mergesTarget: why === 'conflict', followUp: source };
+    return { branch, pull: { number, url }, isAdopted: adopted, mergesTarget: why !== 'reviews', followUp: source };
   }
   if (source.continues === undefined) return null;
   const { branch, pull, adopted = false } = source.continues;

@@ -1,5 +1,5 @@
 import { inlineCode } from '../base/lines.ts';
-import { type CheckReason, type CheckResult, type CheckRow, leftToCiResults } from '../protocol/checks.ts';
+import { type CheckReason, type CheckResult, type CheckRow, leftToCiResults, type Proof } from '../protocol/checks.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {
   failed: 'fails',
@@ -45,6 +45,12 @@ export function checkResultText(result: string, reason: string | null, tests?: n
   const reasonText = reasonTexts[reason ?? ''];
   return reasonText === undefined ? text : `${text}: ${reasonText}`;
 }
+
+export const proofTexts: Readonly<Record<Proof, string>> = {
+  'fails-without': 'The new or changed tests fail without the rest of this change.',
+  'passes-without': 'The new or changed tests also pass without the rest of this change.',
+  'no-new-tests': 'This change adds or changes no test.',
+};
 
 const maxShownRows = 9;
 

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
+import { Proofs } from '../protocol/checks.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
@@ -186,6 +187,10 @@ export const taskJsonSchema = z.object({
         .exactOptional(),
       /** The number of further checks. The pull request and the task's log have them all. */
       omittedChecks: z.int().exactOptional(),
+      /**
+       * Whether the change's tests fail without its other files. Null if that is not known. An older peer omits the field.
+       */
+      proof: z.enum(Proofs).nullable().exactOptional(),
       /**
        * The code review that a second agent did before publishing. `by` names the reviewer. `remarks` is the number of
        * review comments, or null if the review failed.

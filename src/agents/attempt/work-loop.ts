@@ -3,6 +3,8 @@ import type { SnapshotCommit, WorkSnapshot } from '../../git/commit/snapshot.ts'
 import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { DiskSpaceMonitor, hasFilledDisk } from '../../git/disk-space.ts';
+import type { Base } from '../../git/mirror.ts';
+import type { TrialMerge } from '../../git/workspace/trial-merge.ts';
 import type { FetchResult } from '../../git/workspace/workspace.ts';
 import { type Deadline, testTimeoutMs } from '../../project/shell/shell.ts';
 import { isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
@@ -20,6 +22,7 @@ import { reviewChange } from '../review/review-change.ts';
 import { withModelAfterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import type { AttemptTests } from '../testing/attempt-tests.ts';
+import { bringInBaseBranch, createConflictVerdict } from '../testing/base-branch.ts';
 import { buildFixTestsPrompt, describeChecks, describeVerdict } from '../testing/verdict-text.ts';
 import type { ChangeUnderTest } from '../testing/verifier.ts';
 import { AgentRuns } from './agent-runs.ts';
@@ -62,6 +65,9 @@ export interface FinishedOutcome {
   readonly type: 'finished';
   readonly summary: string | null;
   readonly commit: SnapshotCommit;
+  /** The tip of the base branch when the agent first finished, and the merge with it that the verdict is about. */
+  readonly base: Base;
+  readonly merge: TrialMerge;
   readonly verdict: Verdict;
 }
 
@@ -83,7 +89,7 @@ type CheckedWork = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
 
 /** Why the agent runs again after it has finished. */
 type Feedback =
-  | { readonly type: 'fix'; readonly prompt: string }
+  | { readonly type: 'fix'; readonly work: CheckedWork }
   | { readonly type: 'review'; readonly review: Review }
   | { readonly type: 'notes' };
 
@@ -101,7 +107,7 @@ export class WorkLoop {
   #isCheckpointCurrent = false;
   /** True once the agent has emitted an event or completed a run. An error before then cannot be the agent's fault. */
   hasAgentStarted = false;
-  /** The git fetch that publishing needs, started early if no tests or review come first. */
+  /** The git fetch after the agent has finished. Publishing uses it too, if no tests or review come first. */
   earlyFetch: Promise<FetchResult> | null = null;
   /** Whether the attempt was aborted because the agent filled the disk. */
   hasFilledDisk = false;
@@ -110,6 +116,8 @@ export class WorkLoop {
   #lastTested: { readonly content: string; readonly verdict: Verdict } | null = null;
   /** True if the agent's last run changed nothing. Another run would cost money and probably change nothing either. */
   #isStuck = false;
+  /** Set once. Chasing a busy branch could starve the task, so later moves are for the follow-ups. */
+  #base: Base | null = null;
   #template: PullTemplate | null = null;
   /** Number of times the agent was asked to fix a problem in its work. */
   #fixCount = 0;
@@ -191,7 +199,7 @@ export class WorkLoop {
    */
   #shouldGiveUp(result: CheckedWork): boolean {
     const { notes, verify } = this.#deps;
-    if (buildFixPrompt(result) === null || notes.hasPending) return false;
+    if (!needsFix(result) || notes.hasPending) return false;
     return this.#fixCount >= verify.maxFixes || (result.type === 'finished' && this.#isStuck);
   }
 
@@ -201,13 +209,12 @@ export class WorkLoop {
    */
   async #collectFeedback(result: CheckedWork): Promise<Feedback | null> {
     const { notes } = this.#deps;
-    const prompt = buildFixPrompt(result);
-    const review = prompt === null && !notes.hasPending ? await this.#reviewIfNeeded(result) : null;
+    const review = !needsFix(result) && !notes.hasPending ? await this.#reviewIfNeeded(result) : null;
     if (!this.#runs.canContinue) {
       if (review !== null) this.#saveReview({ ...review, isAnswered: false });
       return null;
     }
-    if (prompt !== null) return { type: 'fix', prompt };
+    if (needsFix(result)) return { type: 'fix', work: result };
     if (review !== null) return { type: 'review', review };
     return notes.hasPending ? { type: 'notes' } : null;
   }
@@ -221,7 +228,7 @@ export class WorkLoop {
       case 'fix':
         this.#fixCount += 1;
         reportProgress(`the agent is told what is wrong (${this.#fixCount} of ${verify.maxFixes})`);
-        return this.#runAgent(feedback.prompt);
+        return this.#runAgent(await this.#prepareFix(feedback.work));
       case 'review': {
         const outcome = await this.#runAgent(buildRemarksPrompt(feedback.review.details ?? ''));
         // Record the review only after the agent has run. A recorded review is not repeated, so recording it earlier
@@ -231,6 +238,16 @@ export class WorkLoop {
         return outcome;
       }
     }
+  }
+
+  /** Returns the prompt that asks for a fix. If the merge is what fails, the agent gets that merge in its files. */
+  async #prepareFix(work: CheckedWork): Promise<string> {
+    if (work.type !== 'finished') return work.type === 'complaint' ? workProblemPrompt(work.complaint) : '';
+    const { merge, verdict } = work;
+    return appendText(
+      merge.type === 'needless' ? '' : await bringInBaseBranch(this.#deps, work, this.#deadline),
+      merge.type === 'conflict' ? '' : buildFixTestsPrompt(verdict),
+    );
   }
 
   /** Returns the attempt's outcome when the agent will not run again. */
@@ -252,6 +269,7 @@ export class WorkLoop {
     if (reviewer === null || !isNewWork || this.review !== null || result.type !== 'finished') return null;
     if (!this.#isCheckpointCurrent) await checkpointer.save(result.commit);
     this.#isCheckpointCurrent = true;
+    await this.#discardEarlyFetch();
     reportProgress(`${reviewer.name} reviews the change`);
     const requestText = appendText(formatTaskText(job.task), notes.acknowledgedText);
     const reviewContext = {
@@ -290,7 +308,7 @@ export class WorkLoop {
   }
 
   async #commitAndTest(summary: string | null): Promise<CheckedWork> {
-    const { workspace, reviewer, tests, checkpointer, reportProgress } = this.#deps;
+    const { workspace, tests, checkpointer, reportProgress } = this.#deps;
     if (hasNothingToDo(summary)) return { type: 'unchanged', summary };
     reportProgress('the agent has finished; committing its work');
     if (await tests.hasCommitHook()) {
@@ -299,8 +317,8 @@ export class WorkLoop {
       this.#isCheckpointCurrent = true;
       await tests.runCommitHook(this.#deadline);
     }
-    // With no tests and no review, publishing is next, so start its fetch now.
-    if (tests.commandLines.length === 0 && reviewer === null) this.earlyFetch = workspace.refreshMirror(this.#signal);
+    const fetching = workspace.refreshMirror(this.#signal);
+    this.earlyFetch = fetching;
     const snapshot = await workspace.takeSnapshot(this.#signal);
     if (snapshot.type === 'unchanged') return this.#checkUnchangedWork(summary);
     if (snapshot.type === 'complaint') {
@@ -308,12 +326,17 @@ export class WorkLoop {
       return snapshot;
     }
     const { commit } = snapshot;
-    const verdict = await this.#runTests(
-      commit,
-      await tests.readChange(await this.#excludeWorkflows(commit), this.#signal),
-    );
+    const publishable = await this.#excludeWorkflows(commit);
+    this.#base ??= await workspace.advanceBaseline(await fetching, this.#signal);
+    const base = this.#base;
+    const merge = await workspace.mergeWithBaseline(publishable, this.#signal);
+    if (merge.type === 'clean') reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
+    const verdict =
+      merge.type === 'conflict'
+        ? createConflictVerdict(base, merge.paths)
+        : { ...(await this.#runTests(commit, await tests.readChange(publishable, merge.commit, this.#signal))), base };
     for (const line of [...describeChecks(verdict), describeVerdict(verdict)]) reportProgress(line);
-    return { type: 'finished', summary, commit, verdict };
+    return { type: 'finished', summary, commit, base, merge, verdict };
   }
 
   async #checkUnchangedWork(summary: string | null): Promise<CheckedWork> {
@@ -470,11 +493,9 @@ export class WorkLoop {
   }
 }
 
-/** Returns the prompt that asks the agent for a fix, or null if the agent has nothing to fix. */
-function buildFixPrompt(result: CheckedWork): string | null {
-  if (result.type === 'complaint') return workProblemPrompt(result.complaint);
-  return result.type === 'finished' && isChangeAtFault(result.verdict) ? buildFixTestsPrompt(result.verdict) : null;
-}
+const needsFix = (work: CheckedWork): boolean =>
+  work.type === 'complaint' ||
+  (work.type === 'finished' && (work.merge.type === 'conflict' || isChangeAtFault(work.verdict)));
 
 const appendText = (...parts: readonly string[]): string => parts.filter((part) => part !== '').join('\n');
 

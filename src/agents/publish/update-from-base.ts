@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { RefusalError } from '../../forge/git/refusal.ts';
 import { commitTree, type GitIdentity } from '../../git/commit/commit.ts';
-import { mergeTrees } from '../../git/commit/merge.ts';
+import { tryMerge } from '../../git/commit/merge.ts';
 import { findMergeBase, readCommitField } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
@@ -31,7 +31,7 @@ export async function updateFromBase(
   const mergeBase = baseTip && (await findMergeBase(commit, baseTip, options));
   if (baseTip === null || mergeBase === null || mergeBase === baseTip) return null;
   await using scratch = await createTempFolder('merge-', dirname(publishDir));
-  const tree = await mergeTrees({ publishDir, scratch: scratch.path, signal }, [mergeBase], baseTip, commit);
+  const { tree } = await tryMerge({ publishDir, scratch: scratch.path, signal }, [mergeBase], baseTip, commit);
   if (tree === null) {
     const reason = `GitHub takes the work only with the newest workflows of \`${baseBranch}\`, and it conflicts with that branch`;
     throw new RefusalError(reason, {

@@ -140,14 +140,15 @@ export class AttemptTests {
     await this.#context.workspace.makeReadable();
   }
 
-  /** Finds the paths that `commit` changes. The clone must currently contain the commit's files. */
-  async readChange(commit: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
+  /** The clone must currently contain the files of `commit`. The checks run on `merge`, which may be the same commit. */
+  async readChange(commit: CommitId, merge: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
     const { workspace } = this.#context;
-    const target = await workspace.toViewTarget(commit, signal);
+    const target = await workspace.toViewTarget(merge, signal);
     const tree = Tree.of(workspace.clone, target.files);
     const changedPaths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
     const workflowJobs = await this.#verifier.planJobs(target, changedPaths);
-    const plan = await this.checkout.planChecks({ changedPaths }, tree);
+    const { files } = merge === commit ? target : await workspace.toViewTarget(commit, signal);
+    const plan = await this.checkout.planChecks({ changedPaths }, Tree.of(workspace.clone, files));
     const hasChecks = (plan?.checks.length ?? 0) + workflowJobs.length > 0;
     return { target, contentHash: tree.hash(), changedPaths, plan, workflowJobs, hasChecks };
   }

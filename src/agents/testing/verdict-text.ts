@@ -1,9 +1,10 @@
 import { inlineCode } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
+import type { Base } from '../../git/mirror.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { type CheckReport, type FailureReport, isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
 import type { CheckRow } from '../../protocol/checks.ts';
-import { checkResultText, formatCheckTable } from '../../view/check-text.ts';
+import { checkResultText, formatCheckTable, proofTexts } from '../../view/check-text.ts';
 import { testProblemText } from '../../view/test-problem-text.ts';
 
 const maxShownFailures = 5;
@@ -12,6 +13,8 @@ const maxOutputLength = 16 * 1024;
 
 const label = (name: string, folder: string): string => `${inlineCode(name)}${folder && ` in ${inlineCode(folder)}`}`;
 const describeFailure = (one: FailureReport): string => `${label(one.command, one.folder)} ${one.exitDescription}`;
+
+export const describeBase = ({ branch, commit }: Base): string => `${inlineCode(branch)} at ${commit.slice(0, 10)}`;
 
 /** Returns why the change is not verified, or null if the reason is unknown. */
 export function unverifiedReasonOf(
@@ -60,16 +63,22 @@ export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] =>
  * close issues.
  */
 export function formatVerdictSection(verdict: Verdict): string | null {
+  const { base, proof } = verdict;
   const rows = toCheckRows(verdict);
+  const against = base && rows.length > 0 ? ` Checked against ${describeBase(base)}.` : '';
   const table = rows.length > 1 || rows[0]?.tests !== undefined ? [formatCheckTable(rows)] : [];
   if (verdict.type === 'passed')
-    return [`Verified: ${describePassedChecks(verdict, ['passes', 'pass'])}.`, ...table].join('\n\n');
+    return [
+      `Verified: ${describePassedChecks(verdict, ['passes', 'pass'])}.${against}`,
+      ...table,
+      ...(proof ? [proofTexts[proof]] : []),
+    ].join('\n\n');
   const reason = unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const heading = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
   const output = formatFailures(verdict.failures);
   const foldedOutput = output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>'];
-  return [heading, ...table, ...foldedOutput].join('\n\n');
+  return [heading + against, ...table, ...foldedOutput].join('\n\n');
 }
 
 function formatFailures(failures: readonly FailureReport[]): readonly string[] {

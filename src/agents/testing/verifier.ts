@@ -137,6 +137,11 @@ export class Verifier {
       isConfined: this.#agentCheckout.shell.isConfined,
       mustPass: this.#context.task.body.verify !== null,
       blamedIds: this.#blamedIds,
+      withOnlyPaths: async (paths: readonly string[]) =>
+        this.#toRevision(
+          await this.#context.workspace.withOnlyPaths(target, paths, deadline.signal),
+          'with only the tests, ',
+        ),
       seemsToDropTests: await this.#seemsToDropTests(change, deadline.signal),
     };
     const verdict = await verifyChange(request, start, deadline);

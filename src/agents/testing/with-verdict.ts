@@ -1,7 +1,14 @@
 import { clip } from '../../base/lines.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
-import { CheckResults, leftToCiResults, maxCommandLength, maxPackedChecks, packCheck } from '../../protocol/checks.ts';
+import {
+  CheckResults,
+  leftToCiResults,
+  maxCommandLength,
+  maxPackedChecks,
+  Proofs,
+  packCheck,
+} from '../../protocol/checks.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -11,10 +18,14 @@ import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
  * Adds the checks, and the reason why they did not pass, to an attempt's result. If the tests need an executable that
  * this PC lacks, also sets `cannotTest`, so that this PC leaves similar tasks to other PCs.
  */
-export function withVerdict(attemptResult: AttemptResult, { problem, checks }: Verdict): AttemptResult {
+export function withVerdict(attemptResult: AttemptResult, { problem, checks, proof }: Verdict): AttemptResult {
   if (attemptResult.type !== 'done') return attemptResult;
   const { forkPoint, ...required } = { ...attemptResult.result, ...(problem !== null && { testProblem: problem }) };
-  const complete = { ...required, ...(forkPoint !== undefined && { forkPoint }) };
+  const complete = {
+    ...required,
+    ...(forkPoint !== undefined && { forkPoint }),
+    ...(proof !== undefined && { proof: Proofs.indexOf(proof) }),
+  };
   const result = withChecks(complete, checks) ?? (fits(complete) ? complete : required);
   const cannotTest = problem?.code === 'missing-program' && { cannotTest: cannotTestCause(problem.subject) };
   return { ...attemptResult, result, ...cannotTest };

@@ -1,7 +1,7 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { causeText } from '../../view/cause-text.ts';
-import { checkResultText, foldChecks } from '../../view/check-text.ts';
+import { checkResultText, foldChecks, proofTexts } from '../../view/check-text.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import {
@@ -39,6 +39,7 @@ export function describeTask(
   const details = [
     ...agentMessageRows(task),
     ...taskDetails(task, work, nameOf),
+    proofRow(task),
     savedWorkRow(task),
     ...submissionRows(task, nameOf, isVerbose),
   ];
@@ -96,6 +97,8 @@ const formatExactTaskTime = (task: TaskJson, at: string): string =>
 /** If the agent asked a question, returns the text that it wrote before the question, one row per line. */
 const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[] =>
   splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
+
+const proofRow = ({ result }: TaskJson): DetailRow => ['proof', result?.proof ? proofTexts[result.proof] : null];
 
 /** Returns a row that tells the user how to view or check out the task's saved work. */
 function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {

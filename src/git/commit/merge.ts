@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { withoutContentConversion } from '../bundle.ts';
 import { git } from '../git.ts';
-import { gitOutput, gitOutputOrNull, gitSucceeds, independentCommits } from '../git-queries.ts';
+import { findMergeBases, gitOutput, gitSucceeds, independentCommits } from '../git-queries.ts';
 import { commitTree, type GitIdentity, type NewCommit } from './commit.ts';
 import { listCommits } from './history.ts';
 import { addToIndex, listIndexFiles, listTreeFiles, removeFromIndex, withWorkTree } from './staging/index-files.ts';
@@ -30,8 +30,8 @@ export async function commitWithPureMerge(
   const options = { gitDir: context.publishDir, signal: context.signal };
   const [ours, theirs, ...others] = commit.parents;
   if (ours === undefined || theirs === undefined) return commitTree(context.identity, commit, options);
-  const bases = (await gitOutputOrNull(['merge-base', '--all', ours, theirs], options))?.split('\n') ?? [];
-  const tree = (await mergeTrees(context, bases, ours, theirs, commit.tree)) ?? commit.tree;
+  const bases = await findMergeBases(ours, theirs, options);
+  const tree = (await tryMerge(context, bases, ours, theirs, commit.tree)).tree ?? commit.tree;
   if (tree === commit.tree && others.length === 0) return commitTree(context.identity, commit, options);
   const message = `Merge commit '${theirs.slice(0, 10)}'`;
   const merge = { message, trailers: split.mergeTrailers, tree, parents: [ours, theirs] };
@@ -51,7 +51,7 @@ export async function rebaseWork(
   const newIdOf = (id: CommitId): CommitId => newIds.get(id) ?? id;
   for (const { id, message, parents } of (await listCommits(work.commit, work.parents, options)).commits) {
     if (!parents.some((parent) => newIds.has(parent))) continue;
-    const tree = await mergeTrees(context, [from], to, id);
+    const { tree } = await tryMerge(context, [from], to, id);
     if (tree === null) return null;
     const commit = { message, trailers: [], tree, parents: await independentCommits(parents.map(newIdOf), options) };
     newIds.set(id, await commitTree(context.identity, commit, options));
@@ -60,16 +60,16 @@ export async function rebaseWork(
 }
 
 /**
- * Returns the tree of a three-way merge. A file with a conflict gets its version in the tree `resolution`. Without that
- * tree, returns null on a conflict.
+ * Returns the tree of a three-way merge, and the paths that conflict. Those get their version in the tree `resolution`.
+ * Without that tree, a conflict makes `tree` null.
  */
-export async function mergeTrees(
+export async function tryMerge(
   { publishDir, scratch, signal }: Omit<MergeContext, 'identity'>,
   bases: readonly string[],
   ours: string,
   theirs: string,
   resolution: string | null = null,
-): Promise<string | null> {
+): Promise<{ readonly tree: string | null; readonly conflicts: readonly string[] }> {
   const folder = await mkdtemp(join(scratch, 'merge-'));
   // The work tree starts empty, so git writes only the files that it merges. `merge-tree` would need git 2.38.
   const workTree = join(folder, 'files');
@@ -77,15 +77,17 @@ export async function mergeTrees(
   const options = withWorkTree({ gitDir: publishDir, signal }, workTree, join(folder, 'index'));
   return withoutContentConversion(publishDir, async () => {
     await git(['read-tree', ours], options);
-    if (!(await gitSucceeds(['merge-recursive', ...bases, '--', ours, theirs], options))) {
-      if (resolution === null) return null;
-      const conflicts = new Set((await listIndexFiles(options)).flatMap(({ path, stage }) => (stage > 0 ? path : [])));
+    const isClean = await gitSucceeds(['merge-recursive', ...bases, '--', ours, theirs], options);
+    const staged = isClean ? [] : await listIndexFiles(options);
+    const conflicts = new Set(staged.flatMap(({ path, stage }) => (stage > 0 ? path : [])));
+    if (!isClean) {
+      if (resolution === null) return { tree: null, conflicts: [...conflicts] };
       await removeFromIndex([...conflicts], options);
       await addToIndex(
         (await listTreeFiles(resolution, options)).filter(({ path }) => conflicts.has(path)),
         options,
       );
     }
-    return gitOutput(['write-tree'], options);
+    return { tree: await gitOutput(['write-tree'], options), conflicts: [...conflicts] };
   });
 }

@@ -97,7 +97,7 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   if (savedWork.commit === base) return hasMoved ? startAt(tip) : startAt(base, base === savedWork.base);
   if (!hasMoved) return resume(base, base, savedWork.commit, base === savedWork.base);
   // A half-resolved merge cannot move to another commit.
-  if (branchToMerge !== null) return startAt(tip);
+  if (existingBranch?.followUp?.why === 'conflict') return startAt(tip);
   const { parents } = await readSavedHistory(request, base, savedWork.commit);
   const context = { ...request, publishDir: savedWorkDir };
   const moved = await rebaseWork(context, { commit: savedWork.commit, parents }, base, tip);

@@ -11,7 +11,7 @@ import type { LentFile } from '../commit/checks/leaks.ts';
 import { findUnpublishedFiles, listUntrackedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
 import type { ReviewTrailer } from '../commit/commit.ts';
-import { rebaseWork } from '../commit/merge.ts';
+import { type MergeContext, rebaseWork } from '../commit/merge.ts';
 import {
   findArtifactsSince,
   readWork,
@@ -27,12 +27,14 @@ import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths, findSkippableFolders, makeReadableForGit, removeFolder, sizeOnDisk } from '../folders.ts';
-import { type Base, findForcePushedTip, type MirrorHandle, readDefaultBase } from '../mirror.ts';
+import { isAncestor } from '../git-queries.ts';
+import { type Base, findForcePushedTip, type MirrorHandle, readBranchTip, readDefaultBase } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
 import { bundleWork } from './bundle-work.ts';
 import { createDisposableClone, type DisposableClone } from './disposable-clone.ts';
-import { createOutdatedHandoverError, hasMerge } from './start-point.ts';
+import { createOutdatedHandoverError, hasMerge, type StartPoint } from './start-point.ts';
+import { buildMergeScript, commitOnlyPaths, createTrialMerge, type TrialMerge } from './trial-merge.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import {
   type CommitProvenance,
@@ -99,6 +101,9 @@ export class Workspace {
   #excludedLeftovers: readonly string[] = [];
   #savedTree: string | null;
   #baseline: Baseline | null = null;
+  #hasBaselineMoved = false;
+  /** As in the start point, until `mergeIntoFiles`. */
+  #pending: Pick<StartPoint, 'start' | 'merged'>;
   /** The latest commit that is known to change no CI workflow. */
   #workflowFreeCommit: CommitId | null = null;
 
@@ -124,6 +129,7 @@ export class Workspace {
     this.reviewTrailer = context.restoredWork?.review ?? null;
     this.#savedTree = context.restoredWork?.tree ?? null;
     this.#parents = [point.base];
+    this.#pending = { start: point.start, merged: point.merged };
   }
 
   /** Returns the clone's HEAD commit, or null if it cannot be read. */
@@ -223,16 +229,15 @@ export class Workspace {
   }
 
   async #followForcePush(commit: SnapshotCommit, signal: AbortSignal): Promise<SnapshotCommit> {
-    const { task, point, mirror, identity } = this.#context;
+    const { task, point, mirror } = this.#context;
     if (point.target === null) return commit;
     const { branch, commit: oldTip } = point.target;
     const newTip = await findForcePushedTip(oldTip, branch, mirror, signal);
     if (newTip === null) return commit;
     if (point.base !== point.remoteBase) throw createOutdatedHandoverError(task, branch);
-    const movedWork = await this.#withTempDir('moved-', (scratch) => {
-      const context = { publishDir: this.publishDir, scratch, identity, signal };
-      return rebaseWork(context, this.#toCommittedWork(commit), oldTip, newTip);
-    });
+    const movedWork = await this.#withMergeContext(signal, (context) =>
+      rebaseWork(context, this.#toCommittedWork(commit), oldTip, newTip),
+    );
     if (movedWork === null) {
       const message = `\`${branch}\` was rewritten meanwhile, and the work conflicts with it: the next attempt resolves that`;
       throw new WorkspaceError('base-rewritten', message);
@@ -363,14 +368,65 @@ export class Workspace {
     return this.#baseline;
   }
 
+  /**
+   * Makes the tip of the base branch the commit that the work is compared with, and returns it. After a force push the
+   * old commit stays, and `prepareToPublish` moves the work.
+   */
+  async advanceBaseline(_: FetchResult, signal: AbortSignal): Promise<Base> {
+    const { commit } = await this.getBaseline(signal);
+    const branch = await this.findTargetBranch(signal);
+    const tip = await readBranchTip(this.mirror, branch, signal);
+    const options = { gitDir: this.mirror.dir, signal };
+    if (tip === null || tip === commit || !(await isAncestor(commit, tip, options))) return { branch, commit };
+    this.#baseline = { commit: tip, files: await listTreeFiles(tip, options) };
+    this.#hasBaselineMoved = true;
+    return { branch, commit: tip };
+  }
+
+  /** Merges a commit in `publishDir` with the baseline. */
+  async mergeWithBaseline(commit: CommitId, signal: AbortSignal): Promise<TrialMerge> {
+    if (!this.#hasBaselineMoved) return { type: 'needless', commit };
+    const { commit: tip } = await this.getBaseline(signal);
+    return this.#withMergeContext(signal, (context) => createTrialMerge(context, commit, tip));
+  }
+
+  /**
+   * Merges the baseline into the clone's files, so that the work's next commit contains it. `runInSandbox` says whether
+   * its script has succeeded. Returns false if the files are as before.
+   */
+  async mergeIntoFiles(runInSandbox: (script: string) => Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+    const { merged } = this.#pending;
+    // The clone can hold only one merge, and the baseline does not contain a colleague's push.
+    if (merged !== null && merged !== this.#context.point.target?.commit) return false;
+    const { commit: tip } = await this.getBaseline(signal);
+    const start = await this.readHeadCommit();
+    const isMerged = start !== null && (await runInSandbox(buildMergeScript(tip, merged, this.#excludedLeftovers)));
+    await this.makeReadable();
+    if (!isMerged) return false;
+    this.#pending = { start, merged: tip };
+    await this.writeMetadataFile();
+    return true;
+  }
+
+  /** Returns the baseline with only some paths of a change. */
+  async withOnlyPaths(change: ViewTarget, paths: readonly string[], signal: AbortSignal): Promise<ViewTarget> {
+    const { commit: start } = await this.getBaseline(signal);
+    const commit = await this.#withMergeContext(signal, (context) => commitOnlyPaths(context, start, change, paths));
+    return this.toViewTarget(commit, signal);
+  }
+
+  #withMergeContext<T>(signal: AbortSignal, action: (context: MergeContext) => Promise<T>): Promise<T> {
+    const { identity } = this.#context;
+    return this.#withTempDir('merge-', (scratch) => action({ publishDir: this.publishDir, scratch, identity, signal }));
+  }
+
   /** Describes a commit in `publishDir` for `withView`. Its view never becomes the base. */
   async toViewTarget(commit: CommitId, signal: AbortSignal): Promise<ViewTarget> {
     const gitDir = this.publishDir;
-    return {
-      commit,
-      files: await listTreeFiles(commit, { gitDir, signal }),
-      source: { gitDir, base: this.base.commit },
-    };
+    // A view gets the submodules of this commit. A branch that people push to may have its own.
+    const isOnBaseline = this.#context.point.target?.commit === this.base.commit;
+    const base = isOnBaseline ? (await this.getBaseline(signal)).commit : this.base.commit;
+    return { commit, files: await listTreeFiles(commit, { gitDir, signal }), source: { gitDir, base } };
   }
 
   /** Runs `action` with a disposable clone of the commit. Changes in that clone do not affect the work. */
@@ -400,8 +456,7 @@ export class Workspace {
       base: this.base.commit,
       remoteBase: this.remoteBase,
       baseFiles: this.base.commit === point.base ? files : undefined,
-      start: point.start,
-      merged: point.merged,
+      ...this.#pending,
       submodules: submodules.mirrorDirsByPath,
       review: this.reviewTrailer,
       artifacts: this.#artifacts,
@@ -429,8 +484,8 @@ export class Workspace {
   /** Writes the workspace's metadata file, so that the peer can recover this folder after a restart. */
   async writeMetadataFile(): Promise<void> {
     const { root, task, point, sessionFormat, mirror } = this.#context;
-    const { base, remoteBase, start, merged } = point;
-    const record = { task: task.id, base, remoteBase, start, merged, session: sessionFormat };
+    const { base, remoteBase } = point;
+    const record = { task: task.id, base, remoteBase, ...this.#pending, session: sessionFormat };
     await writeAttemptRecord(root, { ...record, mirror: basename(mirror.dir), saved: this.#savedTree });
   }
 

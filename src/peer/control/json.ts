@@ -1,5 +1,5 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
-import { unpackChecks } from '../../protocol/checks.ts';
+import { Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { findPlan, findSummary, isPlanPart } from '../../protocol/plan.ts';
 import { existingBranchOf, formatRepository, type TaskSource } from '../../protocol/record.ts';
@@ -351,6 +351,7 @@ const resultJson = (
     checks,
     testCounts,
     omittedChecks,
+    proof,
     secondLook,
   }: TaskResult,
   endedAt: WallMs | null,
@@ -364,6 +365,7 @@ const resultJson = (
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
   ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts }) }),
   ...(omittedChecks !== undefined && { omittedChecks }),
+  proof: Proofs[proof ?? -1] ?? null,
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });
 

@@ -1,6 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
+import type { Base } from '../../git/mirror.ts';
 import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
-import type { CheckResult } from '../../protocol/checks.ts';
+import type { CheckResult, Proof } from '../../protocol/checks.ts';
 import type { CheckCause } from './check.ts';
 
 export interface CheckReport {
@@ -36,6 +37,9 @@ export interface Verdict {
   readonly problem: TestProblem | null;
   /** Why there is nothing to judge the change by. */
   readonly reason: string | null;
+  /** The commit of the base branch that the verdict holds for. Absent if an earlier attempt ran the checks. */
+  readonly base?: Base;
+  readonly proof?: Proof;
 }
 
 export const createVerdict = (type: Verdict['type'], details: Partial<Verdict> = {}): Verdict => ({

@@ -6,6 +6,7 @@
  * 2. Jobs follow, quickest first, each in a clean view, as long as the allowance lasts. They can only add a failure.
  * 3. A failure counts if the starting commit does not have it, and if it comes back in a clean view.
  * 4. Fewer tests than the starting commit has are never verified.
+ * 5. The proof gets what is left of the allowance.
  */
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import type { Deadline } from '../shell/shell.ts';
@@ -14,11 +15,12 @@ import { computeVerdict, findStandIns, type VerdictInput } from './compute-verdi
 import type { Job, JobRun } from './job.ts';
 import { commandNotFoundCode, judge } from './judge.ts';
 import { canRunCi, findLackOfTests, type JobRequest, planJobs } from './plan-jobs.ts';
+import { findProof, type ProofRequest } from './proof.ts';
 import { runJob, runTests, type TestedView } from './run-checks.ts';
 import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
 import type { Verdict } from './verdict.ts';
 
-export interface Change extends Revision, JobRequest, Pick<VerdictInput, 'seemsToDropTests'> {
+export interface Change extends Revision, JobRequest, ProofRequest, Pick<VerdictInput, 'seemsToDropTests'> {
   /** Checks that run like jobs, besides those of the repository. */
   readonly extraLints: readonly Check[];
   /** Set if the task has its own test command, which is expected to fail before the change. */
@@ -73,7 +75,10 @@ class Verification {
     };
     for (const { job, runs } of findStandIns(input))
       if (runs.some((run) => this.#needsCount(run))) await this.#start.runJob(job, this.#deadline, allowance.totalMs);
-    return computeVerdict(input);
+    const verdict = computeVerdict(input);
+    if (verdict.type !== 'passed') return verdict;
+    const proof = await findProof(change, view, this.#start, this.#deadline, allowance.totalMs - allowance.usedMs);
+    return proof === null ? verdict : { ...verdict, proof };
   }
 
   async #runTests(): Promise<TestedView> {

@@ -1,4 +1,4 @@
-import { formatCheckTable } from '../../view/check-text.ts';
+import { formatCheckTable, proofTexts } from '../../view/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
 const headlines: Readonly<Record<Head['verdict'], string>> = {
@@ -10,6 +10,6 @@ const headlines: Readonly<Record<Head['verdict'], string>> = {
 
 /** Says for a description what every PC knows about the head commit. Only the worker has the logs. */
 export function describeHead({ verdict, checkedBy }: Head): string {
-  const { checks = [], omittedChecks } = checkedBy?.result ?? {};
-  return `${headlines[verdict]}\n\n${formatCheckTable(checks, omittedChecks)}`.trim();
+  const { checks = [], omittedChecks, proof } = checkedBy?.result ?? {};
+  return `${headlines[verdict]}${proof ? ` ${proofTexts[proof]}` : ''}\n\n${formatCheckTable(checks, omittedChecks)}`.trim();
 }

@@ -46,6 +46,16 @@ describe('more work on a pull request', () => {
     expect(pc.forge.pulls).toEqual([]);
   });
 
+  test('after failed checks starts from the merge with the base branch, which is what CI has tested', async () => {
+    pc.opensPullRequests();
+    const tip = pc.personPushes({ 'work.txt': 'first\n' }, branch);
+    person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~1');
+    const main = pc.personPushes({ 'newer.txt': 'of main\n' });
+    await pushed(pc.start('cp newer.txt seen.txt', jobFor(pullTask())));
+    expect(filesAt(branch)).toEqual(['a.txt', 'newer.txt', 'seen.txt', 'work.txt']);
+    expect(parentsOf(`${branch}~1`)).toEqual([tip, main]);
+  });
+
   test.each([
     ['passes', 'echo b > b.txt', 'passed', null],
     ['fails its checks', 'echo b > broken.txt', 'failed', /exit code 1/],
@@ -87,7 +97,7 @@ describe('more work on a pull request', () => {
     person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~1');
     const base = pc.personPushes({ 'other.txt': 'others\n' });
     person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', tip);
-    const task = pullTask();
+    const task = pullTask({ why: 'reviews' });
     const commits = 'echo b > b.txt; git add -A; git commit -qm b; git merge -q --no-edit origin/main; echo c > c.txt';
     const first = pc.start(commits, jobFor(task));
     await first.reports.wait('ready');

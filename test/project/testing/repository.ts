@@ -78,7 +78,12 @@ export function useRepository() {
     };
     const workflowJobs = await planWorkflows({ ...source, readFile: async (path) => after[path] ?? null });
     const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
-    return { ran, start, change, deadline, workflowJobs, isConfined: true };
+    const withOnlyPaths = async (paths: readonly string[]): Promise<Revision> => {
+      const others = Object.entries(before).filter(([path]) => !paths.includes(path));
+      const chosen = Object.entries(after).filter(([path]) => paths.includes(path));
+      return toRevision('proof', Object.fromEntries([...others, ...chosen]));
+    };
+    return { ran, start, change: { ...change, withOnlyPaths }, deadline, workflowJobs, isConfined: true };
   }
 
   return {

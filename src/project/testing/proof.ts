@@ -1,0 +1,58 @@
+/** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
+import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import type { Proof } from '../../protocol/checks.ts';
+import type { Deadline } from '../shell/shell.ts';
+import type { CheckRun } from './check.ts';
+import { runTests, type TestedView } from './run-checks.ts';
+import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
+
+export interface ProofRequest extends Pick<Revision, 'tree'> {
+  readonly changedPaths: readonly string[];
+  /** Returns the starting commit with only these paths of the change. */
+  readonly withOnlyPaths: (paths: readonly string[]) => Promise<Revision>;
+}
+
+/** `view` holds the runs of a verified change. Returns null if the answer is not known, or takes more than `limitMs`. */
+export async function findProof(
+  { tree, changedPaths, withOnlyPaths }: ProofRequest,
+  view: TestedView,
+  start: StartingCommit,
+  deadline: Deadline,
+  limitMs: number,
+): Promise<Proof | null> {
+  const suites = view.runs.filter(({ check, type }) => check.kind === 'test' && type === 'passed');
+  if (suites.length === 0) return null;
+  const testPaths = changedPaths.filter(isTestFile);
+  const mayHaveInlineTests = changedPaths.some(
+    (path) => !isTestFile(path) && ecosystems.some((one) => one.hasInlineTests && one.sources.test(path)),
+  );
+  if (!testPaths.some((path) => tree.has(path))) {
+    const hasMoreTests = suites.some(
+      ({ check, tests }) => (tests?.passed ?? 0) > (start.recall(check.id)?.passedCount ?? Infinity),
+    );
+    return mayHaveInlineTests || hasMoreTests ? null : 'no-new-tests';
+  }
+  const isStartGreen = suites.every(({ check }) => start.recall(check.id)?.hasPassed);
+  if (testPaths.length === changedPaths.length || !isStartGreen || view.durationMs >= limitMs) return null;
+
+  const endsAt = performance.now() + limitMs;
+  const remainingLimits = () => {
+    const { wallMs, idleMs } = deadline.remainingLimits();
+    return { wallMs: Math.max(1, Math.min(wallMs, endsAt - performance.now())), idleMs };
+  };
+  const ids = suites.map(({ check }) => check.id);
+  const request = { changedPaths, ids, deadline: { ...deadline, remainingLimits } };
+  const revision = await withOnlyPaths(testPaths);
+  const { runs } = await revision.withCheckout(deadline, (checkout) => runTests(checkout, request));
+  if (runs.some(isOwnFailure)) return 'fails-without';
+  const havePassed = ids.every((id) => runs.some(({ check, type }) => check.id === id && type === 'passed'));
+  return havePassed && !mayHaveInlineTests ? 'passes-without' : null;
+}
+
+/** A failed install, a lack of time or a blocked host says nothing about the tests. */
+const isOwnFailure = (run: CheckRun): boolean =>
+  run.type === 'failed' &&
+  run.check.kind === 'test' &&
+  run.failure.stage !== 'install' &&
+  run.failure.obstacle === null &&
+  !isTimeout(run);

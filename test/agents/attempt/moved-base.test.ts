@@ -1,0 +1,148 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { Proofs } from '../../../src/protocol/checks.ts';
+import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
+import { usePc } from '../pc.ts';
+import { type Files, jobFor, person } from '../support.ts';
+
+const pc = usePc();
+
+/** Each file in `test/` is a shell script that passes or fails. */
+const project = {
+  Makefile: '.PHONY: test\ntest:\n\t@for file in test/*; do sh $$file || exit 1; done\n',
+  'lib.sh': 'add() { echo $(($1 + $2)); }\n',
+  'test/add.sh': '. ./lib.sh; [ "$(add 1 2)" = 3 ]\n',
+};
+
+beforeEach(() => {
+  pc.opensPullRequests();
+  pc.personPushes(project);
+});
+
+interface Story {
+  /** What the agent does in its first run, and in each later one. */
+  readonly first: string;
+  readonly later?: string;
+  /** What a person pushes to main during the first run. */
+  readonly meanwhile?: Files;
+  readonly body?: Partial<TaskBody>;
+  readonly maxFixes?: number;
+}
+
+async function work({ first, later = ':', meanwhile, body, maxFixes = 1 }: Story) {
+  const [done, moved] = ['"$PEER_SESSION_DIR/done"', join(pc.folder, 'moved')];
+  const waits = meanwhile ? `echo waiting; until [ -e ${moved} ]; do sleep 0.05; done` : ':';
+  const agent = `cat >&2; if [ -e ${done} ]; then echo again; ${later}; else : > ${done}; ${first}; ${waits}; fi`;
+  const task = pc.task(body);
+  const attempt = pc.start(agent, jobFor(task), { verify: { commands: {}, maxFixes } });
+  if (meanwhile) {
+    await attempt.said('waiting');
+    pc.personPushes(meanwhile);
+    writeFileSync(moved, '');
+  }
+  const [result, log] = [await attempt.published(), await attempt.log()];
+  const main = person(pc.origin, 'rev-parse', 'main');
+  return {
+    verified: result.verified ?? null,
+    proof: Proofs[result.proof ?? -1] ?? null,
+    task,
+    log,
+    main,
+    reruns: log.match(/^again$/gm)?.length ?? 0,
+    body: pc.forge.pulls.at(-1)?.body,
+    hasMain: person(pc.origin, 'merge-base', 'main', resultBranchOf(task)) === main,
+  };
+}
+
+const renamesAdd = {
+  'lib.sh': project['lib.sh'].replace('add', 'plus'),
+  'test/add.sh': project['test/add.sh'].replace('$(add', '$(plus'),
+};
+const callsAdd = (name: string): string => `echo '. ./lib.sh; [ "$(${name} 2 2)" = 4 ]' > test/twice.sh`;
+const takesOneTerm = (name: string): string => `echo '${name}() { echo $(($1 + \${2:-0})); }' > lib.sh`;
+
+describe('if the base branch moves while the agent works', () => {
+  test('a clean merge is checked and named, but not committed', async () => {
+    const done = await work({ first: callsAdd('add'), meanwhile: { 'test/more.sh': 'echo "test of main"\n' } });
+    expect(done).toMatchObject({ verified: true, reruns: 0, hasMain: false });
+    expect(done.log).toContain('test of main');
+    expect(done.body).toContain(`\`main\` at ${done.main.slice(0, 10)}`);
+  });
+
+  test('a failure that only the merge has goes back to the agent, with the commits that came in', async () => {
+    const done = await work({ first: callsAdd('add'), meanwhile: renamesAdd, later: callsAdd('plus') });
+    expect(done).toMatchObject({ verified: true, reruns: 1, hasMain: true });
+    expect(done.log).toMatch(new RegExp(`^${done.main.slice(0, 7)}\\w* by a person$`, 'm'));
+    expect(pc.onBranch(done.task, 'diff', '--name-only', 'main')).toBe('test/twice.sh');
+  });
+
+  test('such a failure is never verified if the agent does not fix it', async () => {
+    expect(await work({ first: callsAdd('add'), meanwhile: renamesAdd })).toMatchObject({ verified: false });
+  });
+
+  test.each([
+    ['has left its work in the files', ':', ['by a person']],
+    ['has committed its work', 'git commit -qam "Take one term"', ['Take one term', 'by a person']],
+  ])('an agent that %s resolves a conflict before anything is published', async (_, commit, parents) => {
+    const done = await work({
+      first: `${takesOneTerm('add')}; ${commit}`,
+      meanwhile: renamesAdd,
+      later: `grep -q '<<<<' lib.sh && ${takesOneTerm('plus')}`,
+    });
+    expect(done).toMatchObject({ verified: true, reruns: 1, hasMain: true });
+    expect(done.log).toContain('These files conflict: `lib.sh`.');
+    expect(pc.onBranch(done.task, 'diff', '--name-only', 'main')).toBe('lib.sh');
+    const parentIds = pc.onBranch(done.task, 'log', '-1', '--format=%P').split(' ');
+    expect(parentIds.map((id) => person(pc.origin, 'log', '-1', '--format=%s', id))).toEqual(parents);
+  });
+
+  test('a conflict that the agent leaves is published without markers, and is not verified', async () => {
+    const done = await work({ first: takesOneTerm('add'), meanwhile: renamesAdd });
+    expect(done).toMatchObject({ verified: null, hasMain: false });
+    expect(done.body).toContain(`it conflicts with \`main\` at ${done.main.slice(0, 10)}, in \`lib.sh\``);
+    expect(pc.fileOf(done.task, 'lib.sh')).not.toContain('<<<<');
+  });
+
+  test('ten tasks end although it never stops, and each merges with the commit that its verdict names', async () => {
+    // Every third agent writes the file that the person keeps changing.
+    const agentFor = (number: number): string =>
+      `echo ${number} > ${number % 3 === 0 ? 'shared' : number}.txt; git add --all`;
+    const attempts = Array.from({ length: 10 }, (_, number) =>
+      pc.start(agentFor(number), jobFor(pc.task({ title: `Task ${number}` })), { home: join(pc.folder, `${number}`) }),
+    );
+    const all = Promise.all(attempts.map(({ published }) => published()));
+    for (let count = 0; (await Promise.race([all, delay(1_000, null)])) === null; count += 1)
+      pc.personPushes({ 'shared.txt': `version ${count}\n` });
+    expect((await all).map(({ verified }) => verified)).toEqual(attempts.map(() => true));
+    for (const { branch, body } of pc.forge.pulls) {
+      const [, named = ''] = /Checked against `main` at (\w+)/.exec(body) ?? [];
+      const checkout = join(pc.folder, 'checkout');
+      person(checkout, 'fetch', '--quiet', 'origin', branch);
+      person(checkout, 'checkout', '--quiet', '--detach', named);
+      expect(() => person(checkout, 'merge', '--quiet', '--no-edit', 'FETCH_HEAD')).not.toThrow();
+    }
+  });
+});
+
+describe('the proof', () => {
+  const addsTest = (terms: string): string => `echo '. ./lib.sh; [ "$(add ${terms})" = 5 ]' > test/new.sh`;
+  const fix = takesOneTerm('add');
+
+  test.each([
+    ['fails-without', 'a test of the fix', `${fix}; ${addsTest('5')}`, 'tests fail without the rest'],
+    ['passes-without', 'a test of something else', `${fix}; ${addsTest('2 3')}`, 'tests also pass without the rest'],
+    ['no-new-tests', 'no test', fix, 'adds or changes no test'],
+    [null, 'nothing but a test', addsTest('2 3'), 'Verified'],
+  ])('is %s for a change with %s', async (proof, _, first, sentence) => {
+    const done = await work({ first });
+    expect(done).toMatchObject({ verified: true, proof });
+    expect(done.body).toContain(sentence);
+  });
+
+  test('is not known if the tests fail without the change anyway', async () => {
+    pc.personPushes({ 'test/one.sh': '. ./lib.sh; [ "$(add 7)" = 7 ]\n' });
+    expect(await work({ first: `${fix}; ${addsTest('2 3')}` })).toMatchObject({ verified: true, proof: null });
+  });
+});
