@@ -75,6 +75,10 @@ export function clip(text: string, maxLength: number): string {
   return `${text.slice(0, end)}…`;
 }
 
+/** Truncates text to at most `maxBytes` of UTF-8, at a character boundary. Replaces halves of surrogate pairs. */
+export const truncateUtf8 = (text: string, maxBytes: number): string =>
+  text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(Math.max(0, maxBytes))).read).toWellFormed();
+
 /** Keeps the last few non-empty lines of some output, each truncated to `maxLength`. */
 export class TailBuffer {
   readonly #lines: string[] = [];

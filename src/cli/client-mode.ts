@@ -22,7 +22,6 @@ import { createVolatileStore } from '../peer/store/volatile-store.ts';
 import { waitUntil } from '../peer/wait-until.ts';
 import { createVoucher } from '../protocol/mesh/member.ts';
 import { hostIdSchema } from '../protocol/values/ids.ts';
-import type { MeshConnection } from './connection.ts';
 import type { Context } from './context.ts';
 
 /** Timeout for finding the first peer. On a busy PC, the handshake alone can take 10 s. */
@@ -41,7 +40,7 @@ export async function joinAsClient(
   context: Context,
   mesh: MeshCredentials,
   needsTasks: boolean,
-): Promise<MeshConnection> {
+): Promise<AsyncDisposable & { readonly client: ControlClient }> {
   const folder = await mkdtemp(join(tmpdir(), 'peer-client-'));
   const service = await startClient(context, mesh, folder).catch(async (error: unknown) => {
     await rm(folder, { recursive: true });
@@ -55,9 +54,8 @@ export async function joinAsClient(
     await service.stop();
   };
   let leavePromise: Promise<void> | undefined;
-  const connection: MeshConnection = {
+  const connection = {
     client: new ControlClient(socket),
-    isTemporaryClient: true,
     // Idempotent, because a long-running command may disconnect before it exits.
     [Symbol.asyncDispose]: () => (leavePromise ??= leave()),
   };

@@ -30,5 +30,6 @@ export async function connectToMesh(
   const { joinAsClient } = await import('./client-mode.ts');
   const progressText = 'no peer is running on this PC: looking for the others of the mesh';
   // Joining can take 15 s. Show progress even if the output is piped, so that the command does not appear to hang.
-  return withProgress({ ...context, isTerminal: true }, progressText, joinAsClient(context, mesh, needsTasks));
+  const joining = joinAsClient(context, mesh, needsTasks);
+  return { ...(await withProgress({ ...context, isTerminal: true }, progressText, joining)), isTemporaryClient: true };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clip, LineSplitter, oneLine, stripControlCharacters } from '../../src/base/lines.ts';
+import { clip, LineSplitter, oneLine, stripControlCharacters, truncateUtf8 } from '../../src/base/lines.ts';
 
 function split(...chunks: readonly (string | Buffer)[]): readonly string[] {
   const lines: string[] = [];
@@ -37,4 +37,15 @@ test.each([
 ])('shortening a text never leaves %s', (_, text, cut) => {
   expect(clip(text, 10)).toBe(cut);
   expect(clip(text, text.length)).toBe(text);
+});
+
+test('a limit in bytes cuts no character in two', () => {
+  expect([-1, 1, 2, 3, 6, 7].map((maxBytes) => truncateUtf8('aä😀', maxBytes))).toEqual([
+    '',
+    'a',
+    'a',
+    'aä',
+    'aä',
+    'aä😀',
+  ]);
 });

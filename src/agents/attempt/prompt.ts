@@ -1,4 +1,4 @@
-import { oneLine } from '../../base/lines.ts';
+import { oneLine, truncateUtf8 } from '../../base/lines.ts';
 import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies.ts';
 import {
   type Draft,
@@ -193,8 +193,7 @@ function formatPullRequest({ prompt }: Task['body'], { number, url, why, origin 
 /** Returns the truncated text of the task that opened a pull request, as context for its follow-ups. */
 export function formatOriginalTask({ source, title, prompt }: Draft): string {
   const text = `${source.type === 'issue' ? `Issue #${source.number}` : 'The first task'}: ${title}\n\n${prompt}`;
-  // Leave room for U+FFFD (3 bytes), which replaces a character that is cut in two.
-  return new TextDecoder().decode(Buffer.from(text).subarray(0, Limits.originalTaskText - 3));
+  return truncateUtf8(text, Limits.originalTaskText);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { oneLine } from '../../base/lines.ts';
 import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { sanitizeSummary } from '../../forge/text/summary.ts';
 import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
@@ -128,15 +128,11 @@ const formatWeakenedTests = ({ deletedFiles, filesWithNewSkips }: WeakenedTests)
 /** Maximum length of an inlined patch, in characters. GitHub allows 65,536 for the whole description. */
 const maxPatchLength = 20_000;
 
-/**
- * Describes the excluded workflow changes. The patch is inlined verbatim so that it can be applied. The code fence is
- * longer than any sequence of backticks in the patch, so the patch cannot close the block.
- */
+/** Describes the excluded workflow changes. The patch is inlined verbatim so that it can be applied. */
 function formatExcludedWorkflows({ files, patch }: ExcludedChanges, taskId: string): string {
   const risk = 'would run with the secrets of this repository before anybody has reviewed them';
   const intro = `**Not included: changes to workflows**, which ${risk}.`;
-  const backtickRuns = patch.slice(0, maxPatchLength).match(/`+/g) ?? [];
-  const fence = '`'.repeat(1 + Math.max(2, ...backtickRuns.map(({ length }) => length)));
+  const fence = fenceFor(patch);
   if (patch.length + 2 * fence.length <= maxPatchLength) {
     return `${intro} To add them, apply this patch with \`git apply\`:\n\n${fence}diff\n${patch}${fence}`;
   }

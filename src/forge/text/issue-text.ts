@@ -1,4 +1,4 @@
-import { oneLine } from '../../base/lines.ts';
+import { oneLine, truncateUtf8 } from '../../base/lines.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { toImagePlaceholder } from './images.ts';
 import { stripInvisible } from './invisible.ts';
@@ -71,7 +71,7 @@ export function formatIssueText(
     ...notes.map((note) => `[${note}]`),
   ];
   const mainText = [bodyText, ...omissionNotes, ...includedComments].filter((part) => part !== '').join('\n\n');
-  const linkedText = truncateUtf8(linkedIssueTexts.join('\n\n'), Math.max(0, maxBytes - sizeWithSeparator(mainText)));
+  const linkedText = truncateUtf8(linkedIssueTexts.join('\n\n'), maxBytes - sizeWithSeparator(mainText));
   const text = linkedText === '' ? mainText : `${mainText}\n\n${linkedText}`;
   return { text, truncated: omittedCount > 0 || body.length < fullBody.length };
 }
@@ -88,12 +88,4 @@ function newestThatFit(comments: readonly string[], availableBytes: number): rea
     return remainingBytes < 0;
   });
   return comments.slice(start + 1);
-}
-
-/** Truncates text to at most `maxBytes` of UTF-8, at a character boundary. */
-function truncateUtf8(text: string, maxBytes: number): string {
-  const encoded = Buffer.from(text);
-  if (encoded.length <= maxBytes) return text;
-  const decoder = new TextDecoder();
-  return decoder.decode(encoded.subarray(0, maxBytes), { stream: true });
 }

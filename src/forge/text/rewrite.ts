@@ -1,5 +1,6 @@
 import MarkdownIt, { type Token } from 'markdown-it';
 import footnotes from 'markdown-it-footnote';
+import { fenceFor } from './code-block.ts';
 import { replaceUnsafeFormulas } from './formulas.ts';
 import { HtmlTextExtractor } from './html-text.ts';
 
@@ -108,7 +109,7 @@ class MarkdownWriter {
   }
 
   #renderCodeBlock(content: string, info: string): string {
-    const fence = '`'.repeat(Math.max(3, 1 + longestBacktickRun(content)));
+    const fence = fenceFor(content);
     // The info string is invisible on GitHub and could carry hidden text. Keep only a short language name.
     const [language = ''] = /^[\w+#.-]{1,20}(?=\s|$)/.exec(info.trim()) ?? [];
     const isGraphic = graphicLanguages.has(language.toLowerCase());
@@ -197,11 +198,8 @@ const placeholderMark = '\0';
 
 const footnoteNumberOf = ({ meta }: Token): number => 1 + Number((meta as { readonly id: number }).id);
 
-const longestBacktickRun = (text: string): number =>
-  Math.max(0, ...(text.match(/`+/g) ?? []).map(({ length }) => length));
-
 function toCodeSpan(code: string): string {
-  const ticks = '`'.repeat(1 + longestBacktickRun(code));
+  const ticks = fenceFor(code, 1);
   const padding = code.startsWith('`') || code.endsWith('`') ? ' ' : '';
   return `${ticks}${padding}${code}${padding}${ticks}`;
 }

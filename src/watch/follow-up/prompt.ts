@@ -1,4 +1,4 @@
-import { oneLine } from '../../base/lines.ts';
+import { oneLine, truncateUtf8 } from '../../base/lines.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
@@ -9,11 +9,7 @@ import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
 const maxHunkLines = 12;
 
 export function buildFollowUpPrompt(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): string {
-  // Truncation may have split a surrogate pair, and some models reject malformed text.
-  const text = promptSections(pull, need, failedChecks).join('\n\n').toWellFormed();
-  return Buffer.byteLength(text) <= Limits.prompt
-    ? text
-    : new TextDecoder().decode(Buffer.from(text).subarray(0, Limits.prompt - 3));
+  return truncateUtf8(promptSections(pull, need, failedChecks).join('\n\n'), Limits.prompt);
 }
 
 function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): readonly string[] {

@@ -1,3 +1,4 @@
+import { inlineCode } from '../../../base/lines.ts';
 import type { Hold, PastHolds } from '../../../forge/hold.ts';
 import type { MergeRules, PullCheck, QueueRemoval, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
 import type { VerdictSection } from '../../../forge/text/description.ts';
@@ -169,4 +170,4 @@ export function queryIfStale(
 }
 
 export const formatCodeSpans = (names: readonly string[]): string =>
-  names.map((name) => `\`${name.replaceAll('`', "'")}\``).join(', ');
+  names.map((name) => inlineCode(name, 1_000)).join(', ');
