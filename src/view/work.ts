@@ -106,7 +106,7 @@ const byAge = (a: TaskJson, b: TaskJson): number =>
 /** Identifies the pull request, or else the branch, that a task has published or adds to. Null if there is none. */
 export function placeOf({ key, repository, result, continues }: TaskJson): string | null {
   const pull = parsePullKey(key)?.number ?? continues?.pullRequest ?? result?.pullRequest?.number;
-  const branch = continues?.branch ?? result?.branch;
+  const branch = continues?.branch ?? (result?.nothingToDo ? undefined : result?.branch);
   if (pull !== undefined) return `${repository.toLowerCase()}!${pull}`;
   return branch === undefined ? null : `${repository}:${branch}`;
 }
@@ -119,7 +119,7 @@ export const lastChangeTimeOf = ({ resolution, attempts, createdAt }: TaskJson):
 function stateOf(steps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costUsd'> {
   const last = steps.at(-1) as TaskJson;
   const origin = steps.findLast((step) => !addsToBranch(step)) ?? steps[0] ?? last;
-  const published = steps.findLast(({ result }) => result !== null) ?? null;
+  const published = steps.findLast(({ result }) => result !== null && !result.nothingToDo) ?? null;
   const pull = published?.result?.pullRequest ?? null;
   const head = published && headOf(steps, published);
   const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
@@ -160,7 +160,7 @@ function needOf(status: Status, current: TaskJson, headFails: boolean): Need | n
 
 function headOf(steps: readonly TaskJson[], { result }: TaskJson): Head | null {
   const pull = result?.pullRequest;
-  if (result?.nothingToDo || (pull && pull.state !== 'open' && pull.head === undefined)) return null;
+  if (pull && pull.state !== 'open' && pull.head === undefined) return null;
   const commit = pull?.head ?? result?.commit ?? null;
   const checkedBy = steps.findLast((step) => step.result?.commit === commit && hasRunChecks(step)) ?? null;
   if (checkedBy === null) return { commit, verdict: 'unchecked', checkedBy };

@@ -7,6 +7,7 @@ import type { Mirror } from '../../git/mirror.ts';
 import { createVerdict, toVerifiedFlag } from '../../project/testing/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { hasNothingToDo } from '../attempt/questions.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { judgePullTip } from './judge-tip.ts';
 import {
@@ -98,7 +99,8 @@ export class ExistingBranchPublisher implements Publisher {
   /** Reviewers get a reply even without a change. A person who asked for more gets the agent's words as a question. */
   async endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome> {
     const { followUp } = this.#target;
-    if (followUp?.why !== 'reviews') return unchangedResult(summary, null, followUp === null);
+    if (followUp?.why !== 'reviews' && !hasNothingToDo(summary))
+      return unchangedResult(summary, null, followUp === null);
     return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [] }, false);
   }
 

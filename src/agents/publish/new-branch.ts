@@ -9,6 +9,7 @@ import { candidateBranchesOf, scheduledRunOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
+import { hasNothingToDo } from '../attempt/questions.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { judgeTip, type TipVerdict } from './judge-tip.ts';
 import {
@@ -125,7 +126,8 @@ export class NewBranchPublisher implements Publisher {
   }
 
   async endWithoutChanges(summary: string | null): Promise<PublishOutcome> {
-    if (scheduledRunOf(this.#deps.job.task.body) === null) return unchangedResult(summary, null, true);
+    if (scheduledRunOf(this.#deps.job.task.body) === null && !hasNothingToDo(summary))
+      return unchangedResult(summary, null, true);
     return {
       type: 'done',
       result: { branch: this.#branch, commit: null, pullRequest: null, nothingToDo: true },

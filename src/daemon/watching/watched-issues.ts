@@ -8,6 +8,7 @@ import type { RepositoryName } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import { taskJson } from '../../peer/control/json.ts';
 import type { TaskView } from '../../peer/core/step/io.ts';
+import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import {
@@ -19,8 +20,8 @@ import {
   type TaskSource,
   type Trigger as TriggerRecord,
 } from '../../protocol/record.ts';
-import { endTimeOf, isTerminal, type TaskState } from '../../protocol/state.ts';
-import { type CommitId, type TaskId, type TaskKey, wallMs } from '../../protocol/values/ids.ts';
+import { endTimeOf, isTerminal, notesWithText, type TaskState } from '../../protocol/state.ts';
+import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
@@ -32,7 +33,7 @@ import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } fro
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
 import { parseMessage } from '../../watch/intake/peer-command.ts';
 import { fetchIssue } from '../../watch/intake/read-issue.ts';
-import type { IssueRound, TriggerEvent } from '../../watch/intake/triggers.ts';
+import { type IssueRound, isMissingFromPrompt, type TriggerEvent } from '../../watch/intake/triggers.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
 import { alsoUnderFormerNames, findLatestTask, type TaskLookup, underCurrentNames } from './renamed-view.ts';
 import { needsPlan } from './skipped-plans.ts';
@@ -64,42 +65,53 @@ export class WatchedIssues implements WatcherMesh {
   rounds(key: TaskKey): readonly (IssueRound & { readonly task: TaskId })[] {
     const view = this.#lookup();
     const rounds = view.rounds(key);
-    return rounds.map(({ task, round, end, endedAt }) => {
-      // Work out when the round was requested. For a retry, use its creation time, not the time of the trigger that it
-      // inherits from the first round. Otherwise a stop request from before the retry would also cancel the retry.
-      const earlierRounds = rounds.filter((other) => other.round < round);
-      const previousRoundEndedAt = wallMs(Math.max(0, ...earlierRounds.map((other) => other.endedAt ?? 0)));
-      const taskView = view.task(task);
-      const { source, createdAt = previousRoundEndedAt } = taskView?.task.body ?? {};
-      const trigger = source?.type === 'issue' ? source.trigger : undefined;
-      const pullNumber = end?.name === 'done' ? (end.result.pullRequest?.number ?? null) : null;
-      const hasAskedQuestion = end?.name === 'failed' && end.question !== undefined;
-      const isRetry = trigger === undefined || trigger.at <= previousRoundEndedAt;
-      const requestedAt = wallMs(Math.max(previousRoundEndedAt, isRetry ? createdAt : trigger.at));
-      const followsFailure = earlierRounds.some((other) => other.round === round - 1 && other.end?.name === 'failed');
-      const mergeTarget = taskView?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
-      // Never let the end time precede the request time, as it could if this PC's clock is behind. Otherwise the
-      // trigger event would look unhandled and start the same work again.
-      const endFields = {
-        endedAt: endedAt && wallMs(Math.max(requestedAt, endedAt)),
-        pull: pullNumber,
-        hasAsked: hasAskedQuestion,
-        ...(isRetry && followsFailure && { readUntil: previousRoundEndedAt }),
-        ...(taskView?.state.notes && { notedCommentIds: noteCommentIds(taskView.state) }),
-        ...(taskView !== null && isPlanning(taskView.task.body) && { isPlanning: true }),
-        ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget }),
-      };
-      // A failure needs no user attention if the task was pruned or retried.
-      if (end?.name !== 'failed' || taskView === null || rounds.some((other) => other.round > round))
-        return { task, requestedAt, ...endFields };
-      const dismissedAt = taskView.resolution?.at ?? null;
-      return {
-        task,
-        requestedAt,
-        ...endFields,
-        ...(dismissedAt === null ? { needsPerson: true } : { dismissedAt }),
-      };
-    });
+    /** What the previous round had, unless it has published. A retry continues with that prompt. */
+    let inherited: { prompt: string | undefined; readUntil: WallMs; answers: readonly string[] } | null = null;
+    return rounds
+      .toSorted((a, b) => a.round - b.round)
+      .map(({ task, round, end, endedAt }) => {
+        // Work out when the round was requested. For a retry, use its creation time, not the time of the trigger that it
+        // inherits from the first round. Otherwise a stop request from before the retry would also cancel the retry.
+        const earlierRounds = rounds.filter((other) => other.round < round);
+        const previousRoundEndedAt = wallMs(Math.max(0, ...earlierRounds.map((other) => other.endedAt ?? 0)));
+        const taskView = view.task(task);
+        const { source, prompt, answers = [], createdAt = previousRoundEndedAt } = taskView?.task.body ?? {};
+        const trigger = source?.type === 'issue' ? source.trigger : undefined;
+        const pull =
+          end?.name === 'done' ? end.result.pullRequest : taskView && existingBranchOf(taskView.task.body)?.pull;
+        const hasAskedQuestion = end?.name === 'failed' && end.question !== undefined;
+        const isRetry = trigger === undefined || trigger.at <= previousRoundEndedAt;
+        const requestedAt = wallMs(Math.max(previousRoundEndedAt, isRetry ? createdAt : trigger.at));
+        const readUntil = isRetry && inherited?.prompt === prompt ? inherited?.readUntil : undefined;
+        const texts = [...((readUntil && inherited?.answers) || []), ...answers.map(({ answer }) => answer)];
+        const hadNothingToDo = end?.name === 'done' && end.result.nothingToDo === true;
+        const hasPublished = end?.name === 'done' && !hadNothingToDo;
+        if (!isDuplicate(end))
+          inherited = hasPublished ? null : { prompt, readUntil: readUntil ?? requestedAt, answers: texts };
+        const mergeTarget = taskView?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
+        // Never let the end time precede the request time, as it could if this PC's clock is behind. Otherwise the
+        // trigger event would look unhandled and start the same work again.
+        const endFields = {
+          endedAt: endedAt && wallMs(Math.max(requestedAt, endedAt)),
+          pull: pull?.number ?? null,
+          hasAsked: hasAskedQuestion,
+          ...(readUntil !== undefined && { readUntil, answers: texts }),
+          ...(hadNothingToDo && { hadNothingToDo }),
+          ...(taskView?.state.notes && { notedCommentIds: noteCommentIds(taskView.state) }),
+          ...(taskView !== null && isPlanning(taskView.task.body) && { isPlanning: true }),
+          ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget }),
+        };
+        // A failure needs no user attention if the task was pruned or retried.
+        if (end?.name !== 'failed' || taskView === null || rounds.some((other) => other.round > round))
+          return { task, requestedAt, ...endFields };
+        const dismissedAt = taskView.resolution?.at ?? null;
+        return {
+          task,
+          requestedAt,
+          ...endFields,
+          ...(dismissedAt === null ? { needsPerson: true } : { dismissedAt }),
+        };
+      });
   }
 
   /** Whether this peer has reached the task limit. */
@@ -198,11 +210,8 @@ export class WatchedIssues implements WatcherMesh {
         ? source.type !== 'pull' || commentIdsToAnswer(source).includes(comment)
         : key !== keyOrPrefix;
       const round = this.rounds(key).find((candidate) => candidate.task === task.id);
-      if (isUnrelated || isTerminal(state) || round === undefined || (round.readUntil ?? round.requestedAt) >= at)
+      if (isUnrelated || isTerminal(state) || round === undefined || !isMissingFromPrompt({ at, text }, round))
         continue;
-      // An older PC leaves no trace of which comment it took for the answer.
-      const isAnswer = task.body.answers?.some(({ answer }) => answer.includes(message));
-      if (round.requestedAt >= at && isAnswer) continue;
       const note = { key: commentKey(comment), by: by?.login ?? 'ghost', at, text: message };
       await this.#service.sendCommand({ type: 'note', task: task.id, note });
     }
@@ -263,6 +272,10 @@ export class WatchedIssues implements WatcherMesh {
       key: body.key,
       hasEnded: isTerminal(state),
       threadIds: body.source.type === 'pull' ? body.source.threads : [],
+      messages: [
+        ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
+        ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),
+      ],
       cancelledAt: state.phase.name === 'cancelled' ? endTimeOf(body, state) : null,
       commit: state.phase.name === 'done' ? state.phase.result.commit : null,
       answeredCommentIds:

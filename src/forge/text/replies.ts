@@ -124,9 +124,13 @@ export function buildExplanation(
   const marker = eventMarker(`${eventId} commit`);
   const request = answers?.at(-1)?.answer;
   const forPerson = request === undefined ? 'continues the work.' : `answers this request:\n\n${toQuote(request)}`;
-  const purpose = source.type === 'pull' ? `${purposes[source.why]}.` : forPerson;
+  const [subject, verb] =
+    changes.files?.length === 0
+      ? ['Without a change, the agent', 'has answered']
+      : [changes.commit.slice(0, 7), source.type === 'pull' && purposes[source.why]];
+  const purpose = source.type === 'pull' ? `${verb}.` : forPerson;
   const text = sanitizeSummary(clip(summary ?? formatFallbackReply(changes), maxReplyLength));
-  const paragraphs = [`${changes.commit.slice(0, 7)} ${purpose}`, text, ...notices, marker];
+  const paragraphs = [`${subject} ${purpose}`, text, ...notices, marker];
   return { threadId: null, marker, body: paragraphs.join('\n\n') };
 }
 

@@ -145,7 +145,7 @@ export class Follower {
       onEnded: async (end, read) => {
         state.isNextInLine = false;
         if (tasks.some(({ hasEnded }) => !hasEnded)) await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
-        if (read === undefined || isStopped(issue)) return true;
+        if (read === undefined) return true;
         // Auto-merge may have taken the commit of a task that has yet to reply.
         if (mesh.findWork(repository, read.number, read.head)?.steps.some((step) => step.state === 'publishing'))
           return false;
@@ -203,6 +203,7 @@ export class Follower {
   /** Tells people that the pull request has ended before the mesh did what they asked for. */
   async #reportDroppedRequests(tracked: TrackedPull, read: Pull, tasks: readonly FollowUpTask[]): Promise<void> {
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
+    if (snapshot.isStopped) return;
     const input = { ...snapshot, canAutoMerge: false, cache: emptyPullCache, now: this.#deps.now() };
     const query = planThreadQuery(input, 0);
     const cache = query && recordQueryResult(input.cache, query, await this.#runQuery(input.pull, query), input.now);

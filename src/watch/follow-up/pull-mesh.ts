@@ -29,6 +29,8 @@ export interface FollowUpTask {
   readonly commit: CommitId | null;
   /** The ids of the reviews and top-level comments that the task answered. */
   readonly answeredCommentIds: readonly number[];
+  /** What people have asked of it on the page or in a terminal. */
+  readonly messages?: readonly string[];
   /** The review threads that the task addresses. */
   readonly threadIds?: readonly number[];
 }

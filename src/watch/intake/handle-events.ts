@@ -6,6 +6,7 @@ import type { Watch } from '../../protocol/watch.ts';
 import type { Writers } from '../writers.ts';
 import { findRefusalReason } from './authorization.ts';
 import type { TriggerHistory } from './history.ts';
+import { parseMessage } from './peer-command.ts';
 import {
   clarify,
   findPullFor,
@@ -17,8 +18,9 @@ import {
   relevantSince,
   type TriggerEvent,
   toTrigger,
+  wasMissed,
 } from './triggers.ts';
-import { formatRefusal, formatUnactionableReply } from './unactionable-reply.ts';
+import { formatPullHint, formatRefusal, formatUnactionableReply } from './unactionable-reply.ts';
 
 /** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
 export interface EventContext {
@@ -112,7 +114,12 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     if (reply !== null) await context.reply(trigger, reply);
   });
   const recipientsOf = context.followUps ?? context.listRounds;
-  const noteTriggers = triggers.filter((trigger) => isInstructionDuringWork(trigger, recipientsOf(trigger.issue)));
+  const noteTriggers = triggers.filter((trigger) =>
+    isInstructionDuringWork(
+      trigger,
+      recipientsOf(trigger.issue).filter(({ endedAt }) => endedAt === null),
+    ),
+  );
   const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
     if ((await findRefusalReason(trigger.by, watch, context.writers)) !== null) return;
     await context.sendNote(trigger);
@@ -123,22 +130,25 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
 
 /**
  * Whether the trigger only tidies up the plan label. Its removal stops nothing if the work is past its plan, if a comment
- * among `earlier` is about to answer the plan, or if the watch's own label stays.
+ * among `earlier` is about to approve the plan, or if the watch's own label stays.
  */
 async function onlyTidiesUp(context: EventContext, trigger: TriggerEvent, earlier: TriggerEvent[]): Promise<boolean> {
   const { type, isPlanLabel, issue } = trigger;
   if (type !== 'stop' || !isPlanLabel) return false;
   const rounds = context.listRounds(issue);
   const latest = rounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
-  const isAnswer = (other: TriggerEvent): boolean =>
-    other.issue === issue && other.event === 'comment' && other.type === 'start' && isUnhandled(other, rounds);
+  const isApproval = (other: TriggerEvent): boolean =>
+    other.issue === issue && parseMessage(other.text).approves && isUnhandled(other, rounds);
   const isPastPlan = latest !== undefined && !latest.isPlanning && !latest.isBlocked;
-  return isPastPlan || earlier.some(isAnswer) || context.hasWatchLabel(issue);
+  return isPastPlan || earlier.some(isApproval) || context.hasWatchLabel(issue);
 }
 
 function withEarlierTexts(trigger: TriggerEvent, all: readonly TriggerEvent[], rounds: readonly IssueRound[]) {
   const isRequest = (other: TriggerEvent): boolean =>
-    other.issue === trigger.issue && other.type === 'start' && other.event === 'comment' && isUnhandled(other, rounds);
+    other.issue === trigger.issue &&
+    other.type === 'start' &&
+    other.event === 'comment' &&
+    (isUnhandled(other, rounds) || wasMissed(other, rounds));
   const earlier = all.filter((other) => other !== trigger && isRequest(other)).sort((a, b) => a.at - b.at);
   return { ...trigger, earlierTexts: earlier.map(({ text }) => text) };
 }
@@ -167,12 +177,14 @@ async function startOrStop(context: EventContext, trigger: TriggerEvent): Promis
   }
   const { event, issue, at } = trigger;
   const isResume = context.history.stoppedSince(issue, at) !== null;
-  const pull = event === 'comment' || isResume ? findPullFor(at, context.listRounds(issue)) : null;
+  const pull = event === 'comment' || isResume ? findPullFor(trigger, context.listRounds(issue)) : null;
   // The work goes on in the open pull request, whose follower reads the comment from the issue.
   if (pull !== null && (await context.wasOpen(pull, at))) {
     if (!context.isFollowed(pull)) return `#${pull} is open, but too old to be followed: ask for changes there`;
-    const hasEffect = isResume || hasInstructions(trigger, trigger.text) || trigger.earlierTexts?.length;
-    return hasEffect ? null : `#${pull} is open already: to change it, write \`/peer\` and what to do`;
+    // The reply is the same after a stop, because a PC that has just started may not know of that yet.
+    const isBare = event === 'comment' && !hasInstructions(trigger, trigger.text);
+    if (isBare) await context.reply(trigger, formatPullHint(trigger, pull));
+    return null;
   }
   // Only a label waits for blocking issues. A `/peer` comment starts the work anyway.
   return event === 'label' && (await context.reportIfBlocked(issue)) ? null : context.start(trigger);

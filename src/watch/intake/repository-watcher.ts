@@ -57,6 +57,8 @@ export class RepositoryWatcher {
   /** Events of issues whose work was postponed because too many tasks are open. The next poll retries these events. */
   #postponedEvents: readonly IssueEvent[] = [];
   readonly #postponedIssues = new Set<number>();
+  /** The comments that went to an open task. It may end without them, so they are then handled again. */
+  #notes: readonly IssueEvent[] = [];
   readonly #issueEventFeed: Feed<IssueEvent>;
   readonly #commentFeed: Feed<Comment>;
   #listsVersion: string | undefined;
@@ -79,7 +81,6 @@ export class RepositoryWatcher {
           : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
       return command?.isVague ? null : command;
     };
-    const describesWork = ({ type, isBareCommand }: PeerCommand): boolean => type === 'start' && !isBareCommand;
     this.#pullRequestFollower = new Follower({
       forge,
       mesh,
@@ -88,11 +89,11 @@ export class RepositoryWatcher {
       isWorkRequest: ({ issue, at, body }, pull) => {
         const command = parseUnambiguousCommand(body);
         if (command === null || !hasInstructions(command, body)) return false;
-        return issue === pull || findPullFor(at, mesh.rounds(issueKey(this.watch, issue))) === pull;
+        return issue === pull || findPullFor({ at, text: body }, mesh.rounds(issueKey(this.watch, issue))) === pull;
       },
       handleCommand: async (issue, { by, body, at }, isReply) => {
         const command = parseUnambiguousCommand(body);
-        if (command === null || describesWork(command)) return false;
+        if (command === null) return false;
         const isRecent = at >= relevantSince(this.watch, this.#now());
         if (isRecent && (await isAuthorized(by))) this.#history.add({ issue, type: command.type, at });
         return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
@@ -178,9 +179,12 @@ export class RepositoryWatcher {
     const currentWatch = needsCheck ? await this.checkAccess() : this.watch;
     if (!this.#isWatchedRepository(currentWatch)) return currentWatch;
     await this.#blockedIssues.sync(this.watch.label, comments.items);
+    const issuesAtWork = this.#mesh.listIssuesWithOpenTask(this.watch);
+    const leftNotes = this.#notes.filter(({ issue }) => !issuesAtWork.includes(issue));
     // Of two events in the same second, the later one in this list wins.
     const events = [
       ...this.#postponedEvents,
+      ...leftNotes,
       ...comments.items.map((one) => toCommentEvent(one, null)),
       ...issueEvents.items,
     ];
@@ -189,6 +193,7 @@ export class RepositoryWatcher {
     this.lastPollAt = this.#now();
     if (!areAllHandled) return currentWatch;
     this.#postponedEvents = events.filter(({ issue }) => this.#postponedIssues.has(issue));
+    this.#notes = this.#notes.filter((note) => !leftNotes.includes(note));
     issueEvents.commit();
     comments.commit();
     this.#listsVersion = version;
@@ -239,7 +244,7 @@ export class RepositoryWatcher {
 
   /** Starts and stops work as the events request. Returns false if the events must be retried. @throws ForgeError */
   async handleEvents(events: readonly IssueEvent[]): Promise<boolean> {
-    const context = this.#createEventContext();
+    const context = this.#createEventContext(events);
     const issueEvents = events.filter(({ isPull }) => !isPull);
     const pullEvents = events.filter(({ isPull }) => isPull);
     const areAllHandled = await handleEvents(issueEvents, context);
@@ -265,7 +270,7 @@ export class RepositoryWatcher {
     return this.#mesh.rounds(issueKey(this.watch, issue)).some(({ pull }) => pull !== null);
   }
 
-  #createEventContext(): EventContext {
+  #createEventContext(events: readonly IssueEvent[] = []): EventContext {
     const repository = this.watch;
     const mesh = this.#mesh;
     const { tracker, reviews } = this.#forge;
@@ -285,7 +290,11 @@ export class RepositoryWatcher {
       isAtTaskLimit: () => mesh.isFull(),
       postpone: (issue) => this.#postponedIssues.add(issue),
       start: (trigger) => mesh.startTask(repository, trigger),
-      sendNote: (trigger) => mesh.sendNote(issueKey(repository, trigger.issue), trigger),
+      sendNote: (trigger) => {
+        const isNote = (event: IssueEvent): boolean => event.type === 'comment' && event.comment === trigger.comment;
+        this.#notes = [...this.#notes.filter((note) => !isNote(note)), ...events.filter(isNote)];
+        return mesh.sendNote(issueKey(repository, trigger.issue), trigger);
+      },
       stop: async (trigger) => {
         await this.#blockedIssues.stopWaiting(trigger.issue);
         await mesh.cancelTasks(issueKey(repository, trigger.issue), trigger);
@@ -301,7 +310,10 @@ export class RepositoryWatcher {
         hasLabel((await nullIfNotFound(tracker.fetchIssue(issue)))?.labels ?? [], repository.label),
       wasOpen: async (number, at) => {
         const pull = await nullIfNotFound(reviews.fetchPull(number));
-        return pull !== null && (pull.state === 'open' || (pull.endedAt ?? 0) >= at);
+        if (pull !== null) return pull.state === 'open' || (pull.endedAt ?? 0) >= at;
+        // Only the mesh remembers when a deleted pull request ended.
+        const status = mesh.listMeshPulls(repository).find((one) => one.number === number)?.lastStatus;
+        return status?.state === 'closed' && (status.endedAt ?? status.at) > at;
       },
       isFollowed: (pull) => mesh.listMeshPulls(repository).some(({ number }) => number === pull),
       // Both may be refused: the issue may be locked, or the token may be read-only.

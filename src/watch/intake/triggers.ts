@@ -4,7 +4,7 @@ import type { Account, IssueEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel, planLabelOf, type Watch } from '../../protocol/watch.ts';
 import type { CommandIntent } from './command-intent.ts';
-import { parsePeerCommand } from './peer-command.ts';
+import { parseMessage, parsePeerCommand } from './peer-command.ts';
 
 /** A request to start or stop work on an issue. Its author's permission has not been checked yet. */
 export interface TriggerEvent extends CommandIntent {
@@ -74,11 +74,13 @@ export interface IssueRound {
   readonly requestedAt: WallMs;
   /** Set for a retry from the page or a terminal, whose task lacks the issue's comments from this time on. */
   readonly readUntil?: WallMs;
+  /** The answers and notes that its prompt has from earlier rounds. */
+  readonly answers?: readonly string[];
   /** The comments that were sent to its agent. */
   readonly notedCommentIds?: readonly number[];
   /** Null while the task is open. */
   readonly endedAt: WallMs | null;
-  /** Number of the pull request that the task opened. */
+  /** Number of the pull request that the task opened, or adds to. */
   readonly pull: number | null;
   /**
    * The branch into which the pull request was merged. `named-base` means a base branch that the task specified. Absent
@@ -89,6 +91,8 @@ export interface IssueRound {
   readonly isBlocked?: boolean;
   /** True if the task only presents a plan. */
   readonly isPlanning?: boolean;
+  /** True if its agent found nothing to do. */
+  readonly hadNothingToDo?: boolean;
   /** True if the task ended with a question to the user. */
   readonly hasAsked?: boolean;
   /** True if the task failed or asked a question, and no user has responded yet. */
@@ -132,22 +136,36 @@ export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonl
 export const hasInstructions = ({ type, isBareCommand, isVague }: CommandIntent, text: string): boolean =>
   type === 'start' && !isVague && (!isBareCommand || text.trim().includes('\n'));
 
-const wasOpenAt = (at: WallMs, round: IssueRound): boolean => round.requestedAt < at && !hasEndedBefore(at, round);
+type Said = Pick<TriggerEvent, 'at' | 'text'>;
+
+/** Whether the round's prompt lacks the comment. Of an answer that an older PC has passed on, only the text is known. */
+export const isMissingFromPrompt = ({ at, text }: Said, { requestedAt, readUntil, answers }: IssueRound): boolean =>
+  requestedAt < at || ((readUntil ?? at) < at && !answers?.some((answer) => answer.includes(parseMessage(text).text)));
 
 /** Whether the trigger is a comment with instructions that an open task did not get with its prompt. */
 export const isInstructionDuringWork = (trigger: TriggerEvent, rounds: readonly IssueRound[]): boolean =>
   hasInstructions(trigger, trigger.text) &&
-  rounds.some((round) => wasOpenAt(trigger.at, { ...round, requestedAt: round.readUntil ?? round.requestedAt }));
+  rounds.some((round) => !hasEndedBefore(trigger.at, round) && isMissingFromPrompt(trigger, round));
+
+/** Whether the last round has ended without the comment, and without a pull request on which it could follow. */
+export function wasMissed(trigger: TriggerEvent, rounds: readonly IssueRound[]): boolean {
+  const last = rounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
+  if (last?.pull !== null || !(last.needsPerson || last.hadNothingToDo)) return false;
+  return !last.notedCommentIds?.includes(trigger.comment ?? 0) && isInstructionDuringWork(trigger, [last]);
+}
 
 /**
  * Returns the pull request to which a comment on the issue goes, provided that it is open. Returns null if there is
  * none, or if the comment is for a task: it started one, answers its question, or is a note for its agent.
  */
-export function findPullFor(at: WallMs, rounds: readonly IssueRound[]): number | null {
-  const earlier = rounds.filter(({ requestedAt }) => requestedAt <= at).sort((a, b) => a.requestedAt - b.requestedAt);
+export function findPullFor({ at, text }: Said, rounds: readonly IssueRound[]): number | null {
+  const earlier = rounds
+    .filter((round) => round.requestedAt === at || isMissingFromPrompt({ at, text }, round))
+    .sort((a, b) => a.requestedAt - b.requestedAt);
   const last = earlier.at(-1);
-  if (last === undefined || last.requestedAt === at || last.hasAsked) return null;
-  return wasOpenAt(at, last) ? last.pull : (earlier.findLast(({ pull }) => pull !== null)?.pull ?? null);
+  if (last === undefined || last.requestedAt === at) return null;
+  if (!hasEndedBefore(at, last)) return last.pull;
+  return last.hasAsked ? null : (earlier.findLast(({ pull }) => pull !== null)?.pull ?? null);
 }
 
 /**

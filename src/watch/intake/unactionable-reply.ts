@@ -1,13 +1,16 @@
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { hasEndedBefore, type IssueRound, isInstructionDuringWork, type TriggerEvent } from './triggers.ts';
+import { hasEndedBefore, type IssueRound, type TriggerEvent, wasMissed } from './triggers.ts';
 
-/** Older comments get no reply, because a late reply would only confuse the user. */
-const maxCommentAgeMs = 24 * 3_600_000;
+/** An older stop gets no reply, which would only confuse the user. A request always gets one. */
+const maxStopAgeMs = 24 * 3_600_000;
 
 const introOf = ({ comment }: TriggerEvent): string => `About [this comment](#issuecomment-${comment}):`;
 
 export const formatRefusal = (trigger: TriggerEvent, reason: string): string =>
   `${introOf(trigger)} **issue-mesh** has started nothing, because ${reason}.`;
+
+export const formatPullHint = (trigger: TriggerEvent, pull: number): string =>
+  `${introOf(trigger)} #${pull} is open already, and the work goes on there. To change it, write \`/peer\` and what to do.`;
 
 /**
  * Returns the reply to a `/peer` comment that the mesh cannot act on. Returns null if the comment is actionable,
@@ -18,11 +21,11 @@ export function formatUnactionableReply(
   rounds: readonly IssueRound[],
   now: WallMs,
 ): string | null {
-  const { type, event, issue, comment, isVague, at } = trigger;
+  const { type, event, issue, isVague, at } = trigger;
   // If a task has the comment's time as its request time, the comment started that task. A PC on an older version may
   // have done so even for a vague comment.
   const isHandled = rounds.some(({ requestedAt }) => requestedAt === at);
-  if (event !== 'comment' || isHandled || at + maxCommentAgeMs < now) return null;
+  if (event !== 'comment' || isHandled || (type === 'stop' && at + maxStopAgeMs < now)) return null;
   const intro = introOf(trigger);
   if (isVague)
     return [
@@ -34,9 +37,7 @@ export function formatUnactionableReply(
         `- \`peer task ${issue}\` on one of your PCs shows how far it is.`,
       ].join('\n'),
     ].join('\n\n');
-  const last = rounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
-  const isUnread = last?.needsPerson && comment !== null && !last.notedCommentIds?.includes(comment);
-  if (isUnread && last.requestedAt < at && isInstructionDuringWork(trigger, [last]))
+  if (wasMissed(trigger, rounds))
     return `${intro} the task ended before its agent got this. To continue with it, write it again.`;
   const hasEndedWithoutPull = (round: IssueRound): boolean => hasEndedBefore(at, round) && round.pull === null;
   // A stop command also dismisses a failed task. In that case the comment has an effect and needs no reply.

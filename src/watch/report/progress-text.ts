@@ -141,7 +141,9 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
     case 'newer':
       return 'is working on it with a newer version.';
     case 'done':
-      return 'is done.';
+      return task.result?.nothingToDo
+        ? `has changed nothing:\n\n${toQuote(task.summary ?? '')}\n\n${restartHint}`
+        : 'is done.';
     case 'failed':
       if (task.dismissed) return `stopped. ${restartHint}`;
       if (task.question === null) return `${formatProblem(task)}\n\n${formatHint(task)}`;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseQuestion } from '../../../src/agents/attempt/questions.ts';
+import { hasNothingToDo, parseQuestion } from '../../../src/agents/attempt/questions.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -50,5 +50,21 @@ describe('a plan', () => {
 
   test('is stored without invisible characters', async () => {
     expect(await planOf('echo "Rename it.\u{E0064}\u200B"')).toMatchObject({ plan: 'Rename it.' });
+  });
+});
+
+describe('an agent that finds the work called off', () => {
+  const answer = 'NOTHING TO DO: You will fix this yourself.';
+
+  test.each([undefined, 'wanted'] as const)('ends with its answer, and publishes nothing (plan: %s)', async (plan) => {
+    const command = `grep -q 'may call the work off' || exit 1; echo half > b.txt; echo '${answer}'`;
+    const task = pc.task({ prompt: 'I will fix this myself', source: { type: 'prompt', ...(plan && { plan }) } });
+    const { reports } = pc.start(command, jobFor(task));
+    expect(await reports.wait('done')).toMatchObject({ summary: answer, result: { commit: null, nothingToDo: true } });
+    expect(reports.of('ready')).toEqual([]);
+  });
+
+  test('says so outside of its replies to single comments', () => {
+    expect([answer, `Done.\nREPLY 7\n${answer}`].map(hasNothingToDo)).toEqual([true, false]);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { formatSection } from '../../../src/forge/text/description.ts';
-import { planQuestion } from '../../../src/protocol/plan.ts';
+import { planQuestion, splitPlan } from '../../../src/protocol/plan.ts';
 import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
@@ -164,6 +164,25 @@ test.each([
   mesh.github.discussion().review({ pull: mesh.number, author: 'anna', state: 'APPROVED', body });
   for (const _ of ['first', 'second']) await mesh.settle();
   expect(mesh.submitted()).toHaveLength(count);
+});
+
+test('an agent that finds nothing to do leaves its answer on the issue', async () => {
+  await using mesh = await watchedMesh(issues);
+  const { github, service, clock } = mesh;
+  github.comment(7, 'anna', '/peer I will fix this myself');
+  const poll = mesh.start('alpha');
+  await poll();
+  const result = { branch, commit: null, pullRequest: null, nothingToDo: true } as const;
+  service.change({
+    ...(service.tasks()[0] ?? expect.unreachable()),
+    state: endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now()),
+    story: splitPlan('Then it is yours.', { at: clock.now(), by: alpha, attempt: 1 }),
+  });
+  await poll();
+  expect(github.comments(7).map(({ body }) => body)).toEqual([
+    '/peer I will fix this myself',
+    expect.stringContaining('has changed nothing:\n\n> Then it is yours.'),
+  ]);
 });
 
 describe('after a question', () => {

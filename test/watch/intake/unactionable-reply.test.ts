@@ -76,7 +76,8 @@ test.each<readonly [string, readonly IssueRound[], IssueEvent, type: string, ans
   ['`stop … from …` while an agent works', [open], comment(prevention), 'nothing', [notSure]],
   ['`stop … from …` with a pull request', [{ ...failed, pull: 8 }], comment(prevention), 'nothing', [notSure]],
   ['`stop … from …` in backticks', [], comment(`\`${prevention}\``), 'nothing', [notSure]],
-  ['a comment from two days ago', [], comment('/peer retyr', 2 * 24 * 60), 'nothing', []],
+  ['an unknown command from two days ago', [], comment('/peer retyr', 2 * 24 * 60), 'nothing', [notSure]],
+  ['a cancel from two days ago', [], comment('/peer cancel', 2 * 24 * 60), 'nothing', []],
   [
     'a comment that an older version took for work',
     [{ ...open, requestedAt: before(5) }],

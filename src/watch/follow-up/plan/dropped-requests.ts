@@ -1,3 +1,4 @@
+import { inlineCode } from '../../../base/lines.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import { linkRequests } from '../../../forge/text/replies.ts';
 import { listOpenRequests, requestIdsOf } from '../pull-to-task.ts';
@@ -9,9 +10,11 @@ export function describeDroppedRequests(input: PlanInput, { state, url, endedAt 
   const { threadRequests, reviews } = listOpenRequests(withoutHandledComments(input), buildFollowUpContext(input));
   const isInTime = ({ at }: { readonly at: number }): boolean => at <= (endedAt ?? at);
   const lineComments = threadRequests.map(({ request }) => request).filter(isInTime);
+  const cutShort = input.tasks.filter(({ hasEnded, cancelledAt }) => !hasEnded || (cancelledAt ?? 0) >= (endedAt ?? 1));
   const items = [
     ...linkRequests({ url, ...requestIdsOf(reviews.filter(isInTime)) }).map(({ link }) => link),
     ...lineComments.map(({ by, path, position }) => `what ${by} wrote on ${formatCodeSpans([path])}, ${position}`),
+    ...cutShort.flatMap(({ messages = [] }) => messages.map((text) => `the request ${inlineCode(text)}`)),
   ];
   if (items.length === 0) return null;
   const list = items.map((item) => `- ${item}`).join('\n');
