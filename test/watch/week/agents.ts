@@ -1,0 +1,134 @@
+import { Notes } from '../../../src/agents/attempt/notes.ts';
+import { formatTaskText } from '../../../src/agents/attempt/prompt.ts';
+import { type AttemptResult, failedResult, withSummary } from '../../../src/agents/attempt-result.ts';
+import { ExistingBranchPublisher } from '../../../src/agents/publish/existing-branch.ts';
+import { Grants } from '../../../src/agents/publish/grants.ts';
+import { NewBranchPublisher } from '../../../src/agents/publish/new-branch.ts';
+import type { Publisher, PublishRequest } from '../../../src/agents/publish/publisher.ts';
+import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
+import { ForgeError } from '../../../src/forge/errors.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import type { ForgeServer } from '../../../src/forge/server.ts';
+import { WorkspaceError } from '../../../src/git/errors.ts';
+import { createVerdict } from '../../../src/project/testing/verdict.ts';
+import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
+import { planQuestion } from '../../../src/protocol/plan.ts';
+import { existingBranchOf, isPlanning } from '../../../src/protocol/record.ts';
+import type { Random } from '../../sim/random.ts';
+import { type MemoryForge, repository } from './forge.ts';
+
+export interface AgentWorld {
+  readonly forge: MemoryForge;
+  readonly server: ForgeServer;
+  readonly random: Random;
+  /** The words of all requests that an agent has read, such as `wish7`. */
+  readonly heard: Set<string>;
+  readonly tell: (line: string) => void;
+}
+
+export const wishesIn = (text: string): readonly string[] => text.match(/wish\d+/g) ?? [];
+
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** One attempt. Dice replace the agent and its checks. The prompt, the notes and the publishers are real. */
+export class Attempt {
+  readonly notes: Notes;
+  readonly grants = new Grants();
+  readonly #abort = new AbortController();
+  readonly #job: Job;
+  readonly #world: AgentWorld;
+  readonly #report: (report: AgentReport) => void;
+
+  constructor(job: Job, world: AgentWorld, report: (report: AgentReport) => void) {
+    this.#job = job;
+    this.#world = world;
+    this.#report = report;
+    this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
+  }
+
+  stop(): void {
+    this.#abort.abort();
+  }
+
+  async run(): Promise<void> {
+    const result = await this.#work().catch((error: unknown): AttemptResult => {
+      if (error instanceof WorkspaceError) return failedResult(error.message, null, true);
+      if (error instanceof ForgeError || this.#abort.signal.aborted) return failedResult(`${error}`, null);
+      throw error;
+    });
+    const report = this.#abort.signal.aborted && result.type !== 'done' ? ({ type: 'stopped' } as const) : result;
+    this.#tell(report.type === 'failed' ? `fails: ${report.reason}` : `is ${report.type}`);
+    this.#report(report);
+  }
+
+  #tell(text: string): void {
+    const { id, body } = this.#job.task;
+    this.#world.tell(`agent ${id.slice(0, 8)} (${body.key.replace(/^.*widgets/, '').slice(0, 20)}) ${text}`);
+  }
+
+  #read(text: string): void {
+    for (const wish of wishesIn(text)) this.#world.heard.add(wish);
+    this.#tell(`reads ${wishesIn(text).join(', ') || 'its task'}`);
+  }
+
+  async #work(): Promise<AttemptResult> {
+    const { forge, random } = this.#world;
+    const { task, attempt } = this.#job;
+    const target = existingBranchOf(task.body);
+    const event = `${task.body.key}/${task.body.round}`;
+    const publisher = this.#createPublisher(event);
+    const earlier = await publisher.resumeEarlierPublish();
+    if (earlier !== null) return { ...earlier, costUsd: null } as AttemptResult;
+    const start = target && forge.branches.get(target.branch);
+    if (start === undefined) return failedResult('the branch is gone', null, true);
+    this.notes.open([]);
+    this.#read(formatTaskText(task) + this.notes.takePromptText().pendingText);
+    await sleep(random.whole(5_000, 100_000));
+    this.#abort.signal.throwIfAborted();
+    if (this.notes.hasPending) this.#read(this.notes.takePromptText().pendingText);
+    this.notes.close();
+    // What people say from now on comes too late for this agent.
+    await sleep(random.whole(0, 20_000));
+    this.#abort.signal.throwIfAborted();
+    const fate = random.weighted({ passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 });
+    if (fate === 'crashes' || fate === 'quits') return failedResult(`the agent ${fate}`, null, fate === 'quits');
+    // Each text is new, so that a text which appears twice is the mesh's doing.
+    const words = `Thought ${forge.nextId()}.`;
+    if (isPlanning(task.body))
+      return { ...failedResult('it has a plan', null, true), question: planQuestion, plan: words };
+    if (fate === 'asks') return { ...failedResult('it asks', null, true), question: `${words} Which one?` };
+    if (fate === 'declines') {
+      const summary = random.chance(0.5) ? `NOTHING TO DO: ${words}` : words;
+      const outcome = await publisher.endWithoutChanges(summary, (start ?? forge.commit(null, 'unchecked')).id);
+      return withSummary({ ...outcome, costUsd: null } as AttemptResult, summary);
+    }
+    const verdict = createVerdict(fate, { checks: [{ name: 'npm test', folder: '', result: checkResults[fate] }] });
+    const commit = forge.commit(start, fate === 'not-run' ? 'unverified' : fate, { task: task.id, attempt, event });
+    const outcome = await publisher.publish({
+      commit: commit.id,
+      workspace: { publishDir: '', tipAtStart: start?.id } as PublishRequest['workspace'],
+      fetchResult: { isCurrent: false } as PublishRequest['fetchResult'],
+      description: Promise.resolve({ summary: words, verdict, files: ['a.ts'] }),
+    });
+    return withSummary(withVerdict({ ...outcome, costUsd: null } as AttemptResult, verdict), words);
+  }
+
+  #createPublisher(event: string): Publisher {
+    const deps = {
+      job: this.#job,
+      event,
+      forge: new PullRequestForge(this.#world.server.repository(repository)),
+      grants: this.grants,
+      report: this.#report,
+      getNewCommentIds: () => this.notes.commentIds,
+      getCostUsd: () => null,
+      getModels: () => [],
+      backoffMs: [1_000, 5_000],
+      signal: this.#abort.signal,
+    };
+    const target = existingBranchOf(this.#job.task.body);
+    return target === null ? new NewBranchPublisher(deps) : new ExistingBranchPublisher(deps, target);
+  }
+}
+
+const checkResults = { passed: 'passed', failed: 'failed', 'not-run': 'not-run' } as const;

@@ -1,0 +1,237 @@
+import type { CodeHost } from '../../../src/forge/code-host.ts';
+import { ForgeError } from '../../../src/forge/errors.ts';
+import type { Pull, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
+import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
+import type { Issue, Tracker } from '../../../src/forge/tracker.ts';
+import { anna, historyOf, type MemoryForge, meshAccount, repository, type StoredPull } from './forge.ts';
+
+/** Carries one request to the forge, and its answer back. */
+export type Wire = <T>(request: () => Promise<T>) => Promise<T>;
+
+const url = 'https://github.com';
+const page = `${url}/${repository.owner}/${repository.name}`;
+
+function found<T>(value: T | undefined): T {
+  if (value === undefined) throw new ForgeError('not-found', 'there is none', 'check the number', 404);
+  return value;
+}
+
+const unused = (): never => {
+  throw new Error('the simulated week has no use for this request');
+};
+
+/** Opens the forge in memory through the interfaces that GitHub and Gitea implement. */
+export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
+  const overWire = <Api extends object>(api: Api): Api =>
+    Object.fromEntries(
+      Object.entries(api).map(([name, method]) => [name, (...args: unknown[]) => wire(() => method(...args))]),
+    ) as Api;
+  const server: ForgeServer = {
+    name: 'GitHub',
+    url,
+    urlVariable: 'GITHUB_SERVER_URL',
+    loginAdvice: 'log in',
+    renewalAdvice: 'log in again',
+    hasLogin: async () => true,
+    loginProblem: () => null,
+    fetchLoginName: async () => meshAccount.login,
+    repository: () => opened,
+    parseWebhook: () => null,
+  };
+  const opened: ForgeRepository = {
+    server,
+    name: repository,
+    host: overWire(hostOf(forge)),
+    tracker: overWire(trackerOf(forge)),
+    reviews: overWire(reviewsOf(forge)),
+  };
+  return server;
+}
+
+const hostOf = (forge: MemoryForge): CodeHost => ({
+  fetchInfo: async () => ({
+    ...repository,
+    id: 1,
+    defaultBranch: 'main',
+    isPrivate: false,
+    isArchived: false,
+    hasIssues: true,
+    hasPulls: true,
+    allowsAutoMerge: true,
+    mayPush: true,
+    parent: null,
+    readAt: forge.now(),
+  }),
+  gitAuthorization: async () => null,
+  findBranch: async () => null,
+  checkPermissions: unused,
+  findEntryType: unused,
+  listFolder: unused,
+  findPullTemplate: unused,
+  downloadImage: unused,
+  downloadAttachment: unused,
+});
+
+function trackerOf(forge: MemoryForge): Tracker {
+  const toIssue = (number: number): Issue => {
+    const { state, isLabelled, label } = found(forge.issues.get(number));
+    const texts = { title: `Task ${number}`, body: 'Please do it.', url: `${page}/issues/${number}` };
+    const [labels, commentCount] = [isLabelled ? [label] : [], forge.commentsOn(number).length];
+    return { ...texts, repository, number, state, author: anna.login, labels, commentCount, isPull: false };
+  };
+  const toClosing = ({ number, branch }: StoredPull) => ({ repository, number, branch });
+  const requirePlace = (number: number): number =>
+    forge.pulls.get(number)?.isDeleted ? found<number>(undefined) : number;
+  return {
+    fetchIssue: async (number) => toIssue(number),
+    listLabelledIssues: async (label) =>
+      [...forge.issues.keys()].map(toIssue).filter(({ state, labels }) => state === 'open' && labels.includes(label)),
+    listEvents: async (number) => forge.events.filter(({ issue }) => issue === number),
+    listEventsSince: async (since) => forge.events.filter(({ at }) => at >= since),
+    listComments: async (number) => forge.commentsOn(requirePlace(number)),
+    listCommentsSince: async (since) =>
+      [...forge.comments.values()].filter(({ editedAt }) => editedAt >= since).sort((a, b) => a.editedAt - b.editedAt),
+    listEditorsSince: async () => [],
+    hasWriteAccess: async () => true,
+    listBlockers: async () => [],
+    listClosingPulls: async (number) =>
+      forge
+        .openPulls()
+        .filter(({ issue }) => issue === number)
+        .map(toClosing),
+    findCloser: async (number) => {
+      const { closer } = found(forge.issues.get(number));
+      return closer && toClosing(closer);
+    },
+    postComment: async (issue, body) => {
+      const id = forge.comment(requirePlace(issue), meshAccount, body);
+      forge.noteWrite(`posts ${id} on #${issue}: ${body}`);
+      return id;
+    },
+    editComment: async (id, body) => {
+      const comment = found(forge.comments.get(id));
+      forge.comments.set(id, { ...comment, body, editedAt: forge.now() });
+      forge.noteWrite(`edits ${id} on #${comment.issue}: ${body}`);
+    },
+    deleteComment: async (id) => {
+      forge.comments.delete(found(forge.comments.get(id)).id);
+      forge.noteWrite(`deletes ${id}`);
+    },
+    react: async (issue, comment, reaction) => {
+      const line = `reacts to ${comment ?? `#${issue}`} with ${reaction}`;
+      if (!forge.reactions.has(line)) forge.noteWrite(line);
+      forge.reactions.add(line);
+    },
+    findAccount: unused,
+    createLabel: unused,
+    addLabels: unused,
+  };
+}
+
+function reviewsOf(forge: MemoryForge): Reviews {
+  const existing = (): StoredPull[] => [...forge.pulls.values()].filter(({ isDeleted }) => !isDeleted);
+  const pullOf = (number: number): StoredPull => found(existing().find((pull) => pull.number === number));
+  const change = (number: number, what: string, changes: Partial<StoredPull>): void => {
+    const pull = Object.assign(pullOf(number), changes);
+    forge.noteWrite(`${what} #${number}${changes.body === undefined ? '' : `: ${changes.body}`}`);
+    forge.mergeIfDue(pull);
+  };
+  const toFingerprint = ({ number, state, head, reviews, lineComments, ...pull }: StoredPull): PullFingerprint => {
+    const talk = [forge.commentsOn(number).map(({ id }) => id), reviews.length, lineComments.length];
+    const value = [state, head.id, head.ci, talk, pull.hasConflict, pull.isDraft, pull.isAutoMergeEnabled];
+    return { state, head: head.id, value, coversChecks: true };
+  };
+  return {
+    fetchPull: async (number) => toPull(pullOf(number)),
+    listPullsFrom: async (branch) =>
+      existing()
+        .filter((pull) => pull.branch === branch)
+        .map(toPull)
+        .reverse(),
+    listOpenPulls: async () => forge.openPulls().map(toPull),
+    listCommitMessages: async (number) =>
+      historyOf(pullOf(number).head).map(({ trailers }) =>
+        trailers === null ? 'Mine' : `Work\n\nMesh-Task: ${trailers.task}\nMesh-Event: ${trailers.event}`,
+      ),
+    listReviews: async (number) => [...pullOf(number).reviews],
+    listLineComments: async (number) => [...pullOf(number).lineComments],
+    fetchThreadStatus: async () => ({ resolvedThreadIds: new Set(), openCount: 0, isResolutionRequired: false }),
+    listChecks: async (commit) => {
+      const state = found(forge.commits.get(commit)).ci;
+      const check = { name: 'test', state, url: null, jobId: null, annotatedRunId: null, outputText: '' };
+      return { checks: [check], isComplete: true };
+    },
+    fetchFailureDetails: async () => ({ step: 'test', log: 'a test fails', annotations: [] }),
+    fetchMergeRules: async () => ({ requiredChecks: new Set(['test']), requiresResolvedThreads: false }),
+    fetchFingerprints: async (numbers) =>
+      new Map(
+        existing().flatMap((pull) => (numbers.includes(pull.number) ? [[pull.number, toFingerprint(pull)]] : [])),
+      ),
+    createPull: async ({ branch, title, body, isDraft }) => {
+      const head = forge.branches.get(branch);
+      if (head === undefined || forge.openPulls().some((pull) => pull.branch === branch))
+        throw new ForgeError('invalid', 'the branch is gone, or has a pull request', 'look there', 422);
+      const pull: StoredPull = {
+        number: forge.nextNumber(),
+        issue: Number(/^Closes #(\d+)/.exec(body)?.[1]),
+        branch,
+        title,
+        body,
+        isDraft,
+        head,
+        state: 'open',
+        openedAt: forge.now(),
+        endedAt: null,
+        mergedBy: null,
+        isAutoMergeEnabled: false,
+        hasConflict: false,
+        isDeleted: false,
+        draftedAt: null,
+        disabledAt: null,
+        reviews: [],
+        lineComments: [],
+      };
+      forge.pulls.set(pull.number, pull);
+      forge.noteWrite(`opens ${isDraft ? 'the draft ' : ''}#${pull.number} from ${branch}: ${body}`);
+      return toPull(pull);
+    },
+    markDraft: async (number) => change(number, 'makes a draft of', { isDraft: true, draftedAt: forge.now() }),
+    markReady: async (number, heldAt) => {
+      const { isDraft, draftedAt } = pullOf(number);
+      if (isDraft && (draftedAt ?? 0) <= (heldAt ?? 0)) change(number, 'ends the draft', { isDraft: false });
+    },
+    editDescription: async (number, body) => change(number, 'describes', { body }),
+    replyInThread: async (number, thread, body) => {
+      const { lineComments } = pullOf(number);
+      const [first, at] = [found(lineComments.find(({ id }) => id === thread)), forge.now()];
+      lineComments.push({ ...first, id: forge.nextId(), by: meshAccount.login, body, at, editedAt: at });
+      forge.noteWrite(`replies to ${thread} on #${number}: ${body}`);
+    },
+    enableAutoMerge: async (number, head, _hasFixedChecks, heldAt) => {
+      const pull = pullOf(number);
+      if ((pull.disabledAt ?? 0) > (heldAt ?? 0)) return false;
+      if (pull.state !== 'open' || pull.head.id !== head)
+        throw new ForgeError('invalid', 'the pull request has changed', 'try again', 409);
+      change(number, 'turns auto-merge on for', { isAutoMergeEnabled: true });
+      return pull.mergedBy !== null;
+    },
+    disableAutoMerge: async (number) =>
+      change(number, 'turns auto-merge off for', { isAutoMergeEnabled: false, disabledAt: forge.now() }),
+    countMergesInto: unused,
+    retitle: unused,
+    updateBranch: unused,
+  };
+}
+
+const toPull = (pull: StoredPull): Pull => ({
+  ...pull,
+  url: `${page}/pull/${pull.number}`,
+  author: meshAccount.login,
+  head: pull.head.id,
+  base: 'main',
+  fork: null,
+  isMergeable: !pull.hasConflict,
+  isBehind: false,
+  isEmpty: false,
+  pendingReviewerCount: 0,
+});

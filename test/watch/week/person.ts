@@ -1,0 +1,205 @@
+import type { Review } from '../../../src/forge/reviews.ts';
+import { ControlError } from '../../../src/peer/control/errors.ts';
+import { tasksJson } from '../../../src/peer/control/json.ts';
+import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
+import type { PeerService } from '../../../src/peer/service.ts';
+import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
+import type { Random } from '../../sim/random.ts';
+import { anna, type MemoryForge, type StoredIssue, type StoredPull } from './forge.ts';
+
+/** Something that Anna has asked for. Its text has a word of its own, such as `wish7`. */
+export interface Wish {
+  readonly word: string;
+  readonly issue: number;
+  /** Matches a comment of the mesh that is about it. */
+  readonly reference: RegExp;
+  isWithdrawn: boolean;
+}
+
+type Deed = () => void | Promise<void>;
+
+/** Anna uses the mesh as people do: at any moment, and without reading the manual. */
+export class Person {
+  readonly wishes: Wish[] = [];
+  /** How often she has put the label on an issue again. That may start a second piece of work. */
+  readonly repeats = new Map<number, number>();
+  /** The issues whose work she has stopped. What she writes there is for people, until she gives a command again. */
+  readonly #stopped = new Set<number>();
+  readonly #forge: MemoryForge;
+  readonly #service: PeerService;
+  readonly #random: Random;
+  readonly #tell: (line: string) => void;
+
+  constructor(forge: MemoryForge, service: PeerService, random: Random, tell: (line: string) => void) {
+    this.#forge = forge;
+    this.#service = service;
+    this.#random = random;
+    this.#tell = (line) => tell(`Anna ${line}`);
+  }
+
+  async act(): Promise<void> {
+    const issues = [...this.#forge.issues.values()].filter(({ state }) => state === 'open');
+    const pulls = this.#forge.openPulls();
+    const deeds: (readonly [weight: number, Deed])[] = [
+      [issues.length < 2 ? 12 : 1, () => this.#file()],
+      ...(issues.length > 0 ? this.#deedsOnIssue(this.#random.pick(issues)) : []),
+      ...(pulls.length > 0 ? this.#deedsOnPull(this.#random.pick(pulls)) : []),
+    ];
+    await this.#random.pick(deeds.flatMap(([weight, deed]) => Array<Deed>(weight).fill(deed)))();
+  }
+
+  #deedsOnIssue(issue: StoredIssue): (readonly [number, Deed])[] {
+    const { number } = issue;
+    return [
+      [6, () => this.#request(number, number, '/peer add')],
+      [issue.label === 'peer' ? 0 : 4, () => this.#request(number, number, '> The plan\n/peer approve\n\nMind')],
+      [1, () => void this.#say(number, number, '/peer')],
+      [1, () => this.#stop(number, number)],
+      [1, () => this.#toggleLabel(issue)],
+      [1, () => this.#closeIssue(issue)],
+      [3, () => this.#answerOnPage(number)],
+    ];
+  }
+
+  #deedsOnPull(pull: StoredPull): (readonly [number, Deed])[] {
+    const { number, issue } = pull;
+    return [
+      [4, () => this.#request(issue, number, '/peer add')],
+      [3, () => this.#review(pull, 'changes-requested', 'Please add')],
+      [5, () => this.#review(pull, 'approved')],
+      [1, () => this.#review(pull, 'approved', 'Good.\n\n/peer add')],
+      [3, () => this.#commentOnLine(pull)],
+      [3, () => this.#push(pull)],
+      [this.#forge.canMerge(pull) ? 3 : 0, () => this.#end(pull, 'merges')],
+      [1, () => this.#end(pull, this.#random.pick(['closes', 'deletes', 'deletes the branch of']))],
+      [1, () => this.#stop(issue, number)],
+      [1, () => this.#editDescription(pull)],
+    ];
+  }
+
+  #file(): void {
+    const label = this.#random.chance(0.15) ? 'peer:plan' : 'peer';
+    const issue = { number: this.#forge.nextNumber(), state: 'open', isLabelled: false, label, closer: null } as const;
+    this.#forge.issues.set(issue.number, issue);
+    this.#toggleLabel(issue);
+  }
+
+  #toggleLabel(issue: StoredIssue): void {
+    const { number, isLabelled, label } = issue;
+    this.#tell(`${isLabelled ? 'removes' : 'adds'} the label ${label} on #${number}`);
+    if (isLabelled) this.#callOff(number);
+    else {
+      this.#stopped.delete(number);
+      this.repeats.set(number, (this.repeats.get(number) ?? -1) + 1);
+    }
+    this.#forge.setLabel(issue, !isLabelled);
+  }
+
+  #closeIssue(issue: StoredIssue): void {
+    this.#tell(`closes #${issue.number}`);
+    this.#callOff(issue.number);
+    this.#forge.closeIssue(issue, null);
+  }
+
+  #stop(issue: number, place: number): void {
+    this.#say(issue, place, '/peer stop');
+    this.#callOff(issue);
+  }
+
+  #callOff(issue: number): void {
+    this.#stopped.add(issue);
+    this.#withdraw((wish) => wish.issue === issue);
+  }
+
+  #withdraw(applies: (wish: Wish) => boolean): void {
+    for (const wish of this.wishes.filter(applies)) wish.isWithdrawn = true;
+  }
+
+  #say(issue: number, place: number, body: string): number {
+    this.#stopped.delete(issue);
+    const id = this.#forge.comment(place, anna, body);
+    this.#tell(`writes ${id} on #${place}: ${body}`);
+    return id;
+  }
+
+  #nextWord = (): string => `wish${this.wishes.length + 1}`;
+
+  #wish(issue: number, reference: string): Wish {
+    const wish = {
+      word: this.#nextWord(),
+      issue,
+      reference: new RegExp(reference),
+      isWithdrawn: this.#stopped.has(issue),
+    };
+    this.wishes.push(wish);
+    return wish;
+  }
+
+  #request(issue: number, place: number, words: string): void {
+    this.#wish(issue, `issuecomment-${this.#say(issue, place, `${words} ${this.#nextWord()} please`)}\\)`);
+  }
+
+  /** An approval withdraws what the reviewer's earlier reviews asked for, unless that was a command. */
+  #review(pull: StoredPull, verdict: Review['verdict'], words?: string): void {
+    const [id, body] = [this.#forge.nextId(), words === undefined ? '' : `${words} ${this.#nextWord()}`];
+    this.#tell(`reviews #${pull.number} (${id}, ${verdict}): ${body}`);
+    const earlier = pull.reviews.filter((review) => verdict === 'approved' && review.verdict === 'changes-requested');
+    this.#withdraw(({ word }) => earlier.some((review) => review.body.endsWith(word)));
+    if (body.includes('/peer')) this.#stopped.delete(pull.issue);
+    if (words !== undefined) this.#wish(pull.issue, `pullrequestreview-${id}\\)`);
+    pull.reviews.push({ id, by: anna.login, body, at: this.#forge.now(), verdict });
+    this.#forge.mergeIfDue(pull);
+  }
+
+  #commentOnLine({ number, issue, lineComments }: StoredPull): void {
+    const [id, at, body] = [this.#forge.nextId(), this.#forge.now(), `Rename it to ${this.#nextWord()}`];
+    const thread = lineComments.length > 0 && this.#random.chance(0.4) ? this.#random.pick(lineComments).thread : id;
+    const position = `line ${thread}`;
+    this.#tell(`writes ${id} on ${position} of #${number}: ${body}`);
+    lineComments.push({ id, thread, by: anna.login, body, at, editedAt: at, path: 'a.ts', position, hunk: '+a' });
+    this.#wish(issue, `${position}\\b`);
+  }
+
+  #push({ number, branch, head }: StoredPull): void {
+    const commit = this.#forge.commit(head, 'unchecked');
+    this.#tell(`pushes ${commit.id.slice(0, 7)} to #${number}`);
+    this.#forge.push(branch, commit);
+  }
+
+  #editDescription(pull: StoredPull): void {
+    this.#tell(`adds a line to the description of #${pull.number}`);
+    pull.body += '\r\n\r\nA note by Anna.';
+  }
+
+  /** To delete a pull request is to throw its work away, with what was asked of it. */
+  #end(pull: StoredPull, how: 'merges' | 'closes' | 'deletes' | 'deletes the branch of'): void {
+    this.#tell(`${how} #${pull.number}`);
+    this.#forge.end(pull, how === 'merges' ? anna : null);
+    if (how === 'deletes the branch of') this.#forge.branches.delete(pull.branch);
+    if (how !== 'deletes') return;
+    pull.isDeleted = true;
+    for (const { id } of this.#forge.commentsOn(pull.number)) this.#forge.comments.delete(id);
+    this.#withdraw(({ issue }) => issue === pull.issue);
+  }
+
+  /** A refusal is an answer too: she sees it at once. */
+  async #answerOnPage(issue: number): Promise<void> {
+    const view = this.#service.view();
+    const work = piecesOfWork(tasksJson(view)).findLast(({ origin }) => parseIssueKey(origin.key)?.number === issue);
+    const task = work && view.task(work.current.id);
+    if (!task) return;
+    const wish = this.#wish(issue, `not carried out[^]*${this.#nextWord()}\\b`);
+    const answer = `Add ${wish.word}`;
+    this.#tell(`answers #${issue} on the page: ${answer}`);
+    const { reply } = await retryTask(this.#service, task, { answer, allowWorkflows: false }).catch(
+      (error: unknown) => {
+        if (error instanceof ControlError) return { reply: { type: 'refused' } };
+        throw error;
+      },
+    );
+    if (reply.type !== 'refused') return;
+    this.#tell(`sees that ${wish.word} is refused`);
+    wish.isWithdrawn = true;
+  }
+}

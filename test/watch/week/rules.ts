@@ -1,0 +1,133 @@
+/** The five rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
+import { formatTaskText } from '../../../src/agents/attempt/prompt.ts';
+import type { Notice } from '../../../src/daemon/notify/notice.ts';
+import type { TaskView } from '../../../src/peer/core/step/io.ts';
+import { notesWithText } from '../../../src/protocol/state.ts';
+import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
+import type { Work } from '../../../src/view/work.ts';
+import { wishesIn } from './agents.ts';
+import { historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
+import type { Person } from './person.ts';
+
+export interface QuietWeek {
+  readonly forge: MemoryForge;
+  readonly person: Person;
+  readonly heard: ReadonlySet<string>;
+  readonly tasks: readonly TaskView[];
+  /** The rows of `peer status` and of the page. */
+  readonly rows: readonly Work[];
+  readonly notices: readonly Notice[];
+  /** What the mesh wrote in further polls, by the same PC and by one that had just started. */
+  readonly lateWrites: readonly string[];
+}
+
+type Rule = (week: QuietWeek) => readonly (string | false)[];
+
+const saidOn = (forge: MemoryForge, place: number): readonly string[] =>
+  forge.commentsOn(place).flatMap(({ by, body }) => (by === meshAccount ? body : []));
+
+const pullsOf = (forge: MemoryForge, issue: number): readonly StoredPull[] =>
+  [...forge.pulls.values()].filter((pull) => pull.issue === issue);
+
+const rowsOf = (rows: readonly Work[], issue: number): readonly Work[] =>
+  rows.filter(({ origin }) => parseIssueKey(origin.key)?.number === issue);
+
+/** A failed commit is also merged if only unchecked commits follow it. */
+const noFailedCommitIsMerged: Rule = ({ forge }) =>
+  [...forge.pulls.values()].map(({ number, mergedBy, head }) => {
+    const judged = historyOf(head).find(({ verdict }) => verdict === 'passed' || verdict === 'failed');
+    return mergedBy === meshAccount.login && judged?.verdict === 'failed' && `auto-merge took #${number}, which fails`;
+  });
+
+/** What a task itself answers: it has failed with these words in hand, or its history says that they came too late. */
+function answeredBy({ task, state, story }: TaskView): readonly string[] {
+  const kept =
+    state.phase.name === 'failed' ? [formatTaskText(task), ...notesWithText(state).map(({ text }) => text)] : [];
+  return wishesIn([...kept, ...story.flatMap(({ event, detail }) => (event === 'note-late' ? detail : []))].join());
+}
+
+const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
+  person.wishes.map(({ word, issue, reference, isWithdrawn }) => {
+    if (heard.has(word) || isWithdrawn || tasks.flatMap(answeredBy).includes(word)) return false;
+    const places = [issue, ...pullsOf(forge, issue).map(({ number }) => number)];
+    const isAnswered = places.flatMap((place) => saidOn(forge, place)).some((body) => reference.test(body));
+    return !isAnswered && `${word} reached no agent, and got no answer`;
+  });
+
+const headlines = {
+  passed: /^Verified/m,
+  failed: /^\*\*Not ready/m,
+  unverified: /^Not verified/m,
+  unchecked: /^Not checked by the mesh/m,
+};
+
+const allAgreeWithTheHead: Rule = ({ forge, rows }) =>
+  [...forge.pulls.values()].flatMap((pull) => {
+    const { number, issue, state, head, body } = pull;
+    const row = rows.find((one) => one.pull?.number === number);
+    const isLatest = row !== undefined && row === rowsOf(rows, issue).at(-1);
+    const progress = isLatest ? (saidOn(forge, issue).find((text) => text.includes(':progress -->')) ?? '') : null;
+    const wrong = (what: string): string =>
+      `${what} is wrong about #${number} (${state}, ${head.verdict}, CI ${head.ci})`;
+    if (state !== 'open')
+      return [
+        // New work on the issue takes over the row of a closed pull request.
+        (row === undefined ? state === 'merged' : row.status !== state) && wrong(`the row (${row?.status})`),
+        progress?.includes(`#${number} ${state === 'merged' ? 'is merged' : 'was closed'}`) === false &&
+          wrong('the progress comment'),
+      ];
+    const claims = Object.entries(headlines).flatMap(([verdict, headline]) => (headline.test(body) ? verdict : []));
+    const fails = head.verdict === 'failed' || head.ci === 'failed';
+    const isRowTrue =
+      row?.head?.commit === head.id &&
+      row.head.verdict === head.verdict &&
+      row.pull?.checks === head.ci &&
+      ['answer', 'approval', 'retry', fails ? 'fix' : 'review'].includes(row.waitsFor ?? '');
+    const isProgressTrue =
+      progress === null ||
+      (progress.includes(`#${number}`) &&
+        /but (its checks fail|CI fails)/.test(progress) === fails &&
+        progress.includes('not checked by the mesh') === (head.verdict === 'unchecked') &&
+        !/waits|working|publishing|looking for/.test(progress));
+    return [
+      (claims.join() !== head.verdict || !body.includes(head.id.slice(0, 7))) && wrong('the description'),
+      !isRowTrue && wrong(`the row (${row?.waitsFor}, ${row?.head?.verdict})`),
+      !isProgressTrue && wrong('the progress comment'),
+    ];
+  });
+
+/** Only the label, put on once more, may start a second piece of work. */
+const oneIssueIsOnePiece: Rule = ({ forge, person, rows }) =>
+  [...forge.issues.keys()].flatMap((issue) => {
+    const allowed = 1 + (person.repeats.get(issue) ?? 0);
+    const open = pullsOf(forge, issue).filter(({ state }) => state === 'open');
+    const rowCount = rowsOf(rows, issue).length;
+    return [
+      open.length > allowed && `#${issue} has ${open.length} open pull requests`,
+      (rowCount > allowed || rowCount < open.length) && `#${issue} has ${rowCount} rows`,
+    ];
+  });
+
+const repeated = (texts: readonly string[]): readonly string[] =>
+  texts.filter((text, index) => texts.indexOf(text) < index);
+
+const nothingIsSaidTwice: Rule = ({ forge, notices, lateWrites }) => {
+  const comments = [...forge.issues.keys(), ...forge.pulls.keys()].flatMap((place) =>
+    saidOn(forge, place).map((body) => `#${place} ${/<!-- issue-mesh.*?-->/.exec(body)?.[0] ?? body}`),
+  );
+  const replies = [...forge.pulls.values()].flatMap(({ lineComments }) =>
+    lineComments.map(({ thread, body }) => `thread ${thread} ${body}`),
+  );
+  return [
+    ...repeated([...comments, ...replies]).map((text) => `said twice: ${text}`),
+    ...repeated(notices.map(({ task, title, text }) => `${task.slice(0, 8)} ${title}: ${text}`)).map(
+      (text) => `notified twice: ${text}`,
+    ),
+    ...lateWrites.map((line) => `one more poll ${line}`),
+  ];
+};
+
+const rules = [noFailedCommitIsMerged, noRequestIsLost, allAgreeWithTheHead, oneIssueIsOnePiece, nothingIsSaidTwice];
+
+export const findViolations = (week: QuietWeek): readonly string[] =>
+  rules.flatMap((rule, index) => rule(week).flatMap((text) => (text === false ? [] : `rule ${index + 1}: ${text}`)));

@@ -1,0 +1,45 @@
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import * as comments from '../../../src/forge/comments.ts';
+import * as hold from '../../../src/forge/hold.ts';
+import * as droppedRequests from '../../../src/watch/follow-up/plan/dropped-requests.ts';
+import * as triggers from '../../../src/watch/intake/triggers.ts';
+import { seedAfter } from '../../sim/seeds.ts';
+import { simulateWeek } from './week.ts';
+
+/** WEEK_SEEDS chooses other seeds, such as `1-5000` or `42`. */
+const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? '1-200').split('-').map(Number);
+const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+
+test.each(seeds)('week %i breaks no rule', async (seed) => {
+  const { violations, story } = await simulateWeek(seed);
+  expect(violations, `\n${story.join('\n')}\n`).toEqual([]);
+});
+
+test('the same seed gives the same week', async () => {
+  expect(await simulateWeek(first)).toEqual(await simulateWeek(first));
+});
+
+describe('a planted fault', () => {
+  afterEach(() => void vi.restoreAllMocks());
+
+  test.each<readonly [rule: number, fault: string, plant: () => unknown]>([
+    [1, 'a failing commit is not held', () => vi.spyOn(hold, 'holdPull').mockResolvedValue()],
+    [
+      2,
+      'a merge drops requests in silence',
+      () => vi.spyOn(droppedRequests, 'describeDroppedRequests').mockReturnValue(null),
+    ],
+    [3, 'the description keeps its first verdict', () => vi.spyOn(comments, 'ensureSection').mockResolvedValue()],
+    [4, 'a comment on the issue starts new work', () => vi.spyOn(triggers, 'findPullFor').mockReturnValue(null)],
+    [
+      5,
+      'a PC does not recognize the comments of the mesh',
+      () => vi.spyOn(comments.MeshComments.prototype, 'filter').mockResolvedValue([]),
+    ],
+  ])('breaks rule %i: %s', async (rule, _fault, plant) => {
+    plant();
+    const find = async (seed: number): Promise<string> =>
+      (await simulateWeek(seed)).violations.find((text) => text.startsWith(`rule ${rule}:`)) ?? find(seedAfter(seed));
+    expect(await find(1)).toMatch(`rule ${rule}:`);
+  });
+});
