@@ -110,8 +110,8 @@ export const hasEndedBefore = (at: WallMs, { endedAt }: IssueRound): boolean => 
 export function clarify(trigger: TriggerEvent, rounds: readonly IssueRound[]): TriggerEvent {
   const { type, at, beginsLikeStop = false } = trigger;
   const earlierRounds = rounds.filter(({ requestedAt }) => requestedAt < at);
-  const endedRounds = earlierRounds.filter((round) => hasEndedBefore(at, round));
-  const isAnswer = endedRounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1)?.hasAsked === true;
+  const last = earlierRounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
+  const isAnswer = last?.hasAsked === true && hasEndedBefore(at, last);
   const wasIdle = earlierRounds.every((round) => hasEndedBefore(at, round) && round.pull === null);
   return type === 'start' && (isAnswer || (beginsLikeStop && wasIdle)) ? { ...trigger, isVague: false } : trigger;
 }

@@ -69,6 +69,16 @@ test.each<readonly [string, readonly IssueRound[], IssueEvent, type: string, ans
   ['a retry after the task has failed', [failed], comment('/peer retry'), 'started', []],
   ['a short answer to a question', [{ ...failed, hasAsked: true }], comment('/peer no'), 'started', []],
   ['a word as the answer to a question', [{ ...failed, hasAsked: true }], comment('/peer hello'), 'started', []],
+  [
+    'a word after the question has got its answer',
+    [
+      { ...failed, hasAsked: true },
+      { ...open, requestedAt: before(6) },
+    ],
+    comment('/peer hello'),
+    'nothing',
+    [notSure],
+  ],
   ['calling it off after a question', [{ ...failed, hasAsked: true }], comment(neverMind), 'nothing', [notSure]],
   ['calling it off on a new issue', [], comment(neverMind), 'nothing', [notSure]],
   ['`stop … from …` on a new issue', [], comment(prevention), 'started', []],
