@@ -99,7 +99,7 @@ export class WatchedIssues implements WatcherMesh {
           ...(hadNothingToDo && { hadNothingToDo }),
           ...(taskView?.state.notes && { notedCommentIds: noteCommentIds(taskView.state) }),
           ...(taskView !== null && isPlanning(taskView.task.body) && { isPlanning: true }),
-          ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget }),
+          ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget, mergedAt: taskView.pull.endedAt }),
         };
         // A failure needs no user attention if the task was pruned or retried.
         if (end?.name !== 'failed' || taskView === null || rounds.some((other) => other.round > round))

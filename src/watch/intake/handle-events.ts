@@ -52,7 +52,7 @@ export interface EventContext {
   /** Cancels the issue's open task. */
   stop(trigger: TriggerEvent): Promise<void>;
   /** Whether the issue was closed by merging a pull request that the mesh opened for it. */
-  isSolvedByMesh(issue: number): Promise<boolean>;
+  isSolvedByMesh(issue: number, closedAt: WallMs): Promise<boolean>;
   /** Whether the issue has the watch's own label now. */
   hasWatchLabel(issue: number): Promise<boolean>;
   /** Whether the pull request was open at the time `at`. */
@@ -90,7 +90,7 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     if (event === 'closed') {
       // Closing an issue stops its work and needs no permission check. Do not stop if the mesh's own merged pull
       // request closed the issue, because the issue may have other tasks.
-      if (!(await context.isSolvedByMesh(issue))) authorizedTriggers.push(trigger);
+      if (!(await context.isSolvedByMesh(issue, trigger.at))) authorizedTriggers.push(trigger);
       return;
     }
     if (await onlyTidiesUp(context, trigger, authorizedTriggers)) return;

@@ -299,10 +299,10 @@ export class RepositoryWatcher {
         await this.#blockedIssues.stopWaiting(trigger.issue);
         await mesh.cancelTasks(issueKey(repository, trigger.issue), trigger);
       },
-      isSolvedByMesh: async (issue) => {
+      isSolvedByMesh: async (issue, closedAt) => {
         const rounds = mesh.rounds(issueKey(repository, issue));
         // After a restart, this saves one request per recently solved issue.
-        if (rounds.every(({ merged }) => merged !== undefined)) return rounds.length > 0;
+        if (rounds.every(({ merged, mergedAt = 0 }) => merged && mergedAt <= closedAt)) return rounds.length > 0;
         const closer = await nullIfRefused(tracker.findCloser(issue));
         return closer !== null && isMeshPullFor({ repository, number: issue }, rounds, closer);
       },

@@ -87,6 +87,7 @@ export interface IssueRound {
    * if no merge is known.
    */
   readonly merged?: 'default-branch' | 'named-base';
+  readonly mergedAt?: WallMs | undefined;
   /** True if the task cannot start until other issues are closed. */
   readonly isBlocked?: boolean;
   /** True if the task only presents a plan. */

@@ -42,7 +42,16 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
     server,
     name: repository,
     host: overWire(hostOf(forge)),
-    tracker: overWire(trackerOf(forge)),
+    tracker: {
+      ...overWire(trackerOf(forge)),
+      // The mesh does not retry a reaction that gets lost, but a later poller may. Only the first try is a write.
+      react: async (issue, comment, reaction) => {
+        const line = `reacts to ${comment ?? `#${issue}`} with ${reaction}`;
+        if (!forge.reactions.has(line)) forge.noteWrite(line);
+        forge.reactions.add(line);
+        await wire(async () => {});
+      },
+    },
     reviews: overWire(reviewsOf(forge)),
   };
   return server;
@@ -72,7 +81,7 @@ const hostOf = (forge: MemoryForge): CodeHost => ({
   downloadAttachment: unused,
 });
 
-function trackerOf(forge: MemoryForge): Tracker {
+function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
   const toIssue = (number: number): Issue => {
     const { state, isLabelled, label } = found(forge.issues.get(number));
     const texts = { title: `Task ${number}`, body: 'Please do it.', url: `${page}/issues/${number}` };
@@ -116,11 +125,6 @@ function trackerOf(forge: MemoryForge): Tracker {
     deleteComment: async (id) => {
       forge.comments.delete(found(forge.comments.get(id)).id);
       forge.noteWrite(`deletes ${id}`);
-    },
-    react: async (issue, comment, reaction) => {
-      const line = `reacts to ${comment ?? `#${issue}`} with ${reaction}`;
-      if (!forge.reactions.has(line)) forge.noteWrite(line);
-      forge.reactions.add(line);
     },
     findAccount: unused,
     createLabel: unused,
