@@ -308,7 +308,7 @@ export class WorkLoop {
   }
 
   async #commitAndTest(summary: string | null): Promise<CheckedWork> {
-    const { workspace, tests, checkpointer, reportProgress } = this.#deps;
+    const { workspace, tests, checkpointer, isNewWork, reportProgress } = this.#deps;
     if (hasNothingToDo(summary)) return { type: 'unchanged', summary };
     reportProgress('the agent has finished; committing its work');
     if (await tests.hasCommitHook()) {
@@ -330,11 +330,14 @@ export class WorkLoop {
     this.#base ??= await workspace.advanceBaseline(await fetching, this.#signal);
     const base = this.#base;
     const merge = await workspace.mergeWithBaseline(publishable, this.#signal);
+    const change = merge.type === 'conflict' ? null : await tests.readChange(publishable, merge.commit, this.#signal);
+    // Somebody has made the same change on the base branch meanwhile.
+    if (isNewWork && base.commit !== workspace.remoteBase && change?.changedPaths.length === 0)
+      return { type: 'unchanged', summary };
     if (merge.type === 'clean') reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
+    if (change === null) await checkpointer.save(commit);
     const verdict =
-      merge.type === 'conflict'
-        ? createConflictVerdict(base, merge.paths)
-        : { ...(await this.#runTests(commit, await tests.readChange(publishable, merge.commit, this.#signal))), base };
+      change === null ? createConflictVerdict(base, merge) : { ...(await this.#runTests(commit, change)), base };
     for (const line of [...describeChecks(verdict), describeVerdict(verdict)]) reportProgress(line);
     return { type: 'finished', summary, commit, base, merge, verdict };
   }

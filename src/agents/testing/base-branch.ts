@@ -18,8 +18,12 @@ const listPaths = (paths: readonly string[], maxCount: number): string =>
     maxCount,
   ).join(', ');
 
-export const createConflictVerdict = (base: Base, paths: readonly string[]): Verdict =>
-  createVerdict('not-run', { reason: `it conflicts with ${describeBase(base)}, in ${listPaths(paths, 5)}` });
+const conflictsOf = (merge: TrialMerge): readonly string[] => (merge.type === 'conflict' ? merge.paths : []);
+
+export const createConflictVerdict = (base: Base, merge: TrialMerge): Verdict =>
+  createVerdict('not-run', {
+    reason: `it conflicts with ${describeBase(base)}, in ${listPaths(conflictsOf(merge), 5)}`,
+  });
 
 /** Merges the base branch into the agent's files, and returns the words that tell it so. */
 export async function bringInBaseBranch(
@@ -28,7 +32,7 @@ export async function bringInBaseBranch(
   deadline: Deadline,
 ): Promise<string> {
   const { signal } = deadline;
-  const conflicts = merge.type === 'conflict' ? merge.paths : [];
+  const conflicts = conflictsOf(merge);
   const newCommits = await listNewCommits({ publishDir: workspace.publishDir, signal }, commit, base.commit, conflicts);
   const run = async (script: string): Promise<boolean> =>
     (await tests.checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;

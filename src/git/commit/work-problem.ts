@@ -3,7 +3,7 @@ import { limitList } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { GitError, git } from '../git.ts';
-import { gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
+import { findMergeBase, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { describeLeak, findLeaks, type Leak } from './checks/leaks.ts';
 import { findLargeFiles, findLfsChanges, isAttributesFile } from './checks/lfs.ts';
 import { findConflicts, type TextChange } from './checks/text-changes.ts';
@@ -17,6 +17,8 @@ import type { CommittedWork, SnapshotRequest, StagedWork, Work } from './work.ts
 export type WorkProblem =
   | { readonly code: 'unfinished-operation'; readonly operation: GitOperation }
   | { readonly code: 'conflicts'; readonly files: readonly string[] }
+  /** These files lack the changes of the commit that the peer has merged, as after `git reset --hard`. */
+  | { readonly code: 'undone-merge'; readonly commit: CommitId; readonly files: readonly string[] }
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
   /** The work tree lacks changes that the agent committed, stashed or left in another worktree. */
   | { readonly code: 'work-elsewhere'; readonly locations: readonly string[]; readonly branch: string }
@@ -44,6 +46,8 @@ export async function findWorkProblem(
   if (nested.length > 0) return { code: 'nested-repositories', folders: nested };
   const files = [...work.staged.unresolvedPaths, ...(await findConflicts(request, work, textChanges))];
   if (files.length > 0) return { code: 'conflicts', files: [...new Set(files)] };
+  const undoneMerge = await findUndoneMerge(request, work);
+  if (undoneMerge !== null) return undoneMerge;
   const { head, tree, baseTree } = work;
   const locations = await findMissingWork(request, work, externalWorktrees);
   if (locations.length > 0) return { code: 'work-elsewhere', locations, branch };
@@ -53,6 +57,18 @@ export async function findWorkProblem(
   if (head.branch === branch || tree !== head.tree || head.commit === null) return null;
   const isInPeerRepository = await hasCommit(head.commit, publishGitOptions(request));
   return isInPeerRepository ? { code: 'other-commit', commit: head.commit, branch } : null;
+}
+
+/** The commit would have `merged` as a parent, and so silently revert what others did. */
+async function findUndoneMerge(request: SnapshotRequest, { tree }: Work): Promise<WorkProblem | null> {
+  const { base, merged } = request;
+  const options = publishGitOptions(request);
+  const fork = merged && (await findMergeBase(base, merged, options));
+  if (merged === null || fork === null) return null;
+  const [theirs, ours] = await awaitAll([changedPaths(fork, merged, options), changedPaths(fork, tree, options)]);
+  const changed = new Set(ours);
+  const files = theirs.filter((path) => !changed.has(path));
+  return files.length === 0 ? null : { code: 'undone-merge', commit: merged, files };
 }
 
 /** Checks a new commit for secrets, and for files that cannot be pushed. */
@@ -165,6 +181,8 @@ export function describeWorkProblem(problem: WorkProblem): string {
       return `the agent left an unfinished \`git ${problem.operation}\``;
     case 'conflicts':
       return `the agent left merge conflicts in ${formatPaths(problem.files)}`;
+    case 'undone-merge':
+      return `the agent undid what others have changed in ${formatPaths(problem.files)}`;
     case 'nested-repositories':
       return `the agent left a git repository of its own in ${formatPaths(problem.folders)}`;
     case 'work-elsewhere':
@@ -197,6 +215,8 @@ function adviceFor(problem: WorkProblem): string {
         'Resolve them, then run `git add` for these files.',
         'If a file is meant to contain conflict markers, set `conflict-marker-size=32` for it in `.gitattributes`.',
       ].join(' ');
+    case 'undone-merge':
+      return `Your work must contain ${problem.commit}. Commit it, and run \`git merge ${problem.commit}\`.`;
     case 'nested-repositories':
       return [
         'Its files cannot be published from there. Remove its `.git`, so that they become part of this repository.',

@@ -72,6 +72,9 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   };
   const resume = async (base: CommitId, remoteBase: CommitId, saved: CommitId, isAsSaved: boolean) => {
     const reopened = await reopenUnfinished(base, saved, options);
+    // New work that has merged its base branch sits on that branch's commits, which are not the agent's.
+    if (existingBranch === null && reopened.start !== base && (await isAncestor(reopened.start, tip, options)))
+      return withTarget({ base, remoteBase, start: base, saved, merged: reopened.start, conflicting: null, isAsSaved });
     const merged = reopened.merged ?? (branchToMerge === null ? null : await findMerged(request, base, saved));
     return withTarget({ base, remoteBase, start: reopened.start, saved, merged, conflicting: null, isAsSaved });
   };

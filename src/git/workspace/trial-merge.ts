@@ -65,7 +65,10 @@ export function buildMergeScript(tip: CommitId, merged: CommitId | null, strayPa
     'set -e',
     'head=$(git rev-parse HEAD)',
     `git add --all -- . ${exclusions.join(' ')}`,
-    `work=$(git commit-tree -m work -p HEAD ${merged === null ? '' : `-p ${merged}`} "$(git write-tree)")`,
+    // The agent may have left a merge of its own uncommitted.
+    'own=$(git rev-parse --quiet --verify MERGE_HEAD || true)',
+    `work=$(git commit-tree -m work -p HEAD \${own:+-p "$own"} ${merged === null ? '' : `-p ${merged}`} "$(git write-tree)")`,
+    'git merge --quit',
     `trap 'git update-ref HEAD "$head"' EXIT`,
     'git update-ref HEAD "$work"',
     `git merge --quiet --no-commit --no-ff ${tip} || git rev-parse --quiet --verify MERGE_HEAD`,

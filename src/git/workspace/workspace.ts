@@ -21,13 +21,13 @@ import {
   type WorkSnapshot,
 } from '../commit/snapshot.ts';
 import { noArtifacts } from '../commit/staging/artifacts.ts';
-import { listTreeFiles } from '../commit/staging/index-files.ts';
+import { type GitFileEntry, isGitlink, listTreeFiles } from '../commit/staging/index-files.ts';
 import { watchClone } from '../commit/staging/stage.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths, findSkippableFolders, makeReadableForGit, removeFolder, sizeOnDisk } from '../folders.ts';
-import { isAncestor } from '../git-queries.ts';
+import { hasCommit, isAncestor } from '../git-queries.ts';
 import { type Base, findForcePushedTip, type MirrorHandle, readBranchTip, readDefaultBase } from '../mirror.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
@@ -101,7 +101,8 @@ export class Workspace {
   #excludedLeftovers: readonly string[] = [];
   #savedTree: string | null;
   #baseline: Baseline | null = null;
-  #hasBaselineMoved = false;
+  /** Set once `mergeIntoFiles` has made the work contain a newer commit of the base branch. */
+  #mergedTarget: Base | null = null;
   /** As in the start point, until `mergeIntoFiles`. */
   #pending: Pick<StartPoint, 'start' | 'merged'>;
   /** The latest commit that is known to change no CI workflow. */
@@ -225,13 +226,15 @@ export class Workspace {
    * @throws WorkspaceError `base-rewritten` or `handover-outdated`.
    */
   async prepareToPublish(commit: SnapshotCommit, _: FetchResult, signal: AbortSignal): Promise<PublishableCommit> {
-    return this.removeWorkflowChanges(await this.#followForcePush(commit, signal), signal);
+    let moved = commit;
+    for (const target of [this.#context.point.target, this.#mergedTarget])
+      if (target !== null) moved = await this.#followForcePush(moved, target, signal);
+    return this.removeWorkflowChanges(moved, signal);
   }
 
-  async #followForcePush(commit: SnapshotCommit, signal: AbortSignal): Promise<SnapshotCommit> {
+  async #followForcePush(commit: SnapshotCommit, target: Base, signal: AbortSignal): Promise<SnapshotCommit> {
     const { task, point, mirror } = this.#context;
-    if (point.target === null) return commit;
-    const { branch, commit: oldTip } = point.target;
+    const { branch, commit: oldTip } = target;
     const newTip = await findForcePushedTip(oldTip, branch, mirror, signal);
     if (newTip === null) return commit;
     if (point.base !== point.remoteBase) throw createOutdatedHandoverError(task, branch);
@@ -379,14 +382,13 @@ export class Workspace {
     const options = { gitDir: this.mirror.dir, signal };
     if (tip === null || tip === commit || !(await isAncestor(commit, tip, options))) return { branch, commit };
     this.#baseline = { commit: tip, files: await listTreeFiles(tip, options) };
-    this.#hasBaselineMoved = true;
     return { branch, commit: tip };
   }
 
   /** Merges a commit in `publishDir` with the baseline. */
   async mergeWithBaseline(commit: CommitId, signal: AbortSignal): Promise<TrialMerge> {
-    if (!this.#hasBaselineMoved) return { type: 'needless', commit };
     const { commit: tip } = await this.getBaseline(signal);
+    if (this.#parents.includes(tip)) return { type: 'needless', commit };
     return this.#withMergeContext(signal, (context) => createTrialMerge(context, commit, tip));
   }
 
@@ -399,11 +401,14 @@ export class Workspace {
     // The clone can hold only one merge, and the baseline does not contain a colleague's push.
     if (merged !== null && merged !== this.#context.point.target?.commit) return false;
     const { commit: tip } = await this.getBaseline(signal);
-    const start = await this.readHeadCommit();
-    const isMerged = start !== null && (await runInSandbox(buildMergeScript(tip, merged, this.#excludedLeftovers)));
+    const head = await this.readHeadCommit();
+    const isMerged = head !== null && (await runInSandbox(buildMergeScript(tip, merged, this.#excludedLeftovers)));
     await this.makeReadable();
     if (!isMerged) return false;
-    this.#pending = { start, merged: tip };
+    // `start` marks the agent's commits so far. If it has only fast-forwarded, HEAD is somebody else's.
+    const isOwnHead = !(await hasCommit(head, { gitDir: this.mirror.dir, signal }));
+    this.#pending = { start: isOwnHead ? head : this.#pending.start, merged: tip };
+    this.#mergedTarget = { branch: await this.findTargetBranch(signal), commit: tip };
     await this.writeMetadataFile();
     return true;
   }
@@ -423,10 +428,10 @@ export class Workspace {
   /** Describes a commit in `publishDir` for `withView`. Its view never becomes the base. */
   async toViewTarget(commit: CommitId, signal: AbortSignal): Promise<ViewTarget> {
     const gitDir = this.publishDir;
-    // A view gets the submodules of this commit. A branch that people push to may have its own.
-    const isOnBaseline = this.#context.point.target?.commit === this.base.commit;
-    const base = isOnBaseline ? (await this.getBaseline(signal)).commit : this.base.commit;
-    return { commit, files: await listTreeFiles(commit, { gitDir, signal }), source: { gitDir, base } };
+    const [files, baseline] = await awaitAll([listTreeFiles(commit, { gitDir, signal }), this.getBaseline(signal)]);
+    // A view gets the submodules of this commit.
+    const base = describeSubmodules(files) === describeSubmodules(baseline.files) ? baseline.commit : this.base.commit;
+    return { commit, files, source: { gitDir, base } };
   }
 
   /** Runs `action` with a disposable clone of the commit. Changes in that clone do not affect the work. */
@@ -508,3 +513,6 @@ export class Workspace {
     return hasUnsavedWork({ ...request, saved: this.#savedTree, artifacts: this.#artifacts });
   }
 }
+
+const describeSubmodules = (files: readonly GitFileEntry[]): string =>
+  JSON.stringify(files.filter(({ path, modeAndId }) => path === '.gitmodules' || isGitlink(modeAndId)));

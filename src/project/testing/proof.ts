@@ -1,4 +1,5 @@
 /** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
+import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import type { Proof } from '../../protocol/checks.ts';
 import type { Deadline } from '../shell/shell.ts';
@@ -32,21 +33,32 @@ export async function findProof(
     );
     return mayHaveInlineTests || hasMoreTests ? null : 'no-new-tests';
   }
-  const isStartGreen = suites.every(({ check }) => start.recall(check.id)?.hasPassed);
-  if (testPaths.length === changedPaths.length || !isStartGreen || view.durationMs >= limitMs) return null;
+  const ids = suites.map(({ check }) => check.id);
+  const isStartRed = ids.some((id) => start.hasPassedHere(id) === false);
+  if (testPaths.length === changedPaths.length || isStartRed || view.durationMs >= limitMs) return null;
 
   const endsAt = performance.now() + limitMs;
   const remainingLimits = () => {
     const { wallMs, idleMs } = deadline.remainingLimits();
     return { wallMs: Math.max(1, Math.min(wallMs, endsAt - performance.now())), idleMs };
   };
-  const ids = suites.map(({ check }) => check.id);
   const request = { changedPaths, ids, deadline: { ...deadline, remainingLimits } };
   const revision = await withOnlyPaths(testPaths);
   const { runs } = await revision.withCheckout(deadline, (checkout) => runTests(checkout, request));
-  if (runs.some(isOwnFailure)) return 'fails-without';
-  const havePassed = ids.every((id) => runs.some(({ check, type }) => check.id === id && type === 'passed'));
-  return havePassed && !mayHaveInlineTests ? 'passes-without' : null;
+  if (runs.some(isOwnFailure)) {
+    // An old test may be the one that fails.
+    if (ids.some((id) => start.hasPassedHere(id) === null)) await start.runTests(request);
+    return ids.every((id) => start.hasPassedHere(id)) ? 'fails-without' : null;
+  }
+  // A new test does not run here if only the change's manifest names it.
+  const editsManifest = changedPaths.some((path) =>
+    ecosystems.some((one) => one.markerFilePattern.test(basename(path))),
+  );
+  const haveAllPassed = suites.every(({ check, tests }) => {
+    const run = runs.find((one) => one.check.id === check.id);
+    return run?.type === 'passed' && (tests?.passed ? (run.tests?.passed ?? 0) >= tests.passed : !editsManifest);
+  });
+  return haveAllPassed && !mayHaveInlineTests ? 'passes-without' : null;
 }
 
 /** A failed install, a lack of time or a blocked host says nothing about the tests. */

@@ -63,6 +63,12 @@ export class StartingCommit {
     return known && { hasPassed: known.hasPassed, passedCount: known.tests?.passed ?? 0, isCurrent };
   }
 
+  /** Whether a check has passed on this very commit. Null if it has not run on it. */
+  hasPassedHere(id: string): boolean | null {
+    const known = this.#memory.get('checks', id);
+    return known?.runKey === this.#runKey ? known.hasPassed : null;
+  }
+
   recallJob(job: Job): JobMemory {
     const key = hashOf(this.#toolsKey + job.definition);
     const known = this.#memory.get('jobs', job.id);

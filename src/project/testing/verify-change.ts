@@ -77,7 +77,16 @@ class Verification {
       if (runs.some((run) => this.#needsCount(run))) await this.#start.runJob(job, this.#deadline, allowance.totalMs);
     const verdict = computeVerdict(input);
     if (verdict.type !== 'passed') return verdict;
-    const proof = await findProof(change, view, this.#start, this.#deadline, allowance.totalMs - allowance.usedMs);
+    const proof = await findProof(
+      change,
+      view,
+      this.#start,
+      this.#deadline,
+      allowance.totalMs - allowance.usedMs,
+    ).catch(() => {
+      this.#deadline.signal.throwIfAborted();
+      return null;
+    });
     return proof === null ? verdict : { ...verdict, proof };
   }
 

@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { Proofs } from '../../../src/protocol/checks.ts';
 import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
 import { usePc } from '../pc.ts';
-import { type Files, jobFor, person } from '../support.ts';
+import { type Files, jobFor, person, savedWork } from '../support.ts';
 
 const pc = usePc();
 
@@ -105,6 +105,33 @@ describe('if the base branch moves while the agent works', () => {
     expect(pc.fileOf(done.task, 'lib.sh')).not.toContain('<<<<');
   });
 
+  test('an agent that throws the merge away does not revert the base branch', async () => {
+    const done = await work({
+      first: takesOneTerm('add'),
+      meanwhile: renamesAdd,
+      later: `git reset -q --hard; ${takesOneTerm('add')}`,
+    });
+    expect(done).toMatchObject({ verified: null, hasMain: false });
+    expect(done.log).toContain('the agent undid what others have changed in `test/add.sh`');
+  });
+
+  test("work that is saved after the merge goes on, and the base branch's commits stay as they are", async () => {
+    const moved = join(pc.folder, 'moved');
+    const first = `${takesOneTerm('add')}; echo waiting; until [ -e ${moved} ]; do sleep 0.05; done`;
+    const task = pc.task();
+    const stopped = pc.start(
+      `if grep -q '<<<<' lib.sh; then echo resolving; sleep 600; else ${first}; fi`,
+      jobFor(task),
+    );
+    await stopped.said('waiting');
+    const main = pc.personPushes(renamesAdd);
+    writeFileSync(moved, '');
+    await stopped.said('resolving');
+    const saved = savedWork(task, await stopped.handedOver());
+    const { verified } = await pc.start(takesOneTerm('plus'), { ...jobFor(task, 2), saved }).published();
+    expect([verified, pc.onBranch(task, 'log', '-1', '--format=%P')]).toEqual([true, main]);
+  });
+
   test('ten tasks end although it never stops, and each merges with the commit that its verdict names', async () => {
     // Every third agent writes the file that the person keeps changing.
     const agentFor = (number: number): string =>
@@ -139,6 +166,12 @@ describe('the proof', () => {
     const done = await work({ first });
     expect(done).toMatchObject({ verified: true, proof });
     expect(done.body).toContain(sentence);
+  });
+
+  test('is not known if only the change makes its new test run', async () => {
+    pc.personPushes({ Makefile: '.PHONY: test\ntest:\n\tsh test/add.sh\n' });
+    const first = `${fix}; ${addsTest('5')}; printf '\\tsh test/new.sh\\n' >> Makefile`;
+    expect(await work({ first })).toMatchObject({ verified: true, proof: null });
   });
 
   test('is not known if the tests fail without the change anyway', async () => {
