@@ -174,9 +174,10 @@ function formatIssue({ title, prompt }: Task['body'], source: IssueSource, taskI
 
 const followUpInstructions: Readonly<Record<PullSource['why'], string>> = {
   reviews: `Reviewers have commented on it. ${replyFormatPrompt}`,
-  checks: 'Its checks have failed. Find out why, and fix the cause. Do not weaken or remove tests to get there.',
+  checks:
+    'Its checks have failed. Find out why, and fix the cause. Do not weaken or remove tests to get there. CI tests the merge with the base branch, so any new commits of that branch have been merged into your files.',
   conflict:
-    'It conflicts with its base, which has been merged into your files. Resolve every conflict so that both changes keep their purpose, then run `git add` for these files.',
+    'It conflicts with its base branch, which has been merged into your files. Resolve every conflict so that both changes keep their purpose, then run `git add` for these files.',
 };
 
 function formatPullRequest({ prompt }: Task['body'], { number, url, why, origin }: PullSource, taskId: string): string {

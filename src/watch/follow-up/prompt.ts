@@ -25,7 +25,7 @@ function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readon
       return [
         ...(need.isFromQueue
           ? [
-              `These checks pass on the branch alone. They failed in the merge queue, together with the newest \`${pull.base}\`. To see why, merge \`origin/${pull.base}\` first.`,
+              `These checks pass on the branch alone. They failed in the merge queue, together with the newest \`${pull.base}\`.`,
             ]
           : []),
         ...failedChecks.map(formatFailedCheck),

@@ -128,7 +128,7 @@ describe('a pull request that the merge queue removes', () => {
     await followed.look();
     expect(followed.tasks).toMatchObject([{ source: { why: 'checks' } }]);
     expect(followed.tasks[0]?.prompt).toMatch(
-      /^These checks pass on the branch alone\. .*merge `origin\/main` first\.\n\nThe check `test` failed[\s\S]*expected 1/,
+      /^These checks pass on the branch alone\. .*the newest `main`\.\n\nThe check `test` failed[\s\S]*expected 1/,
     );
     // Only a person would switch it on again for the same commit.
     expect(github.pulls()[0]?.autoMerge).toBeNull();
