@@ -1,10 +1,13 @@
 /** Writes the generated documents. Run it after changing a flag, a setting, a variable or a field. */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { withRequestTable } from './docs/api.ts';
 import { configurationPage } from './docs/configuration.ts';
 import { howToGoOn, record } from './surface/record.ts';
 import { surface } from './surface/surface.ts';
 
 writeFileSync(new URL('../docs/configuration.md', import.meta.url), configurationPage());
+const apiPage = new URL('../docs/api.md', import.meta.url);
+writeFileSync(apiPage, withRequestTable(readFileSync(apiPage, 'utf8')));
 
 const broken = record(await surface());
 if (broken.length > 0) {

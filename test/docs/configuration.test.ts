@@ -1,11 +1,17 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { withRequestTable } from '../../scripts/docs/api.ts';
 import { configurationPage, environmentVariables } from '../../scripts/docs/configuration.ts';
 import { configSchema } from '../../src/peer/home/config.ts';
 import { blocksOf, documents, root } from './markdown.ts';
 
 it('docs/configuration.md is up to date: `npm run docs` writes it', () => {
   expect(readFileSync(`${root}docs/configuration.md`, 'utf8')).toBe(configurationPage());
+});
+
+it('docs/api.md has the current requests: `npm run docs` writes them', () => {
+  const page = readFileSync(`${root}docs/api.md`, 'utf8');
+  expect(page).toBe(withRequestTable(page));
 });
 
 it('documents every environment variable that the code reads', () => {

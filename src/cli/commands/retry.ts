@@ -38,7 +38,7 @@ export function addRetryCommand(program: Command, context: Context): void {
     .option('--model <name>', 'continue with another model, such as opus', parseModelName)
     .option('--budget-usd <amount>', 'what it may cost from now on (default: its budget again)', parseUsdOption)
     .option('--timeout <duration>', 'how long an attempt may take from now on', parseDurationOption)
-    .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed or asks, 3 cancelled')
+    .option('--follow', 'show its progress until it ends: exit 0 if done, 1 on a failure or question, 3 if cancelled')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -75,7 +75,7 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('[text...]', 'what to tell the agent, or - for standard input')
     .option('--approve', "approve the agent's plan; without this flag, any text but `approve` corrects it")
-    .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed or asks, 3 cancelled')
+    .option('--follow', 'show its progress until it ends: exit 0 if done, 1 on a failure or question, 3 if cancelled')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',

@@ -49,7 +49,7 @@ export function addSubmitCommand(program: Command, context: Context): void {
     .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
     .option('--session [id]', 'with --here, also send a Claude Code or Codex conversation (default: the last one here)')
     .option('--requires <list>', 'only PCs with all these specialties may work on it', parseSpecialties)
-    .option('--follow', 'show its progress until it ends: exit 0 done, 1 failed or asks, 3 cancelled')
+    .option('--follow', 'show its progress until it ends: exit 0 if done, 1 on a failure or question, 3 if cancelled')
     .option('--json', 'as JSON; with --follow, one event a line and the task last')
     .addHelpText(
       'after',

@@ -140,7 +140,7 @@ export const settings = {
   setupNetwork: {
     type: t.oneOf(['public', 'allowed']),
     default: 'public',
-    description: 'Which hosts [the setup of the base](sandbox.md#the-setup-of-the-base) may reach.',
+    description: 'Which hosts [the setup of the default branch](sandbox.md#the-setup-of-the-default-branch) may reach.',
   },
   lend: {
     type: t.perRepository(t.lentFiles, '{".env": "~/code/name/.env"}'),
