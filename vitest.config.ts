@@ -114,7 +114,12 @@ export default defineConfig({
         exclude: [...configDefaults.exclude, ...pure, ...slow, ...e2e, ...onDemand],
       }),
       // They run after the others, some of which would notice their meshes on the network.
-      project('e2e', { include: e2e, sequence: { groupOrder: 2 }, env: { ...compileCache, FUZZ_INPUTS: '20000' } }),
+      project('e2e', {
+        include: e2e,
+        globalSetup: 'test/support/build-quick.ts',
+        sequence: { groupOrder: 2 },
+        env: { ...compileCache, FUZZ_INPUTS: '20000' },
+      }),
       project('fuzz', { include: testsIn('fuzz'), env: { FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' } }),
       // YEAR_TASKS sets the tasks of a compressed year, SOAK_RUNS the runs of each kill test, STRANGERS the connections.
       project('soak', {

@@ -15,7 +15,8 @@ const issues = [7, 8, 9, 10, 11, 12];
 
 it('one command updates five PCs at work, of which one is off and another is killed meanwhile', async () => {
   const next = await packAs(folder, '9.0.0');
-  await using scene = await Scene.start(generalists, untilLetGo('echo done > done.txt'));
+  const starts = generalists.map((start) => ({ ...start, isAsBuilt: true as const }));
+  await using scene = await Scene.start(starts, untilLetGo('echo done > done.txt'));
   for (const number of issues.slice(2)) scene.github.addIssue({ number, title: `Issue ${number}` });
   await scene.peer('epsilon').end('SIGTERM');
   const tasks = await Promise.all(issues.map((issue) => scene.submit('alpha', issue)));

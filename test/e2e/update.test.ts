@@ -25,7 +25,11 @@ describe.concurrent('peer update', () => {
     await using mesh = Mesh.empty();
     const [begun, gate] = [join(mesh.folder, 'begun'), join(mesh.folder, 'gate')];
     const agent = `echo half >> half; touch ${begun}; until test -e ${gate}; do sleep 0.2; done; echo done > done`;
-    const peer = mesh.add({ name: 'solo', args: ['--specialties', 'backend', '--sandbox', 'off', '--command', agent] });
+    const peer = mesh.add({
+      name: 'solo',
+      isAsBuilt: true,
+      args: ['--specialties', 'backend', '--sandbox', 'off', '--command', agent],
+    });
     await peer.start();
     const { pid } = peer;
     const bare = makeBareRepository(join(mesh.folder, 'r.git'), { a: 'a' });
@@ -54,7 +58,7 @@ describe.concurrent('peer update', () => {
   ])('goes back if the new version %s', async (what, cli, message) => {
     const bad = await packAs(mkdtempSync(join(folder, 'bad-')), '9.0.1', cli);
     await using mesh = Mesh.empty();
-    const peer = mesh.add({ name: 'solo' });
+    const peer = mesh.add({ name: 'solo', isAsBuilt: true });
     await peer.start();
     const before = await runs(peer);
     const { code, stderr } = await peer.cli(['update', bad]);
@@ -70,7 +74,7 @@ describe.concurrent('peer update', () => {
 
   it('runs nothing of a package for all PCs before a person has confirmed it', async () => {
     await using mesh = Mesh.empty();
-    const peer = mesh.add({ name: 'solo' });
+    const peer = mesh.add({ name: 'solo', isAsBuilt: true });
     await peer.start();
     const asked = await peer.cli(['update', '--all', next]);
     expect(asked).toMatchObject({
@@ -83,7 +87,7 @@ describe.concurrent('peer update', () => {
 
   it('takes only a package of this program', async () => {
     await using mesh = Mesh.empty();
-    const peer = mesh.add({ name: 'solo' });
+    const peer = mesh.add({ name: 'solo', isAsBuilt: true });
     for (const [source, message] of [
       ['/nowhere.tgz', /^peer: there is no file or folder \/nowhere\.tgz: /],
       [process.execPath, /^peer: \S+ has more than 64 MiB/],
@@ -105,7 +109,7 @@ describe.concurrent('peer update', () => {
 
   it.each(steps)('leaves a working program if all is killed after %s', async (_, isReached) => {
     await using mesh = Mesh.empty();
-    const peer = mesh.add({ name: 'solo' });
+    const peer = mesh.add({ name: 'solo', isAsBuilt: true });
     await peer.start();
     const before = await runs(peer);
     const update = new CliRun(['update', next], peer.env);

@@ -26,6 +26,8 @@ export class Webhooks {
   starts(): readonly PeerStart[] {
     return [...this.#ports].map(([name, port]) => ({
       name,
+      // A quick poll would hide a webhook that is lost.
+      isAsBuilt: true,
       args: ['--webhook', `127.0.0.1:${port}`],
       env: { GITHUB_WEBHOOK_SECRET: secret },
     }));

@@ -19,6 +19,8 @@ export interface PeerStart {
   readonly config?: object;
   /** The path of another `peer` program to run instead of the built one. */
   readonly program?: string;
+  /** Runs the built program itself. Otherwise end-to-end tests run a copy with shorter pauses. */
+  readonly isAsBuilt?: true;
 }
 
 export type { StatusJson, TaskJson };
@@ -29,6 +31,7 @@ export class PeerProcess {
   readonly home: string;
   readonly env: Env;
   readonly #args: readonly string[];
+  readonly #defaultProgram: string | undefined;
   #program: string | undefined;
   /** One for each start. */
   readonly #runs: CliRun[] = [];
@@ -36,6 +39,7 @@ export class PeerProcess {
   addresses: readonly string[] = [];
 
   constructor(start: PeerStart, home: string, env: Env) {
+    this.#defaultProgram = start.isAsBuilt ? undefined : process.env.QUICK_PEER;
     this.#program = start.program;
     this.name = start.name;
     this.home = home;
@@ -77,7 +81,7 @@ export class PeerProcess {
   /** Resolves when the process has printed `ready`. */
   async start(): Promise<void> {
     const args = ['start', '--name', this.name, '--log-format', 'json', ...this.#args];
-    const run = new CliRun(args, this.env, { bin: this.#program });
+    const run = new CliRun(args, this.env, { bin: this.#program ?? this.#defaultProgram });
     this.#runs.push(run);
     const ready = await run.ready();
     this.id = String(ready.peer);

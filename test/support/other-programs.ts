@@ -73,14 +73,14 @@ export const releasedFolder = (release: Release): string => dirname(dirname(rele
 export function nextProgram(): string {
   const next = supportedProtocols.highest + 1;
   const edit = [/(?<=const supportedProtocols: ProtocolRange = ).*/, `{ lowest: ${next}, highest: ${next} };`] as const;
-  return changedProgram('next-protocol', 'src/protocol/mesh/hello.ts', ...edit);
+  return changedProgram('next-protocol', [['src/protocol/mesh/hello.ts', ...edit]]);
 }
 
 /** Returns the path of a `peer` whose attempts end in a way that this program does not know. */
 export function laterProgram(): string {
   const outcome = "{ ...message.outcome, type: 'postponed' }";
   const sent = `encodeCbor(message.type === 'outcome' ? { ...message, outcome: ${outcome} } : message);`;
-  return changedProgram('later-outcome', 'src/protocol/codec.ts', /(?<=const encodeMessage = .*=> ).*/, sent);
+  return changedProgram('later-outcome', [['src/protocol/codec.ts', /(?<=const encodeMessage = .*=> ).*/, sent]]);
 }
 
 /**
@@ -94,18 +94,39 @@ export function countingProgram(): string {
     if (greedy > 0 && greedy < batch.length)
       process.getBuiltinModule('node:fs').appendFileSync(process.env.PEER_HOME + '/turns', line);
     return batch;`;
-  return changedProgram('counting', 'src/peer/fair-queue.ts', /return batch;/, counted);
+  return changedProgram('counting', [['src/peer/fair-queue.ts', /return batch;/, counted]]);
 }
 
-function changedProgram(name: string, path: string, find: RegExp, replacement: string): string {
+/**
+ * Pauses that a test would only wait out. Leases and heartbeats stay as they are: shorter ones would lapse on a busy
+ * machine.
+ */
+const shorterPauses: readonly Edit[] = [
+  ['src/protocol/timing.ts', /(?<=initialPollDelayMs: )5_000/, '2_000'],
+  ['src/protocol/timing.ts', /(?<=stallThresholdMs: )5_000/, '2_000'],
+  ['src/protocol/timing.ts', /(?<=progressIntervalMs: )5_000/, '1_000'],
+  ['src/watch/intake/watcher.ts', /(?<=const pollIntervalMs = )30_000/, '4_000'],
+  ['src/daemon/watching/start-watching.ts', /(?<=const branchPollIntervalMs = )30_000/, '4_000'],
+  ['src/daemon/progress-reporter.ts', /(?<=const checkIntervalMs = )30_000/, '4_000'],
+  ['src/base/retry.ts', /\[500, 2_000, 5_000, 15_000\]/, '[100, 200, 500, 1_000]'],
+];
+
+/** Returns the path of the `peer` that end-to-end tests start, unless they are about time or about the program's files. */
+export const buildQuickProgram = (): string => changedProgram('quick', shorterPauses);
+
+type Edit = readonly [path: string, find: RegExp, replacement: string];
+
+function changedProgram(name: string, edits: readonly Edit[]): string {
   const folder = join(cache, name);
   rmSync(folder, { recursive: true, force: true });
   for (const source of sources) cpSync(join(root, source), join(folder, source), { recursive: true });
-  const file = join(folder, path);
-  const text = readFileSync(file, 'utf8');
-  const changed = text.replace(find, replacement);
-  if (changed === text) throw new Error(`${file} does not have ${find}`);
-  writeFileSync(file, changed);
+  for (const [path, find, replacement] of edits) {
+    const file = join(folder, path);
+    const text = readFileSync(file, 'utf8');
+    const changed = text.replace(find, replacement);
+    if (changed === text) throw new Error(`${file} does not have ${find}`);
+    writeFileSync(file, changed);
+  }
   build(folder);
   return peerIn(folder);
 }
