@@ -4,8 +4,9 @@ import { isUnfinishedCommit } from '../../git/commit/commit.ts';
 import { listCommits } from '../../git/commit/history.ts';
 import { isSignedOff } from '../../git/commit/sign-off.ts';
 import { pathsChangedFromAllParents } from '../../git/commit/staging/index-files.ts';
+import { findMergeBase } from '../../git/git-queries.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { handoverOf, type Task } from '../../protocol/record.ts';
+import { existingBranchOf, handoverOf, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 
@@ -22,11 +23,16 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
     (await listCommits(head, excluded, options, ['--no-merges'])).commits
       .filter((candidate) => !isUnfinishedCommit(candidate))
       .map(({ message }) => message.split('\n', 1)[0] ?? '');
+  // Tests that an earlier commit took out of the mesh's pull request are still missing.
+  const isOwnBranch = existingBranchOf(task.body)?.isAdopted === false;
+  const forkPoint = isOwnBranch
+    ? await findMergeBase(commit, (await workspace.getBaseline(signal)).commit, options)
+    : null;
   const [agentSubjects, personSubjects, files, weakenedTests, lacksSignOff] = await awaitAll([
     listSubjects(commit, parents),
     base === remoteBase ? [] : listSubjects(base, [remoteBase]),
     pathsChangedFromAllParents([remoteBase, ...mergedCommits], commit, options),
-    findWeakenedTests(remoteBase, commit, options),
+    findWeakenedTests(forkPoint ?? remoteBase, commit, options),
     commitConventions.usesSignOff && isSignedOff(commit, options).then((hasSignOff) => !hasSignOff),
   ]);
   // An issue's title describes work of several commits better than any one of them. A prompt's first line does not.
@@ -40,13 +46,14 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
       : toRepositoryStyleTitle({ title: subject, labels: labelsOf(task) }, commitConventions.recentSubjects);
   // `excludedLeftovers` lists stray files that were excluded from the work. Ignore any that the agent committed later.
   const strayPaths = excludedLeftovers.filter((path) => !files.some((file) => file.startsWith(path)));
+  // A merge also brings in what its other parent did to the tests.
+  const isOwnChange = (path: string): boolean => forkPoint !== null || files.includes(path);
   return {
     title: pullTitle,
     files,
-    // A merge also brings in what its other parent did to the tests.
     weakenedTests: {
-      deletedFiles: weakenedTests.deletedFiles.filter((path) => files.includes(path)),
-      filesWithNewSkips: weakenedTests.filesWithNewSkips.filter((path) => files.includes(path)),
+      deletedFiles: weakenedTests.deletedFiles.filter(isOwnChange),
+      filesWithNewSkips: weakenedTests.filesWithNewSkips.filter(isOwnChange),
     },
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,

@@ -163,6 +163,7 @@ export class NewBranchPublisher implements Publisher {
       { ...description, summary: agentText.summary, models: getModels() },
       totalCostUsd,
     );
+    const reason = findHoldReason(description);
     const open = async (): Promise<TaskResult> => {
       await acquireGrant(this.#deps, 'open', commit, commit);
       const result = await forge.openPullRequest({
@@ -173,10 +174,13 @@ export class NewBranchPublisher implements Publisher {
         base: job.task.body.base,
         title,
         body,
-        isDraft: findHoldReason(description) !== null,
+        isDraft: reason !== null,
         labels: job.task.body.labels ?? [],
         commit,
       });
+      // The result may not show that tests were removed, and the forge may have refused the draft.
+      if (reason !== null && verified !== false && result.pullRequest?.state === 'open')
+        await forge.hold?.(result.pullRequest.number, { commit, reason, mayDraft: false });
       const replies = this.#buildIssueReplies(result, agentText, { commit, files: description.files ?? null });
       if (result.pullRequest !== null && replies.length > 0)
         await forge.postReplies?.(result.pullRequest.number, replies);

@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
-import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
+import { formatSection, indentMarkers, type VerdictSection } from '../../forge/text/description.ts';
 import { sanitizeSummary } from '../../forge/text/summary.ts';
 import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
@@ -54,7 +54,7 @@ export function formatPullRequest(
   const { source } = task.body;
   const sections = [
     source.type === 'issue' && `Closes #${source.number}.`,
-    summary && `### Summary by the agent\n\n${sanitizeSummary(summary)}`,
+    summary && `### Summary by the agent\n\n${indentMarkers(sanitizeSummary(summary))}`,
     summary && '### Checks by the mesh',
     formatSection(toVerdictSection(commit, description)),
     review && formatReviewSection(review),

@@ -8,10 +8,13 @@ export interface VerdictSection {
   readonly text: string;
 }
 
-const startOf = ({ commit, verdict }: VerdictSection): string => `<!-- issue-mesh:verdict ${commit} ${verdict} -->`;
+const startOf = (commit: CommitId, verdict: VerdictSection['verdict']): string =>
+  `<!-- issue-mesh:verdict ${commit} ${verdict} -->`;
 const end = '<!-- issue-mesh:end -->';
 
-/** The text may quote markers in a log, but only indented or after other words: see `formatSection`. */
+/** A code block may quote a marker. Only one at the start of a line counts. */
+export const indentMarkers = (text: string): string => text.replaceAll(/^<!-- issue-mesh:/gm, ' $&');
+
 const sectionPattern = /^<!-- issue-mesh:verdict .*?^<!-- issue-mesh:end -->/ms;
 
 /** Older PCs begin the description with a verdict that has no markers: a headline, a table, and logs. */
@@ -22,20 +25,19 @@ export const hasSection = (body: string): boolean => sectionPattern.test(body);
 
 export const formatSection = (section: VerdictSection): string =>
   [
-    startOf(section),
-    section.text.replaceAll(/^<!-- issue-mesh:/gm, ' $&'),
+    startOf(section.commit, section.verdict),
+    indentMarkers(section.text),
     `<sub>This is about commit ${section.commit.slice(0, 7)}.</sub>`,
     end,
   ].join('\n\n');
 
 /**
- * Returns the description with this section. A section with the same commit and verdict stays, because the PC that ran
- * the checks wrote it, with their logs. A description from which a person has removed the section stays as it is.
+ * Returns the description with this section. A verdict about the same commit stays, because the PC that ran the
+ * checks wrote it, with their logs. A description from which a person has removed the section stays as it is.
  */
 export function withSection(body: string, section: VerdictSection): string {
   const [current] = sectionPattern.exec(body) ?? [];
-  // Other PCs cannot tell a follow-up that found no checks to run from one that ran none.
-  const verdicts = section.verdict === 'unchecked' ? (['unchecked', 'unverified'] as const) : [section.verdict];
-  if (verdicts.some((verdict) => current?.startsWith(startOf({ ...section, verdict })))) return body;
+  const getsVerdict = section.verdict !== 'unchecked' && current?.startsWith(startOf(section.commit, 'unchecked'));
+  if (current?.startsWith(`<!-- issue-mesh:verdict ${section.commit} `) && !getsVerdict) return body;
   return body.replace(current === undefined ? unmarkedPattern : sectionPattern, () => formatSection(section));
 }

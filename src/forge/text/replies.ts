@@ -122,7 +122,8 @@ export function buildExplanation(
   notices: readonly string[],
 ): ReviewReply {
   const marker = eventMarker(`${eventId} commit`);
-  const request = answers?.at(-1)?.answer;
+  // A retry inherits the answer to a question, which is not its request.
+  const request = answers?.at(-1)?.question === '' ? answers.at(-1)?.answer : undefined;
   const forPerson = request === undefined ? 'continues the work.' : `answers this request:\n\n${toQuote(request)}`;
   const [subject, verb] =
     changes.files?.length === 0

@@ -208,7 +208,7 @@ export class Follower {
     const query = planThreadQuery(input, 0);
     const cache = query && recordQueryResult(input.cache, query, await this.#runQuery(input.pull, query), input.now);
     const text = describeDroppedRequests({ ...input, cache: cache ?? input.cache }, read);
-    if (text !== null) await this.#say(input.pull, 'not carried out', text);
+    if (text !== null) await this.#say(input.pull, `not carried out ${read.endedAt}`, text);
   }
 
   async #applyAndStripCommands(pull: OpenPull, issue: number): Promise<OpenPull> {

@@ -59,10 +59,11 @@ describe('more work on a pull request', () => {
   test.each([
     ['passes', 'echo b > b.txt', 'passed', null],
     ['fails its checks', 'echo b > broken.txt', 'failed', /exit code 1/],
-    ['removes tests', 'git rm -q a.test.js', 'passed', /removes or skips tests/],
+    ['removes tests', 'git rm -q a.test.js', 'unverified', /removes or skips tests/],
   ])('that %s is explained, and held before the push unless it is good', async (_, command, verdict, reason) => {
     pc.opensPullRequests();
-    pc.personPushes({ 'a.test.js': 'test\n' }, branch);
+    pc.personPushes({ 'a.test.js': 'test\n' });
+    pc.personPushes({ 'work.txt': 'first\n' }, branch);
     const task = pc.task({ ...pullTask().body, verify: 'test ! -f broken.txt' });
     const attempt = pc.start(`${command}; echo I fixed it.`, jobFor(task));
     const { commit } = await (reason === null ? attempt.published() : pushed(attempt));
@@ -72,6 +73,15 @@ describe('more work on a pull request', () => {
     expect(pc.forge.replies).toMatchObject([
       { body: expect.stringMatching(/fix the failed checks\.\n\n.*I fixed it/s) },
     ]);
+  });
+
+  test('stays held while the tests that an earlier commit removed are missing', async () => {
+    pc.opensPullRequests();
+    pc.personPushes({ 'a.test.js': 'test\n' });
+    person(`${pc.folder}/checkout`, 'rm', '--quiet', 'a.test.js');
+    pc.personPushes({ 'work.txt': 'first\n' }, branch);
+    await pushed(pc.start('echo b > b.txt', jobFor(pc.task({ ...pullTask().body, verify: 'true' }))));
+    expect([pc.forge.holds.length, pc.forge.ready]).toEqual([1, []]);
   });
 
   test('continues from a commit that somebody pushed meanwhile, and keeps both', async () => {

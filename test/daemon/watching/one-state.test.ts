@@ -96,6 +96,14 @@ describe('the poller', () => {
     expect(mesh.pull().draft).toBe(true);
   });
 
+  test('keeps a verdict whose worker was lost after its push', async () => {
+    await using mesh = await published();
+    const section = { commit: mesh.push(), verdict: 'failed', text: 'log' } as const;
+    await new PullRequestForge(mesh.forge).describe(mesh.number, section);
+    await mesh.poll();
+    expect(mesh.pull().body).toContain(formatSection(section));
+  });
+
   test('keeps the section that the worker wrote, with its logs', async () => {
     await using mesh = await published();
     const section = { commit: mesh.followUp(false), verdict: 'failed', text: 'log\n<!-- issue-mesh:end -->' } as const;

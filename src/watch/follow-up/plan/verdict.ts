@@ -1,5 +1,6 @@
 /** Keeps a pull request in line with the verdict of its head commit. A worker does the same when it pushes. */
 import { hasSection, withSection } from '../../../forge/text/description.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { type PlanInput, type PullAction, unlessPerformed } from './state.ts';
 
@@ -7,11 +8,13 @@ import { type PlanInput, type PullAction, unlessPerformed } from './state.ts';
 export const planVerdict = (input: PlanInput): PullAction | null =>
   planHold(input) ?? planDescription(input) ?? planReady(input);
 
+const hasRemovedTests = ({ result }: TaskJson) => result?.checks?.some((check) => check.result === 'removed');
+
 /** Each commit is held once, so a person can overrule the mesh. */
 function planHold(input: PlanInput): PullAction | null {
   const { pull, work, holds, trackedPull } = input;
   const { verdict, checkedBy } = work?.head ?? {};
-  const removesTests = checkedBy?.result?.checks?.some(({ result }) => result === 'removed');
+  const removesTests = checkedBy && hasRemovedTests(checkedBy);
   if ((verdict !== 'failed' && !removesTests) || holds.commits.includes(pull.head)) return null;
   // A first commit that fails opens as a draft. If it is none, a person has ended the draft.
   const mayDraft = trackedPull.task !== null && checkedBy?.id !== trackedPull.task;
@@ -37,7 +40,8 @@ function planDescription(input: PlanInput): PullAction | null {
 
 function planReady(input: PlanInput): PullAction | null {
   const { pull, holds } = input;
-  if (!pull.isDraft || holds.draftedAt === undefined || isHeld(input)) return null;
+  if (!pull.isDraft || holds.draftedAt === undefined || input.work?.head?.verdict !== 'passed' || isHeld(input))
+    return null;
   return unlessPerformed(input, { type: 'ready', id: `ready ${pull.head} ${holds.draftedAt}` });
 }
 
@@ -47,6 +51,9 @@ function planReady(input: PlanInput): PullAction | null {
  */
 export function isHeld({ pull, tasks, work, holds }: PlanInput): boolean {
   if (tasks.some(({ hasEnded }) => !hasEnded) || holds.commits.includes(pull.head)) return true;
-  const hadBadCommit = holds.commits.length > 0 || work?.steps.some(({ result }) => result?.verified === false);
+  // Auto-merge that is back on needs its updates of the branch, which the mesh does not check.
+  if (pull.isAutoMergeEnabled) return work?.head?.verdict === 'failed';
+  const isBad = (step: TaskJson) => step.result?.verified === false || hasRemovedTests(step);
+  const hadBadCommit = holds.commits.length > 0 || work?.steps.some(isBad);
   return hadBadCommit === true && work?.head?.verdict !== 'passed';
 }
