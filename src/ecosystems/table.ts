@@ -338,3 +338,7 @@ export const ecosystems: readonly Ecosystem[] = [
 ];
 
 export const isTestFile = (path: string): boolean => ecosystems.some(({ testFiles }) => testFiles.test(path));
+
+/** Also true for a source file of a language that keeps tests beside the code. */
+export const mayHoldTests = (path: string): boolean =>
+  isTestFile(path) || ecosystems.some(({ hasInlineTests, sources }) => hasInlineTests && sources.test(path));

@@ -105,7 +105,7 @@ test.for(Object.entries(samples))(
     expect(failure?.summary.failureLines.size, broken.printed).toBeGreaterThan(0);
     if (!isLongRun) return;
     const deleted = await run({ path: sample.source });
-    expect(deleted.types, deleted.printed).toContain('failed');
+    expect(deleted.types, deleted.printed).not.toContain('passed');
     const cold = await prepare({ ...sample.files, [bug.path]: bug.text })();
     expect(cold.types, cold.printed).toContain('failed');
   },

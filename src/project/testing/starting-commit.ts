@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
 import type { Checkout } from '../checkout.ts';
 import type { Deadline } from '../shell/shell.ts';
@@ -44,7 +44,7 @@ export class StartingCommit {
     this.#memory = memory;
     this.#runKey = hashOf(revision.commit + tools);
     const manifestsHash = revision.tree.hash({ test: isManifest });
-    this.#testsHash = revision.tree.hash({ test: isTestFile }) + manifestsHash;
+    this.#testsHash = revision.tree.hash({ test: mayHoldTests }) + manifestsHash;
     this.#toolsKey = tools + manifestsHash;
   }
 

@@ -8,7 +8,7 @@
  * 4. Fewer tests than the starting commit has are never verified.
  * 5. The proof gets what is left of the allowance.
  */
-import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Deadline } from '../shell/shell.ts';
 import type { Check, CheckRun, SkippedCheck } from './check.ts';
 import { computeVerdict, findStandIns, type VerdictInput } from './compute-verdict.ts';
@@ -120,12 +120,14 @@ class Verification {
     if (cause !== undefined && job.checkIds.every((id) => brokenIds.includes(id))) return { ...notRun, cause };
     if ((knownMs ?? 0) >= limitMs) return { ...notRun, cause: { code: 'too-slow', subject: '' } };
     const options = { deadline, brokenIds, commits: { head: change.commit, base: start.revision.commit } };
-    const run = () => change.withCheckout(deadline, (checkout) => runJob(checkout, job, options, limitMs));
+    const run = async (): Promise<JobRun> => {
+      const ended = await change.withCheckout(deadline, (checkout) => runJob(checkout, job, options, limitMs));
+      // A job that takes four times as long as usual hangs, and the change may be the reason.
+      const hangs = knownMs !== undefined && 4 * knownMs < ended.durationMs;
+      return ended.isCutOff && !hangs ? { ...ended, runs: ended.runs.filter((one) => !isTimeout(one)) } : ended;
+    };
     let jobRun = await run();
     allowance.usedMs += jobRun.durationMs;
-    // A job that takes four times as long as usual hangs, and the change may be the reason.
-    const hangs = jobRun.isCutOff && knownMs !== undefined && 4 * knownMs < jobRun.durationMs;
-    if (jobRun.isCutOff && !hangs) jobRun = { ...jobRun, runs: jobRun.runs.filter((one) => !isTimeout(one)) };
     const needsStart = jobRun.runs.some((one) => this.#needsComparison(one));
     const onStart = needsStart ? await start.runJob(job, deadline, limitMs) : null;
     if (jobRun.runs.some((one) => this.#mayBeChance(one, view))) jobRun = await run();
@@ -155,7 +157,7 @@ class Verification {
   /** Whether the change edits or deletes a test, or a file that may select tests. An older count is then not enough. */
   get #editsTests(): boolean {
     const isSource = (path: string): boolean =>
-      !isTestFile(path) && ecosystems.some(({ sources }) => sources.test(path));
+      !mayHoldTests(path) && ecosystems.some(({ sources }) => sources.test(path));
     return this.#change.changedPaths.some((path) => this.#start.revision.tree.has(path) && !isSource(path));
   }
 

@@ -243,6 +243,13 @@ describe('fewer tests than the starting commit has are never verified', () => {
     );
   });
 
+  test('also if it has gained them inside its sources', async () => {
+    const inline = { Makefile: 'test:\n\t@cat lib.rs\n', 'lib.rs': 'ok 1\n' };
+    await rehearse(inline);
+    const grown = { ...inline, 'lib.rs': 'ok 1\nok 2\nok 3\n' };
+    expect(await verify(grown, { 'lib.rs': 'ok 1\nok 2\n' })).toMatchObject(removed);
+  });
+
   test('and if it has lost some, they are counted again', async () => {
     await rehearse({ ...suite, 'cases/old': 'pass' });
     expect(await verify(suite, harmless)).toMatchObject({
