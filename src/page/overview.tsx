@@ -8,7 +8,7 @@ import { lostPeerText, peerActivity, titlesByWorker } from '../view/peer-text.ts
 import { stateTexts, type Tone } from '../view/status-label.ts';
 import type { Status } from '../view/statuses.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/task-text.ts';
-import type { Work } from '../view/work.ts';
+import { removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
 
 /** Enough for the work of one night. */
@@ -31,6 +31,7 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
 function badgeOf({ status, waitsFor, head, current }: Work): readonly [string, Tone] {
   if (waitsFor === 'approval') return ['Plan', 'warn'];
   if (waitsFor === 'help') return ['Blocked', 'act'];
+  if (waitsFor === 'fix' && head && removesTests(head)) return ['Removes tests', 'act'];
   if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }

@@ -4,7 +4,7 @@ import type { GroupName } from './groups.ts';
 import type { TaskJson } from './task-json.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
-import type { Head, Work } from './work.ts';
+import { type Head, isBad, removesTests, type Work } from './work.ts';
 
 /**
  * How to style a label. `act`: the user must act. `warn`: a problem that may resolve itself. `good`: going well.
@@ -40,7 +40,9 @@ export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, 
 export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
   const { current, waitsFor, pull, head, published } = work;
   if (waitsFor === null) return [];
-  if (waitsFor === 'request') return ['a request waits for an agent'];
+  // A row names only the verdicts that call for a closer look.
+  const verdictTexts = head && (isBad(head) || head.verdict === 'unchecked') ? [verdictText(head)] : [];
+  if (waitsFor === 'request') return ['a request waits', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [followUpGoalOf(current), stepText(work, nameOf, nowMs), pull?.requestWaiting && 'a request waits'];
     return texts.filter((text) => typeof text === 'string');
@@ -48,18 +50,18 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   const agentReview = head?.checkedBy?.result?.secondLook;
   return [
     pull === null && `branch ${published?.result?.branch}`,
-    // A row names only the verdicts that call for a closer look.
-    (head?.verdict === 'failed' || head?.verdict === 'unchecked') && verdictText(head),
+    ...verdictTexts,
     pull && pullStateOrUnknownText(pull),
     agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),
   ].flatMap((text) => text || []);
 }
 
-export function verdictText({ verdict, checkedBy }: Head): string {
+export function verdictText(head: Head): string {
+  const { verdict, checkedBy } = head;
   const result = checkedBy?.result;
+  if (removesTests(head)) return 'it removes tests';
   if (verdict !== 'failed')
     return { passed: 'its checks pass', unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
-  if (result?.testProblem?.code === 'removed') return 'it removes tests';
   const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
   return `its checks fail${result?.testProblem ? ' without it too' : place}`;
 }

@@ -14,7 +14,7 @@ import { isWaitingForUser } from './wait-reason.ts';
  * What must happen next.
  *
  * - A person gives an `answer`, the `approval` of a plan, a `retry` after a failure, or `help` to PCs that cannot take
- *   the task. A head that fails its checks or CI needs a `fix`, and any other head a `review`.
+ *   the task. A head that is bad or fails CI needs a `fix`, and any other head a `review`.
  * - The mesh looks for a `pc`, runs an `agent`, or has yet to start on a `request`.
  */
 type Need = 'answer' | 'approval' | 'retry' | 'help' | 'fix' | 'review' | 'pc' | 'agent' | 'request';
@@ -136,9 +136,14 @@ function stateOf(steps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costU
   const isStillPublished =
     current === published && current.status === 'continued' && steps.some(({ id }) => id === current.retriedAs);
   const status = isStillPublished ? 'in-review' : current.status;
-  const headFails = head?.verdict === 'failed' || pull?.checks === 'failed';
+  const headFails = isBad(head) || pull?.checks === 'failed';
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
 }
+
+export const removesTests = ({ checkedBy }: Head): boolean => checkedBy?.result?.testProblem?.code === 'removed';
+
+/** Whether the mesh advises against merging this head. */
+export const isBad = (head: Head | null): boolean => head !== null && (head.verdict === 'failed' || removesTests(head));
 
 function needOf(status: Status, current: TaskJson, headFails: boolean): Need | null {
   switch (status) {

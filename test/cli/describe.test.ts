@@ -304,6 +304,12 @@ describe('a task whose work has more steps', () => {
     expect(describeTasks([draft({ head: commit(7) })], nameOf, 0)).toContain('done, has newer commits');
   });
 
+  it('points to the step that the work is at', () => {
+    const fix = followUp('review:9', 2, pushed(2, false));
+    const latest = `^latest +its checks fail · .*see \`peer task ${fix.id.slice(0, 8)}\`$`;
+    expect(shown(draft({ head: commit(2) }), fix)).toMatch(new RegExp(latest, 'm'));
+  });
+
   it('has the summary and the address of the issue, and its key only if verbose', () => {
     expect(shown(draft())).toContain(`issue      ${issueUrl}`);
     expect(shown(draft())).toContain('| Greets by name.');

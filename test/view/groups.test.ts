@@ -148,10 +148,22 @@ it('a row says what is true of the head', () => {
   expect(namesIn(step('issue', 1, pushed(1, true, { checks: 'failed' })))).toEqual({ person: ['issue'] });
 });
 
+it('a head that removes tests needs a person, and is not ready', () => {
+  const { state, result } = pushed(1, null);
+  const issue = step('issue', 1, {
+    state,
+    result: { ...result, testProblem: { code: 'removed', subject: 'npm test' } },
+  });
+  expect([namesIn(issue), ...notesIn(issue)]).toEqual([{ person: ['issue'] }, 'PR #2 · it removes tests']);
+});
+
 it('a pull request is not to be reviewed while a request waits', () => {
   const issue = step('issue', 1, pushed(1, true, { checks: 'passed', requestWaiting: true }));
   expect(namesIn(issue)).toEqual({ waiting: ['issue'] });
-  expect(notesIn(issue)).toEqual(['PR #2 · a request waits for an agent']);
+  expect(notesIn(issue)).toEqual(['PR #2 · a request waits']);
+  expect(notesIn(step('issue', 1, pushed(1, false, { requestWaiting: true })))).toEqual([
+    'PR #2 · a request waits · its checks fail',
+  ]);
   expect(notesIn(issue, followUp('review:9', 2, { state: 'assigned' }))).toEqual([
     'PR #2 · answering a review · desktop · a request waits',
   ]);

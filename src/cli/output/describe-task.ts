@@ -2,6 +2,7 @@ import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/consol
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { causeText } from '../../view/cause-text.ts';
 import { checkResultText, foldChecks, proofTexts } from '../../view/check-text.ts';
+import { stateTexts } from '../../view/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import {
@@ -18,7 +19,7 @@ import {
   submitterText,
   triggerText,
 } from '../../view/task-text.ts';
-import { piecesOfWork, workWithStep } from '../../view/work.ts';
+import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
@@ -38,6 +39,7 @@ export function describeTask(
   const agentText = task.plan ?? task.summary;
   const details = [
     ...agentMessageRows(task),
+    latestStepRow(task, work, nameOf),
     ...taskDetails(task, work, nameOf),
     proofRow(task),
     savedWorkRow(task),
@@ -98,7 +100,17 @@ const formatExactTaskTime = (task: TaskJson, at: string): string =>
 const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[] =>
   splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
 
-const proofRow = ({ result }: TaskJson): DetailRow => ['proof', result?.proof ? proofTexts[result.proof] : null];
+function proofRow(task: TaskJson): DetailRow {
+  const proof = hasNewerCommits(task) ? null : task.result?.proof;
+  return ['proof', proof ? proofTexts[proof] : null];
+}
+
+/** An issue's number names its own task, also when the work has gone on in a follow-up. */
+function latestStepRow({ id }: TaskJson, work: Work | null, nameOf: PeerNameLookup): DetailRow {
+  if (work === null || work.waitsFor === null || work.current.id === id) return ['', null];
+  const hint = `see \`peer task ${work.current.id.slice(0, 8)}\``;
+  return ['latest', [...stateTexts(work, nameOf, Date.now()), hint].join(' · ')];
+}
 
 /** Returns a row that tells the user how to view or check out the task's saved work. */
 function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {

@@ -5,7 +5,7 @@ import { verdictText } from '../../view/status-label.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { answerHint } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';
-import { isRequested, type Work } from '../../view/work.ts';
+import { isBad, isRequested, type Work } from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
@@ -75,7 +75,7 @@ export function newsOf(work: Work): News | null {
     case 'review': {
       const subject = pull === null ? 'A branch' : 'A pull request';
       const news = { ...about(lastResultOfNote(work)), event: 'finished' } as const;
-      if (head?.verdict === 'failed') return { ...news, title: `${subject} needs you: ${verdictText(head)}` };
+      if (head && isBad(head)) return { ...news, title: `${subject} needs you: ${verdictText(head)}` };
       if (waitsFor === 'review') return { ...news, title: `${subject} is ready` };
       const title = `${subject} needs you: CI fails`;
       return { ...about(current), topic: `ci ${head?.commit}`, event: 'failed', title, mayPass: true };

@@ -90,7 +90,9 @@ export async function startNotifier(
       const step = news && view.task(news.step.id);
       if (news === null || step === null) continue;
       const { topic, event } = news;
-      if (!sentNotifications.isDue(topic, event, endTimeOf(step.task.body, step.state), Date.now())) continue;
+      // CI may turn red days after the last step.
+      const endedAt = news.mayPass ? null : endTimeOf(step.task.body, step.state);
+      if (!sentNotifications.isDue(topic, event, endedAt, Date.now())) continue;
       if (news.mayPass && topic !== lastingTopic) {
         notifyAfter(options.waitNoticeDelayMs ?? defaultWaitNoticeDelayMs, topic);
         continue;

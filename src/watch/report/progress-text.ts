@@ -6,7 +6,7 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded, modelsText } from '../../view/task-text.ts';
-import type { Work } from '../../view/work.ts';
+import { isBad, removesTests, type Work } from '../../view/work.ts';
 
 /** A task, with what the comments need from its record. */
 export interface ReportedTask {
@@ -65,7 +65,10 @@ function formatResult(work: Work): string {
   const { head, pull, current, failures, waitsFor } = work;
   const reference = referenceOf(work);
   const state = isEnded(current) && failures.length === 0 && waitsFor !== 'request' ? 'is done' : 'has published work';
-  const problem = head?.verdict === 'failed' ? ', but its checks fail' : pull?.checks === 'failed' && ', but CI fails';
+  const problem =
+    head && isBad(head)
+      ? `, but ${removesTests(head) ? 'it removes tests' : 'its checks fail'}`
+      : pull?.checks === 'failed' && ', but CI fails';
   return [
     `${state}${problem || ''}: ${reference}`,
     head?.verdict === 'unchecked' && 'Its last commit is not checked by the mesh.',

@@ -208,6 +208,20 @@ describe('a pull request with a follow-up', () => {
     return events.filter((event) => event !== 'failed');
   }
 
+  it('is reported if its CI fails days after its last step', async () => {
+    const [issue] = steps('open', '') as [TaskView];
+    const pull = { number: 8, state: 'open', checks: 'failed', review: null, isStopped: false, at: wallMs(Date.now()) };
+    const service = new FakeService();
+    const titles: string[] = [];
+    const custom = async ({ title }: Notice) => (titles.push(title) > 0 ? null : '');
+    const options = { path: join(folder, 'notifications.json'), log: () => {}, waitNoticeDelayMs: 0 };
+    stops.push(await startNotifier(service, { ...options, channels: { desktop: null, custom } }));
+    const endedAt = wallMs(Date.now() - 3 * 24 * 3_600_000);
+    service.change({ ...issue, state: { ...issue.state, endedAt }, pull: pull as TaskView['pull'] });
+    await waitFor('the notice', () => titles.length > 0);
+    expect(titles).toEqual(['A pull request needs you: CI fails']);
+  });
+
   it('is reported once as ready and once as merged, also by a PC that has forgotten the merge', async () => {
     const events = await eventsAfter(steps('open', ''), steps('merged', 'ben'), steps('open', ''));
     expect(events).toEqual(['finished', 'merged']);
