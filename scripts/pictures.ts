@@ -1,6 +1,7 @@
 /**
- * Draws the pictures of README.md from the demo's mesh: another PC continues the work of a killed one
- * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`).
+ * Draws the pictures of README.md. The demo's mesh gives two: another PC continues the work of a killed one
+ * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`). `docs/pull-request.png` needs `gitea` and
+ * Chromium on the PATH.
  * `npm run pictures` takes about three minutes. `docs/page.png` is one of the screenshots of `test/e2e/page.test.ts`.
  */
 import { writeFileSync } from 'node:fs';
@@ -13,6 +14,7 @@ import { type DemoMesh, openDemoMesh } from './demo/mesh.ts';
 import { type SampleIssue, sampleIssues } from './demo/sample.ts';
 import { signalled } from './demo/signalled.ts';
 import { solve } from './demo/solve.ts';
+import { drawPullRequest } from './docs/pull-request.ts';
 import { terminalSvg } from './docs/terminal-svg.ts';
 
 /** Long enough for all tasks of the picture to run at the same time. */
@@ -86,6 +88,7 @@ async function main(): Promise<void> {
   await using opened = new DisposeStack();
   const demo = opened.use(await openDemoMesh(stepMs));
   const draw = async (): Promise<void> => {
+    await drawPullRequest(opened);
     await demo.mesh.makeWhole();
     await drawDemo(demo);
     await drawScreen(demo, opened);
