@@ -38,8 +38,12 @@ export async function holdPull(
   const isDrafted = mayDraft && !isDraft && (await nullIfRefused(reviews.markDraft(number))) !== null;
   if (isAutoMergeEnabled && !isDisabled && !isDraft && !isDrafted)
     throw new ForgeError('invalid', `auto-merge would take a bad commit into #${number}`, 'turn it off', null);
+  // The comment is never edited, so its words must stay true after the hold has ended.
   const steps = [isDisabled && 'turned auto-merge off', isDrafted && 'made this a draft'].filter(Boolean);
-  const effect = steps.length === 0 ? '' : `\n\nSo it has ${steps.join(' and ')}, until a later commit passes.`;
+  const effect =
+    steps.length === 0
+      ? ''
+      : `\n\nIt ${steps.join(' and ')} for that commit. The first later commit that passes ends this.`;
   const marker = `${holdMarkerPrefix}${commit}`;
   const record = `${marker}${isDrafted ? ' draft' : ''}${isDisabled ? ' auto-merge' : ''} -->`;
   const body = `${record}\n**issue-mesh** advises against merging ${commit.slice(0, 7)}: ${reason}${effect}`;

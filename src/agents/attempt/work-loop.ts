@@ -504,6 +504,6 @@ const appendText = (...parts: readonly string[]): string => parts.filter((part) 
 
 /** Only the last run decides whether there is nothing to do. */
 const joinSummaries = (first: string | null, second: string | null): string | null =>
-  first === null || hasNothingToDo(first) || hasNothingToDo(second)
+  first === null || first === second || hasNothingToDo(first) || hasNothingToDo(second)
     ? second
     : [first, second ?? []].flat().join('\n\n');

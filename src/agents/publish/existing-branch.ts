@@ -116,7 +116,7 @@ export class ExistingBranchPublisher implements Publisher {
     const outcome = { type: 'done', result: verified === null ? result : { ...result, verified } } as const;
     if (pull === null) return outcome;
     const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
-    const changes = { commit, files: description.files ?? null };
+    const changes = { commit, files: description.files ?? null, failsChecks: verified === false };
     const requests = { threads: [], url: pull.url, ...followUp, comments };
     const agentText = splitReplies(description.summary);
     const replies = buildReplies(requests, agentText, event, changes);

@@ -50,6 +50,7 @@ export function splitReplies(finalMessage: string | null): {
 export interface ChangeSummary {
   readonly commit: CommitId;
   readonly files: readonly string[] | null;
+  readonly failsChecks?: boolean;
 }
 
 const maxListedFiles = 5;
@@ -79,8 +80,10 @@ export function buildReplies(
   eventId: string,
   changes: ChangeSummary,
 ): readonly ReviewReply[] {
+  // The agent may say that all is done.
+  const warning = changes.failsChecks ? `\n\n**The checks fail on ${changes.commit.slice(0, 7)}.**` : '';
   const replyTextFor = (id: number): string =>
-    sanitizeSummary(clip(replies.get(id)?.trim() || summary || formatFallbackReply(changes), maxReplyLength));
+    sanitizeSummary(clip(replies.get(id)?.trim() || summary || formatFallbackReply(changes), maxReplyLength)) + warning;
   const threadReplies = source.threads.map((threadId) => {
     const marker = eventMarker(eventId);
     return { threadId, marker, body: `${replyTextFor(threadId)}\n\n${marker}` };

@@ -134,11 +134,13 @@ const formatFollowUp = (task: TaskJson): string =>
 function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
   if (task.resolution?.state === 'taken') return 'stopped: a person has taken the work over.';
+  const pull = parsePullKey(task.key);
+  const goal = pull === null ? '' : ` to ${followUpGoals[pull.event.kind]} #${pull.number}`;
   switch (task.state) {
     case 'open':
       return task.waiting === null ? 'is looking for a PC.' : formatWaiting(task.id, task.waiting);
     case 'assigned':
-      return `has been working${location} since ${formatWorkingSince(task)}`;
+      return `has been working${location}${goal} since ${formatWorkingSince(task)}`;
     case 'publishing':
       return `is publishing the result${location}.`;
     case 'newer':

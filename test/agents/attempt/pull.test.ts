@@ -75,6 +75,16 @@ describe('more work on a pull request', () => {
     ]);
   });
 
+  test('that fails its checks says so in its reply, and says the same words once', async () => {
+    pc.opensPullRequests();
+    pc.personPushes({ 'work.txt': 'first\n' }, branch);
+    const task = pc.task({ ...pullTask({ why: 'reviews', comments: [5] }).body, verify: 'test ! -f broken.txt' });
+    const { commit } = await pushed(pc.start('echo b > broken.txt; echo I did it.', jobFor(task)));
+    expect(pc.forge.replies).toMatchObject([
+      { body: expect.stringContaining(`:\n\nI did it.\n\n**The checks fail on ${commit?.slice(0, 7)}.**`) },
+    ]);
+  });
+
   test('stays held while the tests that an earlier commit removed are missing', async () => {
     pc.opensPullRequests();
     pc.personPushes({ 'a.test.js': 'test\n' });
