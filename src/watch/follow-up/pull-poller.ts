@@ -121,7 +121,8 @@ export class PullPoller {
       const end = state === 'merged' ? state : 'closed';
       if ((await handler.onEnded?.(end, (last?.state !== end && read) || undefined)) === false) return undefined;
       const facts = {
-        endedAt: read?.endedAt ?? undefined,
+        // A deleted one ends when it was last seen, so that later comments on its issue start new work.
+        endedAt: read === null ? last?.at : (read.endedAt ?? undefined),
         endedBy: read?.mergedBy ?? undefined,
         ...(read?.state === 'merged' && { head: read.head }),
       };

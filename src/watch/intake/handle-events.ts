@@ -80,7 +80,10 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
   const triggers = events
     .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
     .map((trigger) => clarify(trigger, context.listRounds(trigger.issue)));
-  const actionableIssues = new Set(triggers.filter(needsAction).map(({ issue }) => issue));
+  // The history must learn of a start after a stop, even if an open task leaves nothing else to do.
+  const matters = (trigger: TriggerEvent) =>
+    needsAction(trigger) || context.history.stoppedSince(trigger.issue) !== null;
+  const actionableIssues = new Set(triggers.filter(matters).map(({ issue }) => issue));
   const authorizedTriggers: TriggerEvent[] = [];
   // Include triggers that were already handled, because a later trigger overrides an earlier one: re-adding a label
   // undoes its removal.

@@ -198,7 +198,9 @@ class Week {
       },
     });
     const custom = async (notice: Notice): Promise<null> => {
-      this.#notices.push(notice);
+      // That CI fails is news about a commit, and not about a task.
+      const pull = [...this.#forge.pulls.values()].find(({ number }) => notice.url?.endsWith(`/pull/${number}`));
+      this.#notices.push({ ...notice, ...(notice.title.endsWith('CI fails') && { task: pull?.head.id ?? '' }) });
       this.#tell(`${name} notifies: ${notice.title}: ${notice.text}`);
       return null;
     };
