@@ -80,6 +80,14 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
   const triggers = events
     .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
     .map((trigger) => clarify(trigger, context.listRounds(trigger.issue)));
+  const recipientsOf = context.followUps ?? context.listRounds;
+  const isNote = (trigger: TriggerEvent): boolean =>
+    isInstructionDuringWork(
+      trigger,
+      recipientsOf(trigger.issue).filter(({ endedAt }) => endedAt === null),
+    );
+  // A task may end while this function waits for the forge. Its note then needs a reply.
+  const earlyNotes = triggers.filter(isNote);
   // The history must learn of a start after a stop, even if an open task leaves nothing else to do.
   const matters = (trigger: TriggerEvent) =>
     needsAction(trigger) || context.history.stoppedSince(trigger.issue) !== null;
@@ -110,23 +118,20 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     applyTrigger(context, withEarlierTexts(trigger, unambiguousTriggers, context.listRounds(trigger.issue))),
   );
   const latest = latestPerIssue(authorizedTriggers);
+  const isCalledOff = ({ issue, at }: TriggerEvent): boolean =>
+    unambiguousTriggers.some((other) => other.type === 'stop' && other.issue === issue && other.at > at);
   const mayNeedReply = (trigger: TriggerEvent) =>
-    trigger.type === 'start' || trigger.isVague || latest.includes(trigger);
+    trigger.isVague || (trigger.type === 'start' ? !isCalledOff(trigger) : latest.includes(trigger));
   const allAnswered = await tryEach(authorizedTriggers.filter(mayNeedReply), async (trigger) => {
     const reply = replyFor(trigger);
     if (reply !== null) await context.reply(trigger, reply);
   });
-  const recipientsOf = context.followUps ?? context.listRounds;
-  const noteTriggers = triggers.filter((trigger) =>
-    isInstructionDuringWork(
-      trigger,
-      recipientsOf(trigger.issue).filter(({ endedAt }) => endedAt === null),
-    ),
-  );
+  const noteTriggers = triggers.filter((trigger) => earlyNotes.includes(trigger) || isNote(trigger));
   const allNotesSent = await tryEach(noteTriggers, async (trigger) => {
     if ((await findRefusalReason(trigger.by, watch, context.writers)) !== null) return;
     await context.sendNote(trigger);
-    await context.react(trigger, true);
+    const reply = replyFor(trigger);
+    await (reply === null ? context.react(trigger, true) : context.reply(trigger, reply));
   });
   return allApplied && allAnswered && allNotesSent;
 }

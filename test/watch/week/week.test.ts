@@ -15,6 +15,13 @@ test.each(seeds)('week %i breaks no rule', async (seed) => {
   expect(violations, `\n${story.join('\n')}\n`).toEqual([]);
 });
 
+test.each([
+  [4355, 'a task ends during the poll that brings its note'],
+  [4342, 'a stop follows a request that no agent has read'],
+])('week %i, in which %s, breaks no rule', async (seed) => {
+  expect((await simulateWeek(seed)).violations).toEqual([]);
+});
+
 test('the same seed gives the same week', async () => {
   expect(await simulateWeek(first)).toEqual(await simulateWeek(first));
 });
