@@ -74,8 +74,8 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect(await reviews.listLineComments(number)).toMatchObject([
       { thread: threads[0], position: 'line 1' },
       { thread: threads[1], position: 'line 1 before the change' },
-      { thread: threads[0], by: 'mesh-bot', body: 'Done' },
-      { thread: threads[1], by: 'mesh-bot', body: 'Done' },
+      { thread: threads[0], by: 'mesh-bot', body: expect.stringMatching(/\n\nDone$/) },
+      { thread: threads[1], by: 'mesh-bot', body: expect.stringMatching(/\n\nDone$/) },
     ]);
   });
 
