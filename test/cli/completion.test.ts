@@ -35,7 +35,7 @@ async function offered(line: string, given: World = world): Promise<readonly str
 describe('completion', () => {
   it.each<readonly [string, readonly string[]]>([
     ['can', ['cancel']],
-    ['sta', ['start', 'status']],
+    ['sta', ['status', 'start']],
     ['service un', ['uninstall']],
     ['help sto', ['stop']],
     ['--v', ['--version']],

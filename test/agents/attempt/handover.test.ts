@@ -81,7 +81,9 @@ test('what others have pushed stays on the branch, although a later agent undoes
   const first = pc.start('git commit -qm Merge; exit 1', job);
   await first.reports.wait('failed');
   const saved = savedWork(job.task, first.reports.lastCheckpoint);
-  await pc.start(`git reset -q --hard ${head}; ${writes}`, { ...jobFor(job.task, 2), saved }).published();
+  const agent = `if grep -q 'the agent undid'; then git merge -q ${theirs}; else git reset -q --hard ${head}; ${writes}; fi`;
+  await pc.start(agent, { ...jobFor(job.task, 2), saved }).published();
+  expect(person(pc.origin, 'show', 'lexer:theirs.txt')).toBe('theirs');
   expect(person(pc.origin, 'rev-list', 'lexer').split('\n')).toEqual(expect.arrayContaining([head, theirs]));
 });
 

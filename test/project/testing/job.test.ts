@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { Executor, ExecutorContext, ExecutorEvent } from '../../../src/agents/executors/executor.ts';
 import { PathForge } from '../../agents/path-forge.ts';
 import { validMs } from '../../agents/pc.ts';
-import { savedWork } from '../../agents/support.ts';
+import { person, savedWork } from '../../agents/support.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 import { waitFor } from '../../support/wait.ts';
 import { counted, useVerify, verifyTrailer } from './support.ts';
@@ -53,7 +53,8 @@ describe('work whose tests keep failing', () => {
     expect(await published()).toMatchObject({ verified: false });
     expect(pc.forge.pulls).toMatchObject([{ isDraft: true }]);
     expect(pc.forge.pulls[0]?.body).toContain(
-      'ended with exit code 7.**\n\n<details><summary>Output</summary>\n\n```text\none is @wrong\n```',
+      `ended with exit code 7.** Checked against \`main\` at ${person(pc.origin, 'rev-parse', '--short=10', 'main')}.\n\n` +
+        '<details><summary>Output</summary>\n\n```text\none is @wrong\n```',
     );
     expect(pc.onBranch(job.task, 'show', '--format=', '--name-only').trim()).toBe('b.txt');
     expect(pc.fileOf(job.task, 'b.txt')).toBe('3');

@@ -66,7 +66,8 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
       '.nvm/versions/node/v98.1.0/bin/node': node,
     });
     const browsers = '~/.cache/ms-playwright';
-    const script = `${browsers}/chromium-1/chrome && ! touch ${browsers}/chromium-1/x && mkdir ${browsers}/chromium-2 && node | grep 98`;
+    // The rehearsal may have run this before, and the warm checkout keeps its downloads.
+    const script = `${browsers}/chromium-1/chrome && ! touch ${browsers}/chromium-1/x && mkdir ${browsers}/chromium-$(date +%s%N) && node | grep 98`;
     pc.personPushes({ ...testedBy(script), '.nvmrc': '98' });
     expect(await work('node > b.txt; grep 98 b.txt')).toMatchObject({ verified: true });
   });
