@@ -148,6 +148,8 @@ async function launchPeer(startRequest: StartRequest, options: StartOptions, off
   const serviceOptions = { ...options, ...offer, isAlone };
   const startedService = await startService(context, home, meshFile, serviceOptions, log, (error) => crash(error));
   const { service, store } = startedService;
+  // A shutdown that times out leaves the store open. Its lock would survive `execve`, and keep out the watchdog's child.
+  resources.defer(() => store.close());
 
   if (!isAlone) await restorePause(service, home, log);
   if (!isAlone) await recordSandboxState(home, options.sandbox, offer);

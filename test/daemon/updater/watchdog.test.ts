@@ -118,3 +118,33 @@ it.each(['SIGTERM', 'SIGKILL'] as const)(
     expect(pc.choice().failed).toBe(null);
   },
 );
+
+/** SIGUSR2 crashes the peer. Its network then never stops, and the limit of its shutdown is short. */
+const hangsAtItsEnd = `--import=data:text/javascript,${encodeURIComponent(`
+  import { Server } from 'node:net';
+  process.on('SIGUSR2', () => {
+    const { close } = Server.prototype;
+    Server.prototype.close = function (done) { return this.address()?.port ? this : close.call(this, done); };
+    const { setTimeout } = globalThis;
+    globalThis.setTimeout = (run, ms, ...rest) => setTimeout(run, ms === 9500 ? 100 : ms, ...rest);
+    throw new Error('a bug');
+  });`)}`;
+
+it('a peer that could not stop in time does not keep its store locked as the watchdog', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'watchdog-'));
+  const args = ['--sandbox', 'off', '--no-notify', '--no-mdns', '--listen', '127.0.0.1:0', '--log-format', 'json'];
+  const env = { PEER_HOME: home, PEER_MESH_KEY: '5'.repeat(64), NODE_OPTIONS: hangsAtItsEnd };
+  const run = new CliRun(['start', '--command', 'true', ...args], env);
+  onTestFinished(async () => {
+    await run.end();
+    rmSync(home, { recursive: true, force: true });
+  });
+  await run.ready();
+  run.signal('SIGUSR2');
+  await waitFor(
+    'the second start',
+    () => `${run.stdout}${run.stderr}`.match(/"event":"ready"/g)?.length === 2,
+    () => run.stderr,
+  );
+  expect(run.stderr).toContain('could not be handed over in time');
+});
