@@ -99,6 +99,7 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     if (data === undefined) throw this.#notTheForgeError();
     const result = schema.safeParse(data);
     if (result.success) return result.data;
+    if (data === null) throw this.#notTheForgeError();
     const [{ path = [], message = '' } = {}] = result.error.issues;
     const where = path.length === 0 ? 'as a whole' : `at \`${z.core.toDotPath(path)}\``;
     const problem = `${this.#server.name}'s answer to ${request.method} ${request.path} does not fit ${where} (${message})`;

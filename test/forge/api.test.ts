@@ -26,6 +26,11 @@ describe.each([
     expect(requestCount).toBe(1);
   });
 
+  test('an answer that is only `null` does not end the task, because no forge sends it', async () => {
+    await using server = await listenLocally(async (_, response) => void response.end('null'));
+    await expect(open(server.origin).host.fetchInfo()).rejects.toMatchObject({ code: 'network' });
+  });
+
   test('a list in which nothing fits is not taken for an empty one', async () => {
     await using server = await listenLocally(async (_, response) => void response.end('[{"hello":"world"}]'));
     const listing = open(server.origin).tracker.listCommentsSince(wallMs(0));
