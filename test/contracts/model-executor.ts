@@ -71,7 +71,7 @@ export function contractOf(name: keyof typeof cannot, subject: ModelHarness | ((
       };
     for (const [title, run] of Object.entries(cases)) {
       const reason = reasons[title] ?? reasons.all;
-      if (reason !== undefined) test.skip(`cannot: ${title} (${reason})`);
+      if (reason !== undefined) test(title, ({ skip }) => skip(`an executor cannot do this: ${reason}`));
       else if (harness !== null) test(title, () => run({ start: startFor(harness), bench, harness }));
     }
     test('has a reason for each case that is left out, and for no other', () => {

@@ -2,8 +2,9 @@ import { writeFileSync } from 'node:fs';
 import type { Reporter, TestCase, TestModule, TestSuite } from 'vitest/node';
 
 const slowestFileCount = 15;
+const maxErrorLength = 1_500;
 
-/** Writes the end of `.ci/run`'s output to SUMMARY_FILE: the slowest files, the causes of skips, and the counts. */
+/** Writes the end of `.ci/run`'s output to SUMMARY_FILE: the slowest files, causes of skips, failures and counts. */
 // biome-ignore lint/style/noDefaultExport: Vitest loads a reporter by its default export.
 export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
@@ -16,12 +17,25 @@ export default class SummaryReporter implements Reporter {
     const skipped = inState('skipped');
     const causes = [...Map.groupBy(skipped, causeOfSkip)].map(([cause, { length }]) => row(`${length}`, cause));
     const counts = `${inState('passed').length} passed, ${inState('failed').length} failed, ${skipped.length} skipped`;
-    const lines = ['The slowest files:', ...slowest, 'Skipped:', ...causes, counts];
+    const failures = modules.flatMap(failuresOf);
+    const lines = ['The slowest files:', ...slowest, 'Skipped:', ...causes, ...failures, counts];
     writeFileSync(process.env.SUMMARY_FILE ?? '/dev/stdout', `${lines.join('\n')}\n`);
   }
 }
 
 const row = (figure: string, text: string): string => `${figure.padStart(7)}  ${text}`;
+
+/** A CI service may show only the end of the output, so the start of each error stands there too. */
+function failuresOf(module: TestModule): readonly string[] {
+  const parts = [
+    { name: '', errors: module.errors() },
+    ...[...module.children.allSuites()].map((suite) => ({ name: suite.fullName, errors: suite.errors() })),
+    ...[...module.children.allTests()].map((test) => ({ name: test.fullName, errors: test.result().errors ?? [] })),
+  ];
+  return parts.flatMap(({ name, errors }) =>
+    errors.map(({ message }) => `Failed: ${module.relativeModuleId} > ${name}\n${message.slice(0, maxErrorLength)}`),
+  );
+}
 
 /** `skipIf` takes no note. The name of the outermost suite that it skips then says what is missing. */
 function causeOfSkip(test: TestCase): string {

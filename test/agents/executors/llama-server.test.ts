@@ -6,9 +6,7 @@ import { useBench } from '../../contracts/executor.ts';
 import { LlamaServer, llamaServer } from '../../support/llama/server.ts';
 import { useFolder } from '../support.ts';
 
-if (llamaServer === null) console.log('llama.cpp is not tested: there is no `llama-server` on the PATH');
-
-describe.skipIf(llamaServer === null)('the anthropic executor with llama.cpp', () => {
+describe.skipIf(llamaServer === null)('the anthropic executor, if `llama-server` is on the PATH', () => {
   const bench = useBench();
   const folder = useFolder();
   const start = (command: string, context: number) =>

@@ -40,7 +40,7 @@ const left = (project: string): number =>
     .map((list) => call(...list, '--quiet', '--filter', `label=com.docker.compose.project=${project}`))
     .filter((ids) => ids !== '').length;
 
-describe.skipIf(tool === undefined)('what Docker Compose leaves behind', () => {
+describe.skipIf(tool === undefined)('what Docker Compose leaves behind, if an engine runs', () => {
   // A container that never starts needs no files.
   beforeAll(() => {
     execFileSync(tool ?? '', ['import', '-', `${home}-empty`], { input: Buffer.alloc(10_240), stdio: 'pipe' });
