@@ -297,7 +297,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     const page = await signIn(context, link);
     const rows = page.getByRole('navigation').getByRole('link', { name: 'overnight' });
     const unchanged = page.getByRole('navigation').getByRole('link', { name: 'by day' });
-    for (const row of [rows, unchanged]) await row.getByText('Should it say').waitFor();
+    for (const row of [rows, unchanged]) await row.getByText('Question', { exact: true }).waitFor();
     await page.goto('about:blank');
     await peer.done((await peer.json<{ id: string }>(['answer', id, 'Use Hello'])).id);
     await mesh.peer('laptop').end('SIGTERM');

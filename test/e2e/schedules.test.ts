@@ -34,8 +34,9 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
     listTasks,
   );
   const slot = last.toISOString().slice(0, 16).replaceAll(/\D/g, '');
+  const noneFailed = expect.not.arrayContaining([expect.objectContaining({ outcome: 'failed' })]);
   expect((await listTasks()).toSorted((a, b) => a.title.localeCompare(b.title))).toMatchObject([
-    { title: 'Audit', status: 'dismissed', attempt: 1, result: { nothingToDo: true } },
+    { title: 'Audit', status: 'dismissed', attempts: noneFailed, result: { nothingToDo: true } },
     { title: 'Update the dependencies', status: 'in-review', budgetUsd: 3 },
   ]);
   expect(Object.keys(scene.branches()).toSorted()).toEqual(['main', `peer/schedule/deps/${slot}`]);

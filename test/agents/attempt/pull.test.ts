@@ -79,7 +79,7 @@ describe('more work on a pull request', () => {
     pc.opensPullRequests();
     pc.personPushes({ 'work.txt': 'first\n' }, branch);
     const task = pc.task({ ...pullTask({ why: 'reviews', comments: [5] }).body, verify: 'test ! -f broken.txt' });
-    const { commit } = await pushed(pc.start('echo b > broken.txt; echo I did it.', jobFor(task)));
+    const { commit } = await pc.start('echo b > broken.txt; echo I did it.', jobFor(task)).published();
     expect(pc.forge.replies).toMatchObject([
       { body: expect.stringContaining(`:\n\nI did it.\n\n**The checks fail on ${commit?.slice(0, 7)}.**`) },
     ]);
