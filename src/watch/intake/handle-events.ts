@@ -20,7 +20,7 @@ import {
   toTrigger,
   wasMissed,
 } from './triggers.ts';
-import { formatPullHint, formatRefusal, formatUnactionableReply } from './unactionable-reply.ts';
+import { formatMissed, formatPullHint, formatRefusal, formatUnactionableReply } from './unactionable-reply.ts';
 
 /** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
 export interface EventContext {
@@ -133,7 +133,22 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     const reply = replyFor(trigger);
     await (reply === null ? context.react(trigger, true) : context.reply(trigger, reply));
   });
-  return allApplied && allAnswered && allNotesSent;
+  const allStrandedAnswered = await tryEach(triggers, async (trigger) => {
+    if ((await isStranded(context, trigger)) && (await findRefusalReason(trigger.by, watch, context.writers)) === null)
+      await context.reply(trigger, formatMissed(trigger));
+  });
+  return allApplied && allAnswered && allNotesSent && allStrandedAnswered;
+}
+
+/**
+ * Whether a request came after the end of its pull request, and a later answer on the page or in a terminal continued
+ * that pull request before the mesh knew of the end. That round makes the request look handled, but never gets it.
+ */
+async function isStranded(context: EventContext, trigger: TriggerEvent): Promise<boolean> {
+  const rounds = context.listRounds(trigger.issue);
+  const pull = hasInstructions(trigger, trigger.text) ? findPullFor(trigger, rounds) : null;
+  if (pull === null || !rounds.some((round) => round.pull === pull && round.requestedAt > trigger.at)) return false;
+  return !(await context.wasOpen(pull, trigger.at));
 }
 
 /**

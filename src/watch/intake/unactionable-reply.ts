@@ -12,6 +12,9 @@ export const formatRefusal = (trigger: TriggerEvent, reason: string): string =>
 export const formatPullHint = (trigger: TriggerEvent, pull: number): string =>
   `${introOf(trigger)} #${pull} is open already, and the work goes on there. To change it, write \`/peer\` and what to do.`;
 
+export const formatMissed = (trigger: TriggerEvent): string =>
+  `${introOf(trigger)} the task ended before its agent got this. To continue with it, write it again.`;
+
 /**
  * Returns the reply to a `/peer` comment that the mesh cannot act on. Returns null if the comment is actionable,
  * already handled or too old. `rounds` holds all tasks of the comment's issue.
@@ -37,8 +40,7 @@ export function formatUnactionableReply(
         `- \`peer task ${issue}\` on one of your PCs shows how far it is.`,
       ].join('\n'),
     ].join('\n\n');
-  if (wasMissed(trigger, rounds))
-    return `${intro} the task ended before its agent got this. To continue with it, write it again.`;
+  if (wasMissed(trigger, rounds)) return formatMissed(trigger);
   const hasEndedWithoutPull = (round: IssueRound): boolean => hasEndedBefore(at, round) && round.pull === null;
   // A stop command also dismisses a failed task. In that case the comment has an effect and needs no reply.
   const hasNothingToDismiss = ({ needsPerson, dismissedAt = wallMs(0) }: IssueRound): boolean =>
