@@ -169,7 +169,7 @@ const cmake: Ecosystem = {
   markerFilePattern: /^CMakeLists\.txt$/,
   sources: /\.(?:c|cc|cpp|cxx|h|hh|hpp)$/,
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
-  testFiles: /_(?:unit)?tests?\.(?:c|cc|cpp|cxx)$/,
+  testFiles: /(?:^|[/_])(?:unit)?tests?\.(?:c|cc|cpp|cxx)$/,
   summaryLines: [/^\d+% tests passed, (?<failed>\d+) tests? failed out of (?<tests>\d+)/],
   findInstallCommand: noInstall,
   findSuites: async (project, _, unbuiltPaths) => {

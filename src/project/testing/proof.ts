@@ -1,6 +1,6 @@
 /** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
 import { basename } from 'node:path';
-import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Proof } from '../../protocol/checks.ts';
 import type { Deadline } from '../shell/shell.ts';
 import type { CheckRun } from './check.ts';
@@ -13,6 +13,9 @@ export interface ProofRequest extends Pick<Revision, 'tree'> {
   readonly withOnlyPaths: (paths: readonly string[]) => Promise<Revision>;
 }
 
+/** No list of test files is complete. Any other path with such a word may hold a test too. */
+const testWord = /(?<![a-z])(?:test|tst|spec|e2e|fixture|snapshot)s?(?![a-z])/i;
+
 /** `view` holds the runs of a verified change. Returns null if the answer is not known, or takes more than `limitMs`. */
 export async function findProof(
   { tree, changedPaths, withOnlyPaths }: ProofRequest,
@@ -24,15 +27,11 @@ export async function findProof(
   const suites = view.runs.filter(({ check, type }) => check.kind === 'test' && type === 'passed');
   if (suites.length === 0) return null;
   const testPaths = changedPaths.filter(isTestFile);
-  const mayHaveInlineTests = changedPaths.some(
-    (path) => !isTestFile(path) && ecosystems.some((one) => one.hasInlineTests && one.sources.test(path)),
-  );
-  if (!testPaths.some((path) => tree.has(path))) {
-    const hasMoreTests = suites.some(
-      ({ check, tests }) => (tests?.passed ?? 0) > (start.recall(check.id)?.passedCount ?? Infinity),
-    );
-    return mayHaveInlineTests || hasMoreTests ? null : 'no-new-tests';
-  }
+  const mayMissTests = changedPaths.some((path) => !isTestFile(path) && (mayHoldTests(path) || testWord.test(path)));
+  // An unknown count gives NaN, which is neither a gain nor the lack of one.
+  const gains = suites.map(({ check, tests }) => (tests?.passed ?? NaN) - (start.recall(check.id)?.passedCount ?? NaN));
+  const keptPaths = testPaths.filter((path) => tree.has(path));
+  if (keptPaths.length === 0) return mayMissTests || gains.some((gain) => gain > 0) ? null : 'no-new-tests';
   const ids = suites.map(({ check }) => check.id);
   const isStartRed = ids.some((id) => start.hasPassedHere(id) === false);
   if (testPaths.length === changedPaths.length || isStartRed || view.durationMs >= limitMs) return null;
@@ -51,14 +50,15 @@ export async function findProof(
     return ids.every((id) => start.hasPassedHere(id)) ? 'fails-without' : null;
   }
   // A new test does not run here if only the change's manifest names it.
-  const editsManifest = changedPaths.some((path) =>
-    ecosystems.some((one) => one.markerFilePattern.test(basename(path))),
-  );
+  const names = changedPaths.map((path) => basename(path));
+  const editsManifest = names.some((name) => ecosystems.some((one) => one.markerFilePattern.test(name)));
   const haveAllPassed = suites.every(({ check, tests }) => {
     const run = runs.find((one) => one.check.id === check.id);
     return run?.type === 'passed' && (tests?.passed ? (run.tests?.passed ?? 0) >= tests.passed : !editsManifest);
   });
-  return haveAllPassed && !mayHaveInlineTests ? 'passes-without' : null;
+  // New files that add nothing to the count may belong to another command, such as that of the browser tests.
+  const mayNotHaveRun = gains.every((gain) => gain <= 0) && !keptPaths.some((path) => start.revision.tree.has(path));
+  return haveAllPassed && !mayMissTests && !mayNotHaveRun ? 'passes-without' : null;
 }
 
 /** A failed install, a lack of time or a blocked host says nothing about the tests. */
