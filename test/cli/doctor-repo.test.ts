@@ -65,8 +65,11 @@ it.skipIf((await whyNoSandbox()) !== null)(
 
 it.skipIf((await whyNoSandbox()) !== null)('says how to tell whether the sandbox causes a failure', async () => {
   const repo = repositoryWith({ Makefile: 'test:\n\t@false\n' });
-  expect((await rehearse(repo, '--sandbox', 'off')).stdout).not.toContain('compare with');
-  expect((await rehearse(repo)).stdout).toContain('compare with `--sandbox off`');
+  expect((await rehearse(repo)).stdout).toContain('compare with "sandbox": "off" in config.json');
+  writeFileSync(join(world.home, 'config.json'), '{"sandbox": "off"}');
+  const [, withoutSandbox] = (await rehearse(repo)).stdout.split('switched off');
+  expect(withoutSandbox).toContain('would not be verified');
+  expect(withoutSandbox).not.toContain('compare with');
 });
 
 it('names sources that no test covers', async () => {

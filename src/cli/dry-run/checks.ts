@@ -43,7 +43,10 @@ export function summarizeDryRun(
   // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
   if (isSandboxed && ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? ''))
     checks.push(
-      warn('sandbox', 'it may be the cause, if the checks pass in your checkout: compare with `--sandbox off`'),
+      warn(
+        'sandbox',
+        'it may be the cause, if the checks pass in your checkout: compare with "sandbox": "off" in config.json',
+      ),
     );
   const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}`;
   const summary =
