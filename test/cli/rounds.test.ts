@@ -35,7 +35,7 @@ describe('a task that was retried', () => {
 
   it('cannot be dismissed, because only its retry may need somebody', async () => {
     expect(await world.run(['dismiss', old])).toBe(2);
-    expect(world.stderr.pop()).toContain(`it was retried as ${next}: \`peer dismiss ${next}\``);
+    expect(world.stderr.pop()).toContain(`it goes on as ${next}: \`peer dismiss ${next}\``);
     expect(service.commands).toEqual([]);
   });
 
@@ -211,7 +211,7 @@ describe('`peer cancel` of a task that has ended', () => {
   it('names the retry that is running', async () => {
     expect(await world.run(['cancel', old])).toBe(1);
     expect(world.stderr).toEqual([
-      `peer: ${old} (Fix the greeting) has ended already: it was retried as ${next}; \`peer cancel ${next}\` cancels that`,
+      `peer: ${old} (Fix the greeting) has ended already: it goes on as ${next}; \`peer cancel ${next}\` cancels that`,
     ]);
   });
 

@@ -117,7 +117,7 @@ async function alreadyEndedError(client: ControlClient, task: TaskJson): Promise
   const errorWithHint = (hint: string): CliError => failedError(`${taskName(task)} has ended already: ${hint}`);
   if (retryTask !== null && !isEnded(retryTask)) {
     const retryId = retryTask.id.slice(0, 8);
-    return errorWithHint(`it was retried as ${retryId}; \`peer cancel ${retryId}\` cancels that`);
+    return errorWithHint(`it goes on as ${retryId}; \`peer cancel ${retryId}\` cancels that`);
   }
   if (status === 'failed' || status === 'needs-answer') {
     const dismissHint = `\`peer dismiss ${shortId}\` takes it off the list of what needs you`;

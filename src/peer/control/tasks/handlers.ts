@@ -93,9 +93,9 @@ function findDismissRefusal({ status, pruned, retriedAs, result, repository }: T
     case 'continued':
       return successorId === undefined
         ? 'a person has taken it over'
-        : `it was retried as ${successorId}: \`peer dismiss ${successorId}\``;
+        : `it goes on as ${successorId}: \`peer dismiss ${successorId}\``;
     case 'in-review':
-      if (result?.pullRequest) return 'merge or close its pull request on GitHub';
+      if (result?.pullRequest) return 'merge or close its pull request';
       return repository.startsWith('/') ? `merge or delete its branch, ${result?.branch}` : null;
   }
 }
