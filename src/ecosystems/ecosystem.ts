@@ -38,7 +38,7 @@ export interface TestSuite extends ProjectCommand {
   readonly build?: ProjectCommand;
   /** Runs in the setup, and builds what the suite would otherwise build by itself. Defaults to `build`. */
   readonly prebuild?: ProjectCommand;
-  /** What the agent's prompt names as the command, if `name` alone would not work. Empty leaves it out. */
+  /** What the agent's prompt names as the command, if `name` alone would not work. */
   readonly promptLine?: string;
   /**
    * A shell check that runs after the tests and succeeds if no tests exist. `$code` holds the exit code of the tests.

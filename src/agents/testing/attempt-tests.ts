@@ -65,10 +65,10 @@ export class AttemptTests {
   /** The projects' own checks as shell lines, for the agent's prompt. */
   get commandLines(): readonly string[] {
     const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
-    const lines = this.#initialChecks.flatMap(({ command: { name, folder, promptLine = name } }) => {
+    const lines = this.#initialChecks.map(({ command: { name, folder, promptLine = name } }) => {
       const [line, path] = [clip(promptLine, 1_000), relative(cwd, folder)];
       const cd = `cd ${/^[\w./-]+$/.test(path) ? path : shellQuote(path)}`;
-      return line === '' ? [] : [path === '' ? line : line.includes('\n') ? `${cd}\n${line}` : `(${cd} && ${line})`];
+      return path === '' ? line : line.includes('\n') ? `${cd}\n${line}` : `(${cd} && ${line})`;
     });
     // The project's tests come last.
     return [...new Set(lines)].slice(-maxPromptLines);
