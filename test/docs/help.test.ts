@@ -35,8 +35,9 @@ it('every `peer` command in a document exists, with its flags', async () => {
 });
 
 it('the manual names every command', async () => {
+  const inManual = mentions.filter(({ path }) => path === 'README.md' || path.startsWith('docs/'));
   const named = new Set(
-    mentions.flatMap(({ words: [program, name, below] }) => (program === 'peer' ? [name, `${name} ${below}`] : [])),
+    inManual.flatMap(({ words: [program, name, below] }) => (program === 'peer' ? [name, `${name} ${below}`] : [])),
   );
   expect([...(await flagsOfCommands()).keys()].filter((name) => !named.has(name))).toEqual([]);
 });

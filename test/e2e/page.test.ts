@@ -302,8 +302,14 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await peer.done((await peer.json<{ id: string }>(['answer', id, 'Use Hello'])).id);
     await mesh.peer('laptop').end('SIGTERM');
 
+    // The agents of this mesh report no cost.
+    await page.route(/\/api\/(?:cluster\/status|peers)\?/, async (route) => {
+      const status = await (await route.fetch()).json();
+      await route.fulfill({ json: { ...status, spend: { ...status.spend, meshUsd: 1.25 } } });
+    });
     await page.goto(new URL('/', link).href);
     await page.getByText('laptop is not connected').waitFor();
+    expect(await page.getByRole('banner').innerText()).toContain('$1.25 today');
     expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^New.*Ready/s)]);
     expect(await unchanged.locator('.new').count()).toBe(0);
     expect(await page.locator('nav details a:visible').count()).toBe(0);
@@ -315,5 +321,6 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
       expect.stringContaining('done'),
     ]);
     expect(await page.locator('nav a', { hasText: 'overnight' }).locator('.new').count()).toBe(0);
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
   });
 });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { TaskJson } from '../../src/view/task-json.ts';
+import { outcomesOf } from '../support/mesh.ts';
 import { git } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
 import { cloneIn, commitSchedules } from './person.ts';
@@ -34,9 +35,9 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
     listTasks,
   );
   const slot = last.toISOString().slice(0, 16).replaceAll(/\D/g, '');
-  const noneFailed = expect.not.arrayContaining([expect.objectContaining({ outcome: 'failed' })]);
+  expect((await listTasks()).map(outcomesOf)).toEqual([['done'], ['done']]);
   expect((await listTasks()).toSorted((a, b) => a.title.localeCompare(b.title))).toMatchObject([
-    { title: 'Audit', status: 'dismissed', attempts: noneFailed, result: { nothingToDo: true } },
+    { title: 'Audit', status: 'dismissed', result: { nothingToDo: true } },
     { title: 'Update the dependencies', status: 'in-review', budgetUsd: 3 },
   ]);
   expect(Object.keys(scene.branches()).toSorted()).toEqual(['main', `peer/schedule/deps/${slot}`]);

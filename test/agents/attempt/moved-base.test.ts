@@ -143,6 +143,7 @@ describe('if the base branch moves while the agent works', () => {
     for (let count = 0; (await Promise.race([all, delay(1_000, null)])) === null; count += 1)
       pc.personPushes({ 'shared.txt': `version ${count}\n` });
     expect((await all).map(({ verified }) => verified)).toEqual(attempts.map(() => true));
+    expect(pc.forge.pulls).toHaveLength(10);
     for (const { branch, body } of pc.forge.pulls) {
       const [, named = ''] = /Checked against `main` at (\w+)/.exec(body) ?? [];
       const checkout = join(pc.folder, 'checkout');

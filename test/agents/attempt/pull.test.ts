@@ -51,7 +51,7 @@ describe('more work on a pull request', () => {
     const tip = pc.personPushes({ 'work.txt': 'first\n' }, branch);
     person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~1');
     const main = pc.personPushes({ 'newer.txt': 'of main\n' });
-    await pushed(pc.start('cp newer.txt seen.txt', jobFor(pullTask())));
+    await pushed(pc.start("grep -q 'merged into your files' && cp newer.txt seen.txt", jobFor(pullTask())));
     expect(filesAt(branch)).toEqual(['a.txt', 'newer.txt', 'seen.txt', 'work.txt']);
     expect(parentsOf(`${branch}~1`)).toEqual([tip, main]);
   });
@@ -160,7 +160,8 @@ describe('more work on a pull request', () => {
     person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~1');
     const base = pc.personPushes({ 'a.txt': 'theirs\n', '.github/workflows/ci.yml': 'on: push\n' });
     const resolve = 'grep -q "<<<<<<<" a.txt && printf "ours\\ntheirs\\n" > a.txt && git add a.txt';
-    await pushed(pc.start(resolve, jobFor(pullTask({ why: 'conflict' }))));
+    await pushed(pc.start(`${resolve} && echo I kept both.`, jobFor(pullTask({ why: 'conflict' }))));
+    expect(pc.forge.replies).toMatchObject([{ body: expect.stringMatching(/resolve the conflicts.*I kept both/s) }]);
     expect(parentsOf(branch)).toEqual([tip, base]);
     expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('ours\ntheirs');
     expect(filesAt(branch)).toContain('.github/workflows/ci.yml');

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { formatSection } from '../../../src/forge/text/description.ts';
 import { planQuestion, splitPlan } from '../../../src/protocol/plan.ts';
+import { withPlan } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
@@ -208,10 +209,12 @@ describe('after a question', () => {
     const { reply } = service;
     service.reply = (command) =>
       command.type === 'retry' ? { type: 'submitted', task: first.task.id } : reply(command);
-    const answerOnPage = (answer: string): void =>
-      service.change(
-        makeView('Fix it', {}, { ...first.task.body, round: 2, answers: [{ question, answer }] }, clock.now()),
-      );
+    const answerOnPage = (answer: string, isApproval = false): void => {
+      const { body } = first.task;
+      const source = isApproval ? withPlan(body.source, 'approved') : body.source;
+      const answers = [{ question, answer }];
+      service.change(makeView('Fix it', {}, { ...body, source, round: 2, answers }, clock.now()));
+    };
     const commands = (type: string) => service.commands.filter((command) => command.type === type);
     return { ...mesh, poll, answerOnPage, commands };
   }
@@ -241,6 +244,13 @@ describe('after a question', () => {
     await mesh.poll();
     expect(texts()).toHaveLength(2);
     expect(texts()[1]).toMatch(/Answered on the page.*> Blue, @\u200Beve\..*Which one/s);
+  });
+
+  test('the issue shows an approval from the page', async () => {
+    await using mesh = await asked('peer:plan', planQuestion);
+    mesh.answerOnPage('Be quick.', true);
+    await mesh.poll();
+    expect(mesh.github.comments(7).at(-1)?.body).toMatch(/Approved on the page.*> Be quick\./s);
   });
 
   test('a comment that an answer from the page overtakes reaches the agent', async () => {

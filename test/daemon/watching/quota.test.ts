@@ -34,6 +34,16 @@ test('more than a hundred pull requests are followed, and a new poller needs a f
   expect(mesh.submitted()).toMatchObject([{ number: pulls[0], why: 'reviews' }]);
 });
 
+test('an idle hour with ten pull requests costs three requests for each poll', async () => {
+  await using mesh = await withPulls(10);
+  const poll = mesh.start('alpha');
+  const pollAnHour = async (): Promise<void> => {
+    for (let polls = 0; polls < 120; polls += 1) await poll();
+  };
+  for (let polls = 0; polls < 10; polls += 1) await poll();
+  expect(await mesh.requestsOf(pollAnHour)).toBeLessThanOrEqual(3 * 120);
+});
+
 test('a pull request that rests is read again when its checks fail, or when it is merged', async () => {
   await using mesh = await withPulls(4);
   const poll = mesh.start('alpha');
