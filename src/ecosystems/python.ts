@@ -110,7 +110,7 @@ async function findUvProjects(project: Tree): Promise<readonly Tree[]> {
 
 /** `uv sync` removes the packages that it was not asked for, so each member of a workspace asks for those of all. */
 async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Promise<InstallCommand> {
-  const options = new Set(uvProjects.length > 1 ? [' --all-packages'] : []);
+  const options = new Set([' --compile-bytecode', ...(uvProjects.length > 1 ? [' --all-packages'] : [])]);
   for (const member of uvProjects) {
     const pyproject = await readPyproject(member);
     for (const name of await findTestExtras(member, pyproject)) options.add(` --extra ${name}`);
@@ -170,7 +170,7 @@ function createPipInstall(
   // Remove .venv on failure: a partial environment would hide the system packages. Leave a committed .venv alone.
   const cleanUpScript = project.pathsMatching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
   const createPipCommand = (name: string, args: readonly string[]): ProjectCommand => {
-    const uvScript = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q ${args.join(' ')};`;
+    const uvScript = `{ [ -d .venv ] || uv venv -q .venv; } && uv pip install -q --compile-bytecode ${args.join(' ')};`;
     const pipScript = `{ [ -d .venv ] || python3 -m venv .venv; } && .venv/bin/pip install -q --retries 1 ${args.join(' ')};`;
     return createCommand(
       project,

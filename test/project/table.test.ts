@@ -303,12 +303,12 @@ describe('the install', () => {
     [dependency-groups]\ntest = ["d>=1; x", { include-group = "base" }]\nbase = ["e"]\ndev = ["f"]`;
   test.each<[Files, string]>([
     [{ 'pyproject.toml': pyproject }, `'d>=1; x' 'e' -e '.[tests]'`],
-    [{ 'pyproject.toml': pyproject, 'uv.lock': '' }, 'uv sync --locked --extra tests --group test'],
+    [{ 'pyproject.toml': pyproject, 'uv.lock': '' }, 'uv sync --locked --compile-bytecode --extra tests --group test'],
     [{ 'pyproject.toml': '[tool.poetry.group.test]\noptional = true', 'poetry.lock': '' }, '--with test'],
     [{ 'setup.py': 'setup(extras_require={"dev": [], "test": []})' }, `-e '.[test]'`],
     [
       { 'requirements.txt': '', 'requirements-docs.txt': '', 'tests/requirements.txt': '' },
-      '-q -r requirements.txt -r tests/requirements.txt;',
+      '--compile-bytecode -r requirements.txt -r tests/requirements.txt;',
     ],
   ])('of Python has what the tests need: %j', async (files, part) => {
     expect((await installs(files))[0]?.line).toContain(part);
@@ -322,7 +322,7 @@ describe('the install', () => {
       'py/libs/b/pyproject.toml': '[dependency-groups]\ndev = ["pytest"]',
       'py/libs/old/pyproject.toml': '[dependency-groups]\ntesting = ["nose"]',
     };
-    const line = 'uv sync --locked --all-packages --extra tests --group test --group dev';
+    const line = 'uv sync --locked --compile-bytecode --all-packages --extra tests --group test --group dev';
     expect((await findProjects(treeOf(files))).map(({ install }) => install?.line)).toEqual([
       line,
       line,

@@ -25,9 +25,6 @@ import { type TestCount, TestCounter } from './test-count.ts';
 /** Characters of output to keep: enough to show the failure, and small enough for an agent's context. */
 const maxTailLength = 8 * 1024;
 
-/** Disables Python's bytecode cache, which goes stale if a file changes within the same second and keeps its size. */
-const noBytecodeEnv = { PYTHONDONTWRITEBYTECODE: '1' };
-
 export type CommandStage = 'install' | 'build' | 'check' | 'test';
 
 export interface CommandFailure {
@@ -88,12 +85,19 @@ export interface Deadline {
 
 const setupTimeoutMs = 10 * 60_000;
 
-/** Creates one deadline that all setup steps share. */
-export function createSetupDeadline({ wallMs, idleMs }: TimeLimits, signal: AbortSignal): Deadline {
-  const endsAt = performance.now() + Math.min(setupTimeoutMs, wallMs);
-  // Return at least 1 ms, even after the deadline has passed.
-  return { remainingLimits: () => ({ wallMs: Math.max(1, endsAt - performance.now()), idleMs }), signal };
+/** Returns a deadline that ends `limitMs` from now at the latest. It leaves at least 1 ms, even after its end. */
+export function limitDeadline(deadline: Deadline, limitMs: number): Deadline {
+  const endsAt = performance.now() + limitMs;
+  const remainingLimits = (): TimeLimits => {
+    const { wallMs, idleMs } = deadline.remainingLimits();
+    return { wallMs: Math.max(1, Math.min(wallMs, endsAt - performance.now())), idleMs };
+  };
+  return { ...deadline, remainingLimits };
 }
+
+/** Creates one deadline that all setup steps share. */
+export const createSetupDeadline = (limits: TimeLimits, signal: AbortSignal): Deadline =>
+  limitDeadline({ remainingLimits: () => limits, signal }, Math.min(setupTimeoutMs, limits.wallMs));
 
 export const testTimeoutMs = 15 * 60_000;
 
@@ -165,8 +169,9 @@ export class Shell {
         file: '/bin/sh',
         args: ['-c', `${renice}PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
         cwd: join(paths.clone, command.folder),
-        // Without CI=true, some tools prompt for input or start in watch mode.
-        env: { ...buildAgentEnvironment(this.#tempDir ?? '/tmp'), CI: 'true', ...noBytecodeEnv },
+        // Without CI=true, some tools prompt for input or start in watch mode. Python's bytecode goes stale if a file
+        // changes within a second and keeps its size, so only installers write it.
+        env: { ...buildAgentEnvironment(this.#tempDir ?? '/tmp'), CI: 'true', PYTHONDONTWRITEBYTECODE: '1' },
         processTag,
         stdin: '/dev/null',
         mayLeaveServers,

@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Proof } from '../../protocol/checks.ts';
-import type { Deadline } from '../shell/shell.ts';
+import { type Deadline, limitDeadline } from '../shell/shell.ts';
 import type { CheckRun } from './check.ts';
 import { runTests, type TestedView } from './run-checks.ts';
 import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
@@ -35,13 +35,7 @@ export async function findProof(
   const ids = suites.map(({ check }) => check.id);
   const isStartRed = ids.some((id) => start.hasPassedHere(id) === false);
   if (testPaths.length === changedPaths.length || isStartRed || view.durationMs >= limitMs) return null;
-
-  const endsAt = performance.now() + limitMs;
-  const remainingLimits = () => {
-    const { wallMs, idleMs } = deadline.remainingLimits();
-    return { wallMs: Math.max(1, Math.min(wallMs, endsAt - performance.now())), idleMs };
-  };
-  const request = { changedPaths, ids, deadline: { ...deadline, remainingLimits } };
+  const request = { changedPaths, ids, deadline: limitDeadline(deadline, limitMs) };
   const revision = await withOnlyPaths(testPaths);
   const { runs } = await revision.withCheckout(deadline, (checkout) => runTests(checkout, request));
   if (runs.some(isOwnFailure)) {

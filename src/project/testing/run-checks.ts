@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { hashFile, isInsideClone } from '../../base/files/inspect.ts';
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { Checkout, SetupResult } from '../checkout.ts';
-import type { CommandFailure, CommandResult, Deadline } from '../shell/shell.ts';
+import { type CommandFailure, type CommandResult, type Deadline, limitDeadline } from '../shell/shell.ts';
 import { type Check, type CheckCause, type CheckRun, checkIdOf } from './check.ts';
 import type { Job, JobOptions, JobRun } from './job.ts';
 import { type CheckPlan, type PlanRequest, toCheck } from './plan.ts';
@@ -55,12 +55,10 @@ export async function runTests(checkout: Checkout, request: TestRequest): Promis
 export async function runJob(checkout: Checkout, job: Job, options: JobOptions, limitMs: number): Promise<JobRun> {
   await setUp(checkout, options.deadline);
   const startedAt = performance.now();
-  const remainingLimits = () => {
-    const { wallMs, idleMs } = options.deadline.remainingLimits();
-    return { wallMs: Math.max(1, Math.min(wallMs, startedAt + limitMs - performance.now())), idleMs };
-  };
-  const result = await job.run(checkout, { ...options, deadline: { ...options.deadline, remainingLimits } });
-  return { ...result, job, durationMs: performance.now() - startedAt, isCutOff: remainingLimits().wallMs <= 1 };
+  const deadline = limitDeadline(options.deadline, limitMs);
+  const result = await job.run(checkout, { ...options, deadline });
+  const isCutOff = deadline.remainingLimits().wallMs <= 1;
+  return { ...result, job, durationMs: performance.now() - startedAt, isCutOff };
 }
 
 /** Does not stop at a failure, so that the agent learns of all of them at once. */

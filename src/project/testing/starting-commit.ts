@@ -33,25 +33,24 @@ export class StartingCommit {
   readonly runs = new Map<string, CheckRun>();
   readonly revision: Revision;
   readonly #memory: CheckMemory;
-  /** A failure holds only for this commit with these tools. */
-  readonly #runKey: string;
-  readonly #testsHash: string;
+  /** A failure holds only for this commit with these tools, and a count as long as the tests are the same. */
+  readonly #identity: { readonly runKey: string; readonly testsHash: string };
   readonly #toolsKey: string;
 
   /** `tools` describes what this PC has installed and allows. */
   constructor(revision: Revision, memory: CheckMemory, tools: string) {
     this.revision = revision;
     this.#memory = memory;
-    this.#runKey = hashOf(revision.commit + tools);
     const manifestsHash = revision.tree.hash({ test: isManifest });
-    this.#testsHash = revision.tree.hash({ test: mayHoldTests }) + manifestsHash;
+    const testsHash = revision.tree.hash({ test: mayHoldTests }) + manifestsHash;
+    this.#identity = { runKey: hashOf(revision.commit + tools), testsHash };
     this.#toolsKey = tools + manifestsHash;
   }
 
   /** Whether `runs` has the check, if need be from memory. */
   knows({ check }: Pick<CheckRun, 'check'>): boolean {
     const { runKey, failure, tests = null } = this.#memory.get('checks', check.id) ?? {};
-    if (!this.runs.has(check.id) && runKey === this.#runKey && failure !== undefined)
+    if (!this.runs.has(check.id) && runKey === this.#identity.runKey && failure !== undefined)
       this.runs.set(check.id, { check, tests, type: 'failed', failure });
     return this.runs.has(check.id);
   }
@@ -59,14 +58,15 @@ export class StartingCommit {
   /** Returns how a check has ended when it last ran on a starting commit. `isCurrent`: the tests are still the same. */
   recall(id: string) {
     const known = this.#memory.get('checks', id);
-    const isCurrent = known?.failure ? known.runKey === this.#runKey : known?.testsHash === this.#testsHash;
+    const { runKey, testsHash } = this.#identity;
+    const isCurrent = known?.failure ? known.runKey === runKey : known?.testsHash === testsHash;
     return known && { hasPassed: known.hasPassed, passedCount: known.tests?.passed ?? 0, isCurrent };
   }
 
   /** Whether a check has passed on this very commit. Null if it has not run on it. */
   hasPassedHere(id: string): boolean | null {
     const known = this.#memory.get('checks', id);
-    return known?.runKey === this.#runKey ? known.hasPassed : null;
+    return known?.runKey === this.#identity.runKey ? known.hasPassed : null;
   }
 
   recallJob(job: Job): JobMemory {
@@ -117,10 +117,6 @@ export class StartingCommit {
       if (isRehearsal) await checkout.keepCaches();
       return result;
     });
-  }
-
-  get #identity() {
-    return { runKey: this.#runKey, testsHash: this.#testsHash };
   }
 
   #learn(run: CheckRun): void {

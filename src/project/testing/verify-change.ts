@@ -128,12 +128,15 @@ class Verification {
     };
     let jobRun = await run();
     allowance.usedMs += jobRun.durationMs;
-    const needsStart = jobRun.runs.some((one) => this.#needsComparison(one));
-    const onStart = needsStart ? await start.runJob(job, deadline, limitMs) : null;
-    if (jobRun.runs.some((one) => this.#mayBeChance(one, view))) jobRun = await run();
+    // Tests that the change is known to break fail in a job too. That needs no second look.
+    const breaksTests = view.runs.some((one) => this.#isBlamed(one, view));
+    const open = jobRun.runs.filter((one) => !(breaksTests && one.tests && start.recall(one.check.id)?.hasPassed));
+    const onStart = open.some((one) => this.#needsComparison(one)) ? await start.runJob(job, deadline, limitMs) : null;
+    if (open.some((one) => this.#mayBeChance(one, view))) jobRun = await run();
     const blamed = jobRun.runs.filter((one) => this.#isBlamed(one, view));
     for (const { check } of blamed) change.blamedIds.add(check.id);
-    start.rememberDuration(blamed.length > 0 && onStart !== null ? onStart : jobRun);
+    const timed = blamed.length > 0 ? onStart : jobRun;
+    if (timed !== null) start.rememberDuration(timed);
     return { ...jobRun, ...(cause && { brokenCause: cause }) };
   }
 

@@ -10,7 +10,9 @@ export async function planWorkflows(source: WorkflowSource): Promise<readonly Wo
   const { planWorkflow } = await import('./plan-jobs.ts');
   const jobs: WorkflowJob[] = [];
   for (const path of paths) jobs.push(...(await planWorkflow(source, path)));
-  return jobs;
+  // Jobs with equal steps differ only in what setup actions install, and the PC has its own tools.
+  const keys = jobs.map(({ services, steps }) => JSON.stringify([services, steps]));
+  return jobs.filter(({ steps }, i) => keys.indexOf(keys[i] ?? '') === i || steps.every(({ type }) => type !== 'run'));
 }
 
 /** GitHub reads its own folder. Forgejo and Gitea read only the first folder that exists, with its subfolders. */

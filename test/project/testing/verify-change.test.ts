@@ -23,6 +23,21 @@ describe('the project’s own tests', () => {
     });
   });
 
+  test('that the change breaks explain why a job’s tests fail, so that job runs once', async () => {
+    const files = withJob(['sh run.sh']);
+    await rehearse(files);
+    expect(await verify(files, { 'cases/sum': 'fail' })).toMatchObject({
+      type: 'failed',
+      ran: ['change: make test', 'start: make test', 'change: make test', 'change: sh run.sh'],
+    });
+  });
+
+  test('that fail without the change too run once, and so does a job that repeats them', async () => {
+    const files = { ...withJob(['sh run.sh']), 'cases/old': 'fail' };
+    await rehearse(files);
+    expect((await verify(files, harmless)).ran).toEqual(['change: make test', 'change: sh run.sh']);
+  });
+
   test('are not replaced by a job that runs a part of them', async () => {
     const files = withJob([`echo ok ${$('matrix.group')}`], { strategy: { matrix: { group: [1, 2] } } });
     expect((await verify(files, { 'cases/sum': 'fail' })).type).toBe('failed');

@@ -72,6 +72,16 @@ describe('the workflows that a pull request starts', () => {
     expect((await planFiles(files, null, isOnGitHub)).map(({ id }) => id)).toEqual(expected.map((path) => `${path}:t`));
   });
 
+  it('have one job where two of them have equal steps', async () => {
+    const on = (node: number, run: string) =>
+      job([{ uses: 'actions/setup-node@v4', with: { 'node-version': node } }, { run }]);
+    const files = {
+      [ci]: workflow({ test: on(24, 'npm run cover') }),
+      '.github/workflows/legacy.yml': workflow({ test: on(16, 'npm run cover'), old: on(16, 'npm run old') }),
+    };
+    expect(await brief(planFiles(files))).toEqual(['npm run cover', 'npm run old']);
+  });
+
   it('have `pipefail` on Forgejo', async () => {
     const jobs = await planFiles({ '.forgejo/workflows/a.yml': workflow({ t: job([{ run: 'a' }]) }) }, null, false);
     expect(jobs[0]?.steps).toMatchObject([{ shell: expect.arrayContaining(['pipefail']) }]);
