@@ -201,18 +201,19 @@ export class Checkout {
     const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
     const { steps, builds } = await (access?.during(run, (host) => onNotice(`the setup downloads from ${host}`)) ??
       run());
-    // A build that has failed by itself is resumed later. One that was killed may have left half a file.
-    const isComplete =
-      steps.every(({ type }) => type !== 'failed') &&
-      builds.every((step) => step.type !== 'failed' || step.failure.exitCode !== null);
+    const { installs } = this.#installer;
+    // A build that has failed by itself is resumed later, and so is a first install beside one that works. A command
+    // that was killed may have left half a file.
+    const firstInstalls = this.projects.filter(({ id }) => !this.#baseSetup?.installs[id]).map((one) => one.install);
+    const canResume = (step: SetupStep): boolean =>
+      builds.includes(step) || (Object.keys(installs).length > 0 && firstInstalls.includes(step.command));
+    const isComplete = [...steps, ...builds].every(
+      (step) => step.type !== 'failed' || (step.failure.exitCode !== null && canResume(step)),
+    );
     const hasRunCommands = this.shell.hasRunCommands;
     const isBehind = this.#baseTree === null || this.tree.changedSince(this.#baseTree).length > maxUnsavedFiles;
     if (isComplete && (hasRunCommands || isBehind)) {
-      const setup = {
-        installs: this.#installer.installs,
-        built: this.#builder.builtIds,
-        outputs: this.#builder.outputs,
-      };
+      const setup = { installs, built: this.#builder.builtIds, outputs: this.#builder.outputs };
       await this.#save({ setup, hasRunCommands });
     }
     this.#setUpAtMs = Date.now();

@@ -128,6 +128,7 @@ export class Installer {
     if (inBase !== undefined) await removeVirtualEnvironment(project);
     const made = await recordOutputs(project, () => this.#install(project, install, inBase, deadline));
     const { failure, fallbackCount } = made.result;
+    if (failure !== null) await removeOutputs(project, made.outputs);
     if (failure !== null) return { type: 'failed', command: install, failure };
     this.installs[project.id] = { key, fallbackCount, outputs: [...new Set([...outputs, ...made.outputs])] };
     this.freshIds.add(project.id);

@@ -56,6 +56,17 @@ describe('the base', () => {
     expect([first.seen, second.seen, second.said('npm')]).toEqual(['theirs', 'main', []]);
   });
 
+  test('is kept if the install of another project fails, without what that has left', async () => {
+    has('npm', copying);
+    has('bundle', 'echo "bundle $1"; [ "$1" = config ] || { touch half; exit 1; }');
+    pc.personPushes({ ...locked, Gemfile: '' });
+    await work(':');
+    const second = await work('ls > seen.txt');
+    expect(second.said('npm')).toEqual([]);
+    expect(second.said('bundle')).toContain('install');
+    expect(second.seen).not.toContain('half');
+  });
+
   test('of a watched branch is its own', async () => {
     has('npm', copying);
     pc.personPushes(locked);
