@@ -44,4 +44,4 @@ export const onlyInstalls = (script: string): boolean =>
 
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =
-  /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/action-setup|astral-sh\/setup-uv|oven-sh\/setup-bun|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;
+  /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/action-setup|astral-sh\/setup-uv|hynek\/setup-cached-uv|oven-sh\/setup-bun|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;

@@ -183,7 +183,8 @@ describe('a step', () => {
 
   it('is not named if it only prepares the machine', async () => {
     const actions = ['actions/checkout', 'pnpm/action-setup', 'Swatinem/rust-cache', 'dtolnay/rust-toolchain'];
-    expect(await planJob(actions.map((name) => ({ uses: `${name}@v1` })))).toEqual([]);
+    const steps = [...actions, 'hynek/setup-cached-uv'].map((name) => ({ uses: `${name}@v1` }));
+    expect(await planJob(steps)).toEqual([]);
   });
 
   it('is not named if it only selects a Rust toolchain, which would look like the cause of a later failure', async () => {
