@@ -205,9 +205,9 @@ const ruby: Ecosystem = {
   ],
   installed: ['.bundle', 'vendor/bundle'],
   isSeparateProject: alwaysSeparate,
-  // Install into vendor/bundle, because only root can write to the system gem folder.
+  // Only root can write to the system's gem folder. Go would take the usual `vendor/bundle` for its own `vendor/`.
   findInstallCommand: async (project) => ({
-    ...createCommand(project, 'bundle install', 'bundle config set --local path vendor/bundle && bundle install'),
+    ...createCommand(project, 'bundle install', 'bundle config set --local path .bundle && bundle install'),
     fallbacks: [
       createCommand(project, 'bundle install --local', 'bundle config unset --local path && bundle install --local'),
     ],

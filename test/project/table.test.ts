@@ -314,6 +314,10 @@ describe('the install', () => {
     expect((await installs(files))[0]?.line).toContain(part);
   });
 
+  test('of Ruby makes no `vendor` folder, which would break a Go module beside it', async () => {
+    expect((await installs({ Gemfile: '' }))[0]?.line).toBe('bundle config set --local path .bundle && bundle install');
+  });
+
   test('is the same in each member of a uv workspace, because they share one environment', async () => {
     const files = {
       'py/pyproject.toml': '[tool.uv.workspace]\nmembers = ["libs/*"]\nexclude = ["libs/old"]',
