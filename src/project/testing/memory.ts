@@ -48,6 +48,8 @@ const checkSchema = z.object({
 const jobSchema = z.object({
   atMs: z.number(),
   durationMs: z.number().optional(),
+  /** How many verdicts have left it out for its time, since one last ran it to its end. */
+  skipCount: z.int().optional(),
   /** Hash of the job's steps and of the tools. The other fields hold only as long as it is the same. */
   key: z.string(),
   /** The steps that cannot work on this PC, by check id. */

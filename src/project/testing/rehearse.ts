@@ -44,15 +44,22 @@ export async function rehearseJobs({ start, deadline }: Rehearsal, jobs: readonl
       continue;
     }
     const cold = await start.runJob(job, deadline, coldFactor * allowanceMs, true);
-    // Only a second run, with the caches of the first, shows whether a slow job fits.
-    const isInDoubt = !cold.isCutOff && cold.durationMs >= allowanceMs;
-    const timed = isInDoubt ? await start.runJob(job, deadline, allowanceMs, true) : cold;
-    start.rememberDuration(timed);
+    start.rememberDuration(cold);
     const { brokenSteps } = start.recallJob(job);
     const hasFindings =
-      !timed.isCutOff && cold.runs.some(({ type, check }) => type === 'failed' && !(check.id in brokenSteps));
+      !cold.isCutOff && cold.runs.some(({ type, check }) => type === 'failed' && !(check.id in brokenSteps));
     start.rememberJob(job, { rehearsedFor: hasFindings ? start.revision.commit : 'any' });
-    jobRuns.push({ ...cold, isCutOff: timed.isCutOff });
+    jobRuns.push(cold);
+  }
+  // Only a second run, with the caches of the first, shows whether slow jobs fit.
+  const slowestFirst = jobRuns.filter(({ isCutOff }) => !isCutOff).toSorted((a, b) => b.durationMs - a.durationMs);
+  let totalMs = slowestFirst.reduce((sum, { durationMs }) => sum + durationMs, 0);
+  for (const cold of slowestFirst) {
+    if (totalMs < allowanceMs || performance.now() > endsAt) break;
+    const warm = await start.runJob(cold.job, deadline, allowanceMs, true);
+    start.rememberDuration(warm);
+    totalMs += (warm.isCutOff ? 0 : warm.durationMs) - cold.durationMs;
+    jobRuns[jobRuns.indexOf(cold)] = { ...cold, isCutOff: warm.isCutOff };
   }
   return { jobRuns, skipped };
 }

@@ -84,6 +84,13 @@ export class StartingCommit {
     this.rememberJob(job, { durationMs: isCutOff ? 2 * durationMs : durationMs });
   }
 
+  /** The time that keeps a job out may be that of a busy PC. So it is measured again, with exponential backoff. */
+  rememberSkip(job: Job): void {
+    const skipCount = (this.recallJob(job).skipCount ?? 0) + 1;
+    const isDue = Number.isInteger(Math.log2(skipCount));
+    this.rememberJob(job, { skipCount, ...(isDue && { durationMs: undefined, rehearsedFor: undefined }) });
+  }
+
   async runTests(request: TestRequest, isRehearsal = false): Promise<TestedView> {
     const { deadline, ids = [] } = request;
     const view = await this.#withCheckout(deadline, isRehearsal, (checkout) => runTests(checkout, request));

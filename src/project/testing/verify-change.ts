@@ -118,7 +118,10 @@ class Verification {
     const limitMs = allowance.totalMs - allowance.usedMs;
     const notRun = { name: job.name, folder: job.folder, result: 'not-run' } as const;
     if (cause !== undefined && job.checkIds.every((id) => brokenIds.includes(id))) return { ...notRun, cause };
-    if ((knownMs ?? 0) >= limitMs) return { ...notRun, cause: { code: 'too-slow', subject: '' } };
+    if ((knownMs ?? 0) >= limitMs) {
+      start.rememberSkip(job);
+      return { ...notRun, cause: { code: 'too-slow', subject: '' } };
+    }
     const options = { deadline, brokenIds, commits: { head: change.commit, base: start.revision.commit } };
     const run = async (): Promise<JobRun> => {
       const ended = await change.withCheckout(deadline, (checkout) => runJob(checkout, job, options, limitMs));
@@ -137,6 +140,7 @@ class Verification {
     for (const { check } of blamed) change.blamedIds.add(check.id);
     const timed = blamed.length > 0 ? onStart : jobRun;
     if (timed !== null) start.rememberDuration(timed);
+    if (!jobRun.isCutOff) start.rememberJob(job, { skipCount: 0 });
     return { ...jobRun, ...(cause && { brokenCause: cause }) };
   }
 

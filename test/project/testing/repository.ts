@@ -5,7 +5,7 @@ import { toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import { Tree } from '../../../src/ecosystems/tree.ts';
 import { Checkout } from '../../../src/project/checkout.ts';
 import { CheckMemory } from '../../../src/project/testing/memory.ts';
-import { planRehearsal, rehearseJobs, rehearseTests } from '../../../src/project/testing/rehearse.ts';
+import { isRehearsed, planRehearsal, rehearseJobs, rehearseTests } from '../../../src/project/testing/rehearse.ts';
 import { type Revision, StartingCommit } from '../../../src/project/testing/starting-commit.ts';
 import { verifyChange } from '../../../src/project/testing/verify-change.ts';
 import { planWorkflows } from '../../../src/project/workflows/plan-workflows.ts';
@@ -119,7 +119,8 @@ export function useRepository() {
     async rehearse(files: Files): Promise<void> {
       const rehearsal = { ...(await open(files, files)), changedPaths: ['/'] };
       const { plan } = await rehearseTests(rehearsal);
-      await rehearseJobs(rehearsal, planRehearsal(rehearsal, plan.checks).jobs, 0);
+      const jobs = planRehearsal(rehearsal, plan.checks).jobs.filter((one) => !isRehearsed(one, rehearsal.start));
+      await rehearseJobs(rehearsal, jobs, 0);
     },
   };
 }

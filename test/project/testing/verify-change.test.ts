@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { job, lint, suite, useRepository, workflow } from './repository.ts';
@@ -218,20 +218,46 @@ describe('the peer remembers', () => {
     expect(rows.slice(1)).toEqual(['quick passed', 'slow passed', 'fuzz not-run too-slow']);
   });
 
-  test('that a job has used up the allowance', async () => {
-    const files = { ...suite, ...workflow({ fuzz: job(['touch "$HOME/late"', 'echo never']) }) };
+  /** Returns a step that takes `coldS` seconds the first time, and `warmS` later, without waiting for them. */
+  function useSlowSteps() {
+    const file = join(folder.path, 'seconds');
     const now = performance.now.bind(performance);
+    const spentS = () => (existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []).map(Number);
     const clock = vi
       .spyOn(performance, 'now')
-      .mockImplementation(() => now() + (existsSync(join(folder.path, 'late')) ? 121_000 : 0));
+      .mockImplementation(() => spentS().reduce((ms, s) => ms + s * 1000, now()));
     onTestFinished(() => clock.mockRestore());
+    return (name: string, coldS: number, warmS: number) =>
+      `if mkdir "$HOME/${name}"; then echo ${coldS}; else echo ${warmS}; fi >> "$HOME/seconds"`;
+  }
+
+  test('that a job has used up the allowance, and tries it less and less often', async () => {
+    const step = useSlowSteps()('fuzz', 121, 121);
+    const files = { ...suite, ...workflow({ fuzz: job([step, 'echo never']) }) };
     const first = await verify(files, harmless);
     expect([first.type, first.rows[1], first.ran.at(-1)]).toEqual([
       'passed',
       'fuzz not-run too-slow',
-      'change: touch "$HOME/late"',
+      `change: ${step}`,
     ]);
-    expect((await verify(files, harmless)).ran).toEqual(['change: make test']);
+    const tries: boolean[] = [];
+    while (tries.length < 7) tries.push((await verify(files, harmless)).ran.includes(`change: ${step}`));
+    expect(tries).toEqual([false, true, false, true, false, false, true]);
+  });
+
+  test('the time of a busy PC only until it has left a job out', async () => {
+    const files = withJob([useSlowSteps()('check', 400, 1), lint]);
+    await rehearse(files);
+    expect((await verify(files, harmless)).rows[1]).toBe('check not-run too-slow');
+    await rehearse(files);
+    expect((await verify(files, withLintError)).type).toBe('failed');
+  });
+
+  test('the warm times of jobs whose cold times do not fit together', async () => {
+    const slowStep = useSlowSteps();
+    const jobs = { a: job([slowStep('a', 100, 30)]), b: job([slowStep('b', 110, 30), lint]) };
+    await rehearse({ ...suite, ...workflow(jobs) });
+    expect((await verify({ ...suite, ...workflow(jobs) }, withLintError)).type).toBe('failed');
   });
 });
 
