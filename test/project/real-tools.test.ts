@@ -40,6 +40,7 @@ function prepare(files: Files) {
   /** An edit without a text deletes the file. */
   return async (edit?: { readonly path: string; readonly text?: string }) => {
     const output: string[] = [];
+    const isWarm = built !== null;
     if (edit) rmSync(join(clone, edit.path));
     const edited = edit?.text === undefined ? [] : writeTree(clone, { [edit.path]: edit.text });
     const checkout = await Checkout.open({
@@ -61,7 +62,7 @@ function prepare(files: Files) {
     const { runs } = await runTests(checkout, { changedPaths: [edit?.path ?? '/'], deadline }).finally(() =>
       checkout.close(),
     );
-    return { runs, printed: output.join('\n'), types: [...new Set(runs.map(({ type }) => type))] };
+    return { runs, isWarm, printed: output.join('\n'), types: [...new Set(runs.map(({ type }) => type))] };
   };
 }
 
@@ -100,7 +101,7 @@ test.for(Object.entries(samples))(
     const bug = { path: sample.source, text: String(sample.files[sample.source]).replace('* 2', '+ 2') };
     const broken = await run(bug);
     const failure = broken.runs.find((one) => one.type === 'failed')?.failure;
-    expect(failure?.stage, broken.printed).toBe('test');
+    expect([broken.isWarm, failure?.stage], broken.printed).toEqual([true, 'test']);
     // Without such a line, a new failure could not be told from one of the base.
     expect(failure?.summary.failureLines.size, broken.printed).toBeGreaterThan(0);
     if (!isLongRun) return;

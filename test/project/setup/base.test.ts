@@ -67,6 +67,13 @@ describe('the base', () => {
     expect(second.seen).not.toContain('half');
   });
 
+  test('of a package without dependencies is installed once, although that makes no `node_modules`', async () => {
+    has('npm', 'echo "npm $*"');
+    pc.personPushes(locked);
+    const [first, second] = [await work(':'), await work(':')];
+    expect([first.said('npm'), second.said('npm')]).toEqual([['ci'], []]);
+  });
+
   test('of a watched branch is its own', async () => {
     has('npm', copying);
     pc.personPushes(locked);
