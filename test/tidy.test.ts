@@ -92,7 +92,6 @@ const layers: readonly (readonly [folder: string, mayImport: readonly string[]])
       'src/ecosystems',
       'src/sandbox',
       'src/forge',
-      'src/watch',
       'src/view',
       'src/protocol',
       'src/base',

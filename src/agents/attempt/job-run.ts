@@ -324,6 +324,7 @@ export class JobRun {
       task: this.#job.task,
       openSandbox: () => this.#openSandbox(),
       processTagPrefix: this.#processTagPrefix,
+      rehearsalTagPrefix: `${this.#deps.processTagPrefix}${randomUUID()}.`,
       signal: this.#signal,
       onEvent: this.#reporter.onEvent,
       reportProgress: this.#reporter.reportProgress,

@@ -154,7 +154,7 @@ export class Runner implements AgentRunner {
     await this.#deps.workspaces.cleanUpAfterCrash();
     await this.#pruneLogs();
     // Run these in the background: jobs need not wait for them.
-    spawnJob('removing old bases', () => this.#deps.workspaces.bases.prune());
+    spawnJob('removing old warm checkouts', () => this.#deps.workspaces.bases.prune());
     spawnJob('removing old mirrors', () => this.#deps.mirrors.prune());
   }
 

@@ -102,7 +102,7 @@ const formatMergeNotice = (branch: string): string =>
   `A workflow changed on \`${oneLine(branch, 200)}\` during the work. This change was then merged with that branch, and not tested again.`;
 
 const missingSignatureText = [
-  '**Not signed**, although the base takes only signed commits. Run `git rebase --gpg-sign --force-rebase` on this branch,',
+  '**Not signed**, although the base branch takes only signed commits. Run `git rebase --gpg-sign --force-rebase` on this branch,',
   'or let git sign on your PCs: set `commit.gpgsign` and a `user.signingkey` that needs no password.',
 ].join(' ');
 

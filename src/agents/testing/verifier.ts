@@ -186,6 +186,7 @@ export class Verifier {
     // People watch the agent meanwhile, and its output fills the log. So the rehearsal only logs its commands.
     const quiet = {
       ...this.#context,
+      processTagPrefix: this.#context.rehearsalTagPrefix,
       onEvent: () => {},
       reportProgress: (line: string) => onEvent({ type: 'output', line }),
     };

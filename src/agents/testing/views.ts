@@ -17,6 +17,8 @@ export interface ViewContext
   extends Omit<StepDeps, 'workspace' | 'sandbox'>,
     Pick<JobDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf'> {
   readonly task: Task;
+  /** A checkpoint suspends the processes with `processTagPrefix`. Some programs, such as `script`, do not survive that. */
+  readonly rehearsalTagPrefix: string;
 }
 
 /** From this number of files on, a repository gets a base even if it has nothing to install or build. */
@@ -35,7 +37,7 @@ export async function createBasePolicy(
   const settings = projectSettingsFor(repository, context);
   const build: BasePolicy['build'] = (withView, at) =>
     withSetupDeadline(context, (deadline) =>
-      withCheckout(context, withView, { ...at, folder: '', logPrefix: 'the base, ' }, async (checkout) => {
+      withCheckout(context, withView, { ...at, folder: '', logPrefix: 'the warm checkout, ' }, async (checkout) => {
         await checkout.setUp(deadline);
       }),
     );

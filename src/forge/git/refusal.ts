@@ -88,7 +88,7 @@ const apiRules: readonly RefusalRule[] = [
   [/was archived/i, { by: 'person', fix: 'unarchive the repository' }],
   [
     /No commits between/i,
-    { by: 'person', fix: 'look whether the base has this change already, and if not, restore it' },
+    { by: 'person', fix: 'look whether the base branch has this change already, and if not, restore it' },
   ],
 ];
 

@@ -138,7 +138,7 @@ async function checkOutOverBase(request: ViewRequest, base: BaseState) {
   const options = cloneGitOptions(clone, signal);
   const scratch = join(root, 'view');
   const baseGitDir = join(scratch, 'base.git');
-  if (!(await hasGitFolder(clone))) throw new Error('the base has no .git');
+  if (!(await hasGitFolder(clone))) throw new Error('the warm checkout has no .git');
   await mkdir(scratch);
   try {
     await cloneMirror(join(scratch, 'new'), mirrorDir, signal, identity);

@@ -60,7 +60,9 @@ const jobSchema = z.object({
 
 const memorySchema = z.object({ checks: z.record(z.string(), checkSchema), jobs: z.record(z.string(), jobSchema) });
 type Entries = z.infer<typeof memorySchema>;
-export type JobMemory = Omit<Entries['jobs'][string], 'atMs'>;
+/** An entry that was read has its `atMs`, and keeps it. So an update does not make old findings last longer. */
+type Entry<Kind extends keyof Entries> = Omit<Entries[Kind][string], 'atMs'> & { readonly atMs?: number };
+export type JobMemory = Entry<'jobs'>;
 
 /** What this PC has learned about the checks of one repository. Losing the file only costs time. */
 export class CheckMemory {
@@ -77,9 +79,9 @@ export class CheckMemory {
   }
 
   /** Reads and writes without a pause, because other attempts share the file. */
-  set<Kind extends keyof Entries>(kind: Kind, id: string, entry: object & Omit<Entries[Kind][string], 'atMs'>): void {
+  set<Kind extends keyof Entries>(kind: Kind, id: string, entry: Entry<Kind>): void {
     const stored = this.#read();
-    this.#entries = { ...stored, [kind]: { ...stored[kind], [id]: { ...entry, atMs: Date.now() } } };
+    this.#entries = { ...stored, [kind]: { ...stored[kind], [id]: { atMs: Date.now(), ...entry } } };
     try {
       mkdirSync(dirname(this.#file), { recursive: true, mode: 0o700 });
       writeFileAtomicSync(

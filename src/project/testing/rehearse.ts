@@ -58,6 +58,7 @@ export async function rehearseJobs({ start, deadline }: Rehearsal, jobs: readonl
     if (totalMs < allowanceMs || performance.now() > endsAt) break;
     const warm = await start.runJob(cold.job, deadline, allowanceMs, true);
     start.rememberDuration(warm);
+    if (warm.isCutOff) start.rememberJob(cold.job, { rehearsedFor: 'any' });
     totalMs += (warm.isCutOff ? 0 : warm.durationMs) - cold.durationMs;
     jobRuns[jobRuns.indexOf(cold)] = { ...cold, isCutOff: warm.isCutOff };
   }

@@ -84,11 +84,11 @@ export class StartingCommit {
     this.rememberJob(job, { durationMs: isCutOff ? 2 * durationMs : durationMs });
   }
 
-  /** The time that keeps a job out may be that of a busy PC. So it is measured again, with exponential backoff. */
+  /** The time that keeps a job out may be that of a busy PC. So it is rehearsed again, with exponential backoff. */
   rememberSkip(job: Job): void {
     const skipCount = (this.recallJob(job).skipCount ?? 0) + 1;
     const isDue = Number.isInteger(Math.log2(skipCount));
-    this.rememberJob(job, { skipCount, ...(isDue && { durationMs: undefined, rehearsedFor: undefined }) });
+    this.rememberJob(job, { skipCount, ...(isDue && { rehearsedFor: undefined }) });
   }
 
   async runTests(request: TestRequest, isRehearsal = false): Promise<TestedView> {

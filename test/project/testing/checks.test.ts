@@ -71,6 +71,16 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     expect(text).not.toContain('without the change');
   });
 
+  test('a checkpoint does not suspend the rehearsal, because `script` would not go on afterwards', async () => {
+    pc.personPushes({ ...suite, ...workflow({ tty: job([{ run: 'sleep 2', shell: 'script -q -e -c "sh {0}"' }]) }) });
+    const { log } = pc.start('while :; do date +%N > b.txt; sleep 0.1; done', undefined, {
+      sandboxes: await sandboxesFor(pc.home),
+      checkpointIntervalMs: 100,
+    });
+    await waitFor('the rehearsal', async () => (await log()).includes('the rehearsal has ended'), log);
+    expect(await log()).toContain('the rehearsal, verifying: sleep 2');
+  });
+
   test('the sandbox is named if a test waits for a connection to time out', async () => {
     const dial = 'require("net").connect(9, "192.0.2.1").on("error", () => process.exit(1))';
     pc.personPushes({ Makefile: `test:\n\t@node -e '${dial}'\n` });

@@ -116,11 +116,12 @@ export function useRepository() {
       );
       return { ...verdict, rows, ran };
     },
-    async rehearse(files: Files): Promise<void> {
+    async rehearse(files: Files): Promise<readonly string[]> {
       const rehearsal = { ...(await open(files, files)), changedPaths: ['/'] };
       const { plan } = await rehearseTests(rehearsal);
       const jobs = planRehearsal(rehearsal, plan.checks).jobs.filter((one) => !isRehearsed(one, rehearsal.start));
       await rehearseJobs(rehearsal, jobs, 0);
+      return rehearsal.ran;
     },
   };
 }

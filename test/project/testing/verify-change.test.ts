@@ -231,7 +231,7 @@ describe('the peer remembers', () => {
       `if mkdir "$HOME/${name}"; then echo ${coldS}; else echo ${warmS}; fi >> "$HOME/seconds"`;
   }
 
-  test('that a job has used up the allowance, and tries it less and less often', async () => {
+  test('that a job has used up the allowance, and rehearses it less and less often', async () => {
     const step = useSlowSteps()('fuzz', 121, 121);
     const files = { ...suite, ...workflow({ fuzz: job([step, 'echo never']) }) };
     const first = await verify(files, harmless);
@@ -240,9 +240,24 @@ describe('the peer remembers', () => {
       'fuzz not-run too-slow',
       `change: ${step}`,
     ]);
-    const tries: boolean[] = [];
-    while (tries.length < 7) tries.push((await verify(files, harmless)).ran.includes(`change: ${step}`));
-    expect(tries).toEqual([false, true, false, true, false, false, true]);
+    const rehearsals: boolean[] = [];
+    while (rehearsals.length < 5) {
+      rehearsals.push((await rehearse(files)).includes(`start: ${step}`));
+      expect((await verify(files, harmless)).ran).toEqual(['change: make test']);
+    }
+    expect(rehearsals).toEqual([true, true, true, false, true]);
+  });
+
+  test('for no more than a week, however often it is asked', async () => {
+    const files = withJob([useSlowSteps()('check', 121, 1)]);
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const rows: (string | undefined)[] = [];
+    for (const day of [1, 5, 9]) {
+      vi.setSystemTime(Date.UTC(2030, 0, day));
+      rows.push((await verify(files, harmless)).rows[1]);
+    }
+    expect(rows).toEqual(['check not-run too-slow', 'check not-run too-slow', 'check passed']);
   });
 
   test('the time of a busy PC only until it has left a job out', async () => {
