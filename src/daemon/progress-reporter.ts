@@ -4,6 +4,7 @@ import { openForge } from '../forge/open.ts';
 import { taskJson } from '../peer/control/json.ts';
 import type { TaskView } from '../peer/core/step/io.ts';
 import type { PeerService } from '../peer/service.ts';
+import { terminalPhaseOf } from '../protocol/state.ts';
 import { type WallMs, wallMs } from '../protocol/values/ids.ts';
 import { ProgressComments } from '../watch/report/progress-comments.ts';
 import type { ReportedTask } from '../watch/report/progress-text.ts';
@@ -85,5 +86,7 @@ export function startProgressReporter(
 export function toReportedTask(view: TaskView): ReportedTask {
   const { base, answers, source } = view.task.body;
   const isApproved = source.type !== 'pull' && source.plan === 'approved';
-  return { task: taskJson({ ...view, progress: null }), base, answers, isApproved };
+  const phase = terminalPhaseOf(view.state);
+  const question = phase?.name === 'failed' ? phase.question : null;
+  return { task: taskJson({ ...view, progress: null }), base, answers, isApproved, question };
 }

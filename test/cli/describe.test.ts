@@ -310,6 +310,10 @@ describe('a task whose work has more steps', () => {
     expect(shown(draft({ head: commit(2) }), fix)).toMatch(new RegExp(latest, 'm'));
   });
 
+  it('says that a request waits', () => {
+    expect(shown(draft({ requestWaiting: true }))).toMatch(/^latest +.*a request waits(?!.*peer task)/m);
+  });
+
   it('has the summary and the address of the issue, and its key only if verbose', () => {
     expect(shown(draft())).toContain(`issue      ${issueUrl}`);
     expect(shown(draft())).toContain('| Greets by name.');

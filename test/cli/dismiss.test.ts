@@ -54,7 +54,7 @@ it('`peer tasks` does not call it failed any more', async () => {
 
 it.each([
   [open, 'it has not ended: `peer cancel` ends it'],
-  [published, 'merge or close its pull request'],
+  [published, 'it has an open pull request: merge or close that'],
   [endedWith('merged'), 'its work was merged, and needs nobody'],
   [endedWith('closed'), 'its work was turned down, and needs nobody'],
   [inFolder, 'merge or delete its branch, peer/x'],

@@ -1,14 +1,16 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Context } from '../../src/cli/context.ts';
-import { startProgressReporter } from '../../src/daemon/progress-reporter.ts';
+import { startProgressReporter, toReportedTask } from '../../src/daemon/progress-reporter.ts';
 import { progressMarker } from '../../src/forge/text/marker.ts';
 import type { WatchView } from '../../src/peer/core/step/io.ts';
 import type { TaskSource } from '../../src/protocol/record.ts';
 import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
+import { issueKey } from '../../src/protocol/values/task-key.ts';
 import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
+import { listWantedComments } from '../../src/watch/report/wanted-comments.ts';
 import { Setup } from '../forge/github/setup.ts';
-import { FakeService, makeView } from '../peer/control/fake-service.ts';
+import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** A peer of a mesh that watches one repository. */
@@ -157,4 +159,15 @@ test('a round lists the tasks once, however many pull requests are open', async 
   const listing = vi.spyOn(peer, 'tasks');
   peer.emit({ type: 'watches' });
   expect(listing).toHaveBeenCalledTimes(1);
+});
+
+test('a question that was dismissed stays a question on the issue', () => {
+  const repository = { owner: 'acme', name: 'widgets', since: wallMs(0) };
+  const state = endedAs({ type: 'failed', reason: 'the agent asks: How long?', question: 'How long?', final: true });
+  const resolution = { state: 'dismissed', at: wallMs(3_000), by: null } as const;
+  const view = makeView('Shorten it', { state, resolution }, { key: issueKey(repository, 4) });
+  const notice = listWantedComments(repository, [toReportedTask(view)], String, 4_000).at(-1);
+  expect(notice?.formatBody({ isPrivate: true, defaultBranch: 'main' })).toMatch(
+    /no longer needs you.*Earlier: \*\*issue-mesh\*\* asks:\n\n> How long\?$/s,
+  );
 });

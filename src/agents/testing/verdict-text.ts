@@ -46,9 +46,11 @@ export function describeResult({ name, result, cause, passedCount }: CheckReport
   return `${checkResultText(result, cause?.code ?? null, passedCount || undefined)}${subject}`;
 }
 
-/** Returns a line for each check, unless the verdict itself names the only one. */
-export const describeChecks = ({ checks }: Verdict): readonly string[] =>
-  checks.length < 2 ? [] : checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`);
+/** Returns the proof, and a line for each check unless the verdict itself names the only one. */
+export const describeChecks = ({ checks, proof }: Verdict): readonly string[] => [
+  ...(proof ? [proofTexts[proof]] : []),
+  ...(checks.length < 2 ? [] : checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`)),
+];
 
 export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] =>
   checks.map(({ name, folder, result, cause, passedCount = 0 }) => ({

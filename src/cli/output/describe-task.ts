@@ -107,9 +107,10 @@ function proofRow(task: TaskJson): DetailRow {
 
 /** An issue's number names its own task, also when the work has gone on in a follow-up. */
 function latestStepRow({ id }: TaskJson, work: Work | null, nameOf: PeerNameLookup): DetailRow {
-  if (work === null || work.waitsFor === null || work.current.id === id) return ['', null];
-  const hint = `see \`peer task ${work.current.id.slice(0, 8)}\``;
-  return ['latest', [...stateTexts(work, nameOf, Date.now()), hint].join(' · ')];
+  if (work === null || work.waitsFor === null) return ['', null];
+  const hints = work.current.id === id ? [] : [`see \`peer task ${work.current.id.slice(0, 8)}\``];
+  const isNews = hints.length > 0 || work.waitsFor === 'request';
+  return ['latest', isNews ? [...stateTexts(work, nameOf, Date.now()), ...hints].join(' · ') : null];
 }
 
 /** Returns a row that tells the user how to view or check out the task's saved work. */

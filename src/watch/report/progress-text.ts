@@ -17,6 +17,8 @@ export interface ReportedTask {
   readonly answers?: Draft['answers'];
   /** Whether it carries out an approved plan. */
   readonly isApproved?: boolean;
+  /** What the agent has asked. `task` loses that when a person dismisses it. */
+  readonly question?: string | null | undefined;
 }
 
 /** What a person has said on the page or in a terminal. */

@@ -58,7 +58,8 @@ export function listWantedComments(
     const next = work.steps.find(({ key, round }) => key === step.key && round === step.round + 1);
     const answer = findAnswer(byId.get(step.id), next && byId.get(next.id));
     const marker = onceMarker(`notice ${step.id}`);
-    const formatBody = () => `${marker}\n${isOpen ? formatNotice(step) : formatPastNotice(step, answer)}`;
+    const past = { ...step, question: byId.get(step.id)?.question || step.question };
+    const formatBody = () => `${marker}\n${isOpen ? formatNotice(step) : formatPastNotice(past, answer)}`;
     const isNews = isOpen ? isRecent(lastChangeTimeOf(step)) : answer !== null && isRecent(next?.createdAt ?? '');
     return [{ issue: place.number, marker, work, formatBody, isOptional: !isNews }];
   };

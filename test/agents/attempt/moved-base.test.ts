@@ -167,6 +167,8 @@ describe('the proof', () => {
     const done = await work({ first });
     expect(done).toMatchObject({ verified: true, proof });
     expect(done.body).toContain(sentence);
+    // The log has the output of that run, which may look like a failure.
+    if (proof !== null) expect(done.log).toContain(sentence);
   });
 
   test('is not known if only the change makes its new test run', async () => {

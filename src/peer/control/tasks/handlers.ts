@@ -95,7 +95,7 @@ function findDismissRefusal({ status, pruned, retriedAs, result, repository }: T
         ? 'a person has taken it over'
         : `it goes on as ${successorId}: \`peer dismiss ${successorId}\``;
     case 'in-review':
-      if (result?.pullRequest) return 'merge or close its pull request';
+      if (result?.pullRequest) return 'it has an open pull request: merge or close that';
       return repository.startsWith('/') ? `merge or delete its branch, ${result?.branch}` : null;
   }
 }
