@@ -170,8 +170,14 @@ export class Shell {
         args: ['-c', `${renice}PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
         cwd: join(paths.clone, command.folder),
         // Without CI=true, some tools prompt for input or start in watch mode. Python's bytecode goes stale if a file
-        // changes within a second and keeps its size, so only installers write it.
-        env: { ...buildAgentEnvironment(this.#tempDir ?? '/tmp'), CI: 'true', PYTHONDONTWRITEBYTECODE: '1' },
+        // changes within a second and keeps its size, so only installers write it. A service has no TERM, and
+        // `tput` fails without one.
+        env: {
+          TERM: 'dumb',
+          ...buildAgentEnvironment(this.#tempDir ?? '/tmp'),
+          CI: 'true',
+          PYTHONDONTWRITEBYTECODE: '1',
+        },
         processTag,
         stdin: '/dev/null',
         mayLeaveServers,

@@ -51,6 +51,12 @@ describe('the project’s own tests', () => {
     });
   });
 
+  test('may call `tput`, also if the peer runs as a service and has no terminal', async () => {
+    vi.stubEnv('TERM', undefined);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect((await verify({ Makefile: 'test:\n\t@printenv TERM\n' }, harmless)).type).toBe('passed');
+  });
+
   test('that fail by chance run once more', async () => {
     const mark = join(folder.path, 'failed');
     const once = { 'run.sh': `[ -s a.c -a ! -e ${mark} ] || exit 0; touch ${mark}; exit 1` };
