@@ -2,7 +2,7 @@ import { inlineCode } from '../../base/lines.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { CheckResults } from '../../protocol/checks.ts';
 import type { SourceFile } from '../projects.ts';
-import type { CheckRun } from './check.ts';
+import { type CheckRun, formatWithFolder } from './check.ts';
 import type { JobRun } from './job.ts';
 import { hasLostTests, type JudgeInput, type Judgement, judge } from './judge.ts';
 import type { CheckPlan } from './plan.ts';
@@ -56,8 +56,8 @@ export function computeVerdict(input: VerdictInput): Verdict {
   const rows = [...testRows.filter(({ result }) => standIns.length === 0 || result === 'removed'), ...jobRows];
   const deciding = rows.find(({ verdict }) => verdict === 'failed') ?? rows.find(({ verdict }) => verdict);
   if (deciding?.verdict !== undefined) {
-    const { verdict, result, cause, failure, name } = deciding;
-    const problem: TestProblem = cause ?? { code: result, subject: failure?.command ?? name };
+    const { verdict, result, cause, failure, name, folder } = deciding;
+    const problem: TestProblem = cause ?? { code: result, subject: formatWithFolder(failure?.command ?? name, folder) };
     const subject = result === 'not-run' ? problem.subject : toProblemSubject(problem.subject);
     return createVerdict(verdict, { checks, failures: failure ? [failure] : [], problem: { ...problem, subject } });
   }

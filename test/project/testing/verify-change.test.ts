@@ -38,6 +38,14 @@ describe('the project’s own tests', () => {
     expect((await verify(files, harmless)).ran).toEqual(['change: make test', 'change: sh run.sh']);
   });
 
+  test('that fail without the change too are named with their folder', async () => {
+    const { problem } = await verify(
+      { 'lib/package.json': '{"scripts":{"test":"echo not ok 1; false"}}' },
+      { 'lib/a.js': '' },
+    );
+    expect(problem?.subject).toBe('npm test in lib');
+  });
+
   test('are not replaced by a job that runs a part of them', async () => {
     const files = withJob([`echo ok ${$('matrix.group')}`], { strategy: { matrix: { group: [1, 2] } } });
     expect((await verify(files, { 'cases/sum': 'fail' })).type).toBe('failed');
