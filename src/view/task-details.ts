@@ -16,7 +16,7 @@ import {
   statusWord,
 } from './task-text.ts';
 import { explainWait } from './wait-reason.ts';
-import type { Work } from './work.ts';
+import { isBad, type Work } from './work.ts';
 
 /** One line of a task's details. `text` is null if the detail does not apply to the task. */
 export type DetailRow = readonly [label: string, text: string | null];
@@ -37,7 +37,7 @@ export function taskDetails(
     ['result', result && resultText(task)],
     ['head', head?.commit && head.checkedBy?.id !== id ? `${head.commit.slice(0, 10)}: ${verdictText(head)}` : null],
     resolutionRow(task, nowMs),
-    ['next', nextStepText(task, nameOf)],
+    ['next', nextStepText(task, nameOf) ?? fixHint(task, work)],
     [statusWord(task), explainWait(task)],
     [
       'cancel',
@@ -59,6 +59,12 @@ export function taskDetails(
     ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
   ];
 }
+
+/** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
+const fixHint = ({ id }: TaskJson, work: Work | null): string | null =>
+  work?.current.id === id && work.waitsFor === 'fix' && isBad(work.head)
+    ? `\`peer answer ${id.slice(0, 8)} TEXT\` tells the agent what to change on this branch; or fix it yourself`
+    : null;
 
 function resolutionRow({ resolution }: TaskJson, nowMs: number): DetailRow {
   if (resolution === undefined) return ['', null];

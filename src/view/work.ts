@@ -91,6 +91,14 @@ export function piecesOfWork(tasks: Iterable<TaskJson>): readonly Work[] {
 export const workWithStep = (pieces: readonly Work[], id: string): Work | undefined =>
   pieces.find(({ steps }) => steps.some((step) => step.id === id));
 
+/** Gives a step the head of its work. A later step's push moves the head before any poll reports it. */
+export function withHeadOf(work: Work | null, step: TaskJson): TaskJson {
+  const { result } = step;
+  const head = work?.head?.commit;
+  if (!head || !result?.pullRequest || result.pullRequest.number !== work.pull?.number) return step;
+  return { ...step, result: { ...result, pullRequest: { ...result.pullRequest, head } } };
+}
+
 const costOf = ({ costUsd }: TaskJson): readonly number[] => (costUsd === null ? [] : [costUsd]);
 
 /** Whether the task adds to a branch that existed before it. A peer of an older version sets no `continues`. */

@@ -304,6 +304,22 @@ describe('a task whose work has more steps', () => {
     expect(describeTasks([draft({ head: commit(7) })], nameOf, 0)).toContain('done, has newer commits');
   });
 
+  it('treats its verdict as history as soon as a later step has pushed, before any poll', () => {
+    const checks = [{ command: 'npm test', result: 'failed' }];
+    const { result } = draft({ head: commit(1) });
+    const first = { ...draft(), result: { ...result, checks, proof: 'fails-without' } } as TaskJson;
+    expect(shown(first)).toMatch(/not ready.*\nproof .*\nCHECK +RESULT/s);
+    const fixed = shown(first, followUp('review:9', 2, pushed(2, true)));
+    expect(fixed).toContain('CHECK OF AN EARLIER COMMIT');
+    expect(fixed).not.toMatch(/not ready|^proof/m);
+  });
+
+  it('says how to go on with a draft that fails, until a later step takes over', () => {
+    expect(shown(draft())).toMatch(new RegExp(`^next +\`peer answer ${draft().id.slice(0, 8)} TEXT\``, 'm'));
+    expect(shown(draft(), followUp('review:9', 2))).not.toMatch(/^next/m);
+    expect(shown(step('Fix it', 1, pushed(1, true, { checks: 'failed' })))).not.toMatch(/^next/m);
+  });
+
   it('points to the step that the work is at', () => {
     const fix = followUp('review:9', 2, pushed(2, false));
     const latest = `^latest +its checks fail · .*see \`peer task ${fix.id.slice(0, 8)}\`$`;

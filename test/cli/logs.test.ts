@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogRequest } from '../../src/peer/service.ts';
 import type { LogChunk } from '../../src/protocol/agent.ts';
 import { assign, cancel, endAttempt, initialState, type TaskState } from '../../src/protocol/state.ts';
-import { wallMs } from '../../src/protocol/values/ids.ts';
-import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
+import { type CommitId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
+import { alpha, beta, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { waitFor } from '../support/wait.ts';
 import { World } from './world.ts';
 
@@ -57,6 +57,24 @@ describe('peer logs', () => {
     service.logs.set(1, { text: 'one\ntwo', whole: false });
     expect(await world.run(['logs', short])).toBe(0);
     expect(world.stdout).toEqual(['one', 'two']);
+  });
+
+  it('names the newest step if the work on an issue has gone on, but not if an id chose the task', async () => {
+    const pullRequest = { number: 12, url: 'https://github.com/acme/widgets/pull/12', state: 'open' } as const;
+    const result = { branch: 'mesh/7', commit: 'a'.repeat(40) as CommitId, pullRequest, verified: true };
+    const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
+    const view = (key: string, state: TaskState) => makeView(key, { state }, { key: key as TaskKey, repository });
+    const first = view('github:acme/widgets#7', endedAs({ type: 'done', result }));
+    const followUp = view('github:acme/widgets!12:review:9', open.state);
+    service.logs.set(1, { text: 'one\n', whole: true });
+    service.change(first);
+    expect([await world.run(['logs', 'acme/widgets#7']), world.stderr]).toEqual([0, []]);
+    service.change(followUp);
+    expect([await world.run(['logs', first.task.id.slice(0, 8)]), world.stderr]).toEqual([0, []]);
+    expect(await world.run(['logs', 'acme/widgets#7'])).toBe(0);
+    expect(world.stderr).toEqual([
+      `the work went on: \`peer logs ${followUp.task.id.slice(0, 8)}\` shows its newest step`,
+    ]);
   });
 
   it('fails if no PC has the log, and says where to look', async () => {

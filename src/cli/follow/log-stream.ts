@@ -6,6 +6,7 @@ import type { LogChunkJson } from '../../peer/control/schemas.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup, isEnded, outcomeText, statusWord, wasRefusedBeforeStart } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';
+import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
 
@@ -75,6 +76,7 @@ export class LogStream {
     const { id, attempt: requestedAttempt } = this.#request;
     const task = await this.#client.task(id);
     if (requestedAttempt !== null && requestedAttempt > task.attempt) throw noSuchAttemptError(task);
+    if (!task.id.startsWith(id)) await this.#printLaterStep(task);
     const startedAttempts = task.attempts.filter((candidate) => !wasRefusedBeforeStart(candidate));
     const [latest, previous] = startedAttempts.toReversed();
     if (requestedAttempt !== null || latest === undefined) return;
@@ -82,6 +84,14 @@ export class LogStream {
     if (previous === undefined) return;
     const command = `\`peer logs ${id} --attempt ${previous.number}\``;
     this.#printOnce(`attempt ${latest.number}; ${command} shows the previous one`);
+  }
+
+  /** The number of an issue or pull request names its first task, also when the work has gone on in a follow-up. */
+  async #printLaterStep({ id }: TaskJson): Promise<void> {
+    const steps = workWithStep(piecesOfWork(await this.#client.tasks()), id)?.steps;
+    const newest = steps?.findLast((step) => step.attempt > 0 || step.id === id);
+    if (newest === undefined || newest.id === id) return;
+    this.#printOnce(`the work went on: \`peer logs ${newest.id.slice(0, 8)}\` shows its newest step`);
   }
 
   /**

@@ -19,7 +19,7 @@ import {
   submitterText,
   triggerText,
 } from '../../view/task-text.ts';
-import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
+import { piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
@@ -27,14 +27,15 @@ import { formatTable, joinSections, wrapLines } from './table.ts';
  * of its work. `isVerbose` adds its key, bids, checkpoints and electors. Pure.
  */
 export function describeTask(
-  task: TaskJson,
+  step: TaskJson,
   nameOf: PeerNameLookup,
   columns: number | null = null,
   allTasks: readonly TaskJson[] = [],
   isVerbose = true,
 ): string {
+  const work = workWithStep(piecesOfWork(allTasks), step.id) ?? null;
+  const task = withHeadOf(work, step);
   const reason = failureText(task);
-  const work = workWithStep(piecesOfWork(allTasks), task.id) ?? null;
   const steps = work !== null && work.steps.length > 1 ? work.steps : [];
   const agentText = task.plan ?? task.summary;
   const details = [
