@@ -13,6 +13,7 @@ import type { PeerService } from '../../peer/service.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import { toIsoTime } from '../../view/cause-text.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
 import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
 import { type Clock, Watcher } from '../../watch/intake/watcher.ts';
@@ -114,7 +115,7 @@ export function startWatching(
     listSchedules: async (watch) => (watcher === null ? {} : schedules.list(watch)),
     rateLimit: () => {
       const rateLimit = watcher && (server.quota?.latestRateLimit ?? null);
-      return rateLimit && { ...rateLimit, resetAt: toIsoString(rateLimit.resetAt) };
+      return rateLimit && { ...rateLimit, resetAt: toIsoTime(rateLimit.resetAt) };
     },
     prepare: ({ repo, ...watchOptions }, existing) =>
       withControlErrors(async () => {
@@ -188,11 +189,9 @@ function toLocalStatusJson(status: ReturnType<Watcher['status']>): WatchJson['he
   if (status === null) return null;
   const { lastPollAt, problem, refusals, mergeProblem } = status;
   return {
-    lastLookAt: lastPollAt && toIsoString(lastPollAt),
+    lastLookAt: lastPollAt && toIsoTime(lastPollAt),
     problem,
     ...(mergeProblem !== null && { mergeProblem }),
-    refused: refusals.map((refusal) => ({ ...refusal, at: toIsoString(refusal.at) })),
+    refused: refusals.map((refusal) => ({ ...refusal, at: toIsoTime(refusal.at) })),
   };
 }
-
-const toIsoString = (at: WallMs): string => new Date(at).toISOString();

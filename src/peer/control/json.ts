@@ -72,7 +72,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     requiresExplicit: body.requires.explicit,
     submitter: body.submitter,
     trigger: triggerJson(body.source),
-    createdAt: toIso(body.createdAt),
+    createdAt: toIsoTime(body.createdAt),
     leader: view.leader,
     worker: activePhase(view.state)?.worker ?? attempts.at(-1)?.worker ?? null,
     attempt: attemptsStarted,
@@ -85,7 +85,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     progress: view.progress && {
       text: view.progress.text,
       costUsd: view.progress.costUsd,
-      at: toIso(view.progress.at),
+      at: toIsoTime(view.progress.at),
     },
     result:
       phase.name === 'done'
@@ -96,7 +96,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     ...(plan !== null && { plan }),
     ...(summary !== null && { summary }),
     ...(isDismissed && { dismissed: true as const }),
-    ...(resolution && { resolution: { ...resolution, at: toIso(resolution.at) } }),
+    ...(resolution && { resolution: { ...resolution, at: toIsoTime(resolution.at) } }),
     stalled: view.stalled && stallText(view.stalled, toIsoTime),
     waiting: view.stalled && stallJson(view.stalled),
     cancelPending: view.cancelPending,
@@ -109,7 +109,7 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
 function triggerJson(source: TaskSource): TaskJson['trigger'] {
   if (source.type !== 'issue' || source.trigger === undefined) return null;
   const { event, by, at } = source.trigger;
-  return { event: knownOrNewer(event, TriggerEvents), by, at: toIso(at) };
+  return { event: knownOrNewer(event, TriggerEvents), by, at: toIsoTime(at) };
 }
 
 /** Converts all tasks to JSON. Each task links to its previous round and, if it was retried, to the latest round. */
@@ -148,7 +148,7 @@ export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: Roun
     requiresExplicit: false,
     submitter,
     trigger: null,
-    createdAt: toIso(createdAt),
+    createdAt: toIsoTime(createdAt),
     leader: null,
     worker: null,
     attempt: attempts,
@@ -232,7 +232,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
     names: Object.fromEntries(view.names()),
     versions: Object.fromEntries(view.versions()),
     spend: spendJson(view.spend()),
-    lost: view.lostPeers().map(({ peer, name, lostAt }) => ({ peer, name, lostAt: toIso(lostAt) })),
+    lost: view.lostPeers().map(({ peer, name, lostAt }) => ({ peer, name, lostAt: toIsoTime(lostAt) })),
     refused: [...service.refusedPeers()],
     problems: [
       ...service.problems().map((problem) => ({ type: problem.type, text: formatProblem(problem) })),
@@ -272,7 +272,7 @@ export const historyEntryJson = ({
   by,
   attempt,
 }: TaskHistoryEvent): TaskJson['history'][number] => ({
-  at: toIso(at),
+  at: toIsoTime(at),
   event,
   detail: historyEventText({ detail, declined }, null),
   by,
@@ -304,7 +304,7 @@ const attemptJson = (
 ): TaskJson['attempts'][number] => ({
   number: attempt.number,
   worker: attempt.worker,
-  startedAt: toIso(attempt.startedAt),
+  startedAt: toIsoTime(attempt.startedAt),
   endedAt: toIsoOrNull(attempt.endedAt),
   outcome: attempt.outcome?.type ?? null,
   reason: attempt.outcome && reasonOf(attempt.outcome),
@@ -315,7 +315,7 @@ const attemptJson = (
   ...pickAttemptDetails(attempt.endedAt === null ? liveDetails : attempt),
   checkpoints: attempt.checkpoints.map(({ commit, at, number, finished }) => ({
     commit,
-    at: toIso(at),
+    at: toIsoTime(at),
     number: number ?? null,
     finished: finished ?? false,
   })),
@@ -337,7 +337,7 @@ const peerReachabilityJson = ({ peer, name, reachable }: TaskView['electors'][nu
 const savedWorkJson = (work: TaskView['keptWork']): TaskJson['keptWork'] =>
   work === null || work.until <= Date.now()
     ? null
-    : { finished: work.finished, until: toIso(work.until), peers: work.peers.map(peerReachabilityJson) };
+    : { finished: work.finished, until: toIsoTime(work.until), peers: work.peers.map(peerReachabilityJson) };
 
 /** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
 const resultJson = (
@@ -396,12 +396,11 @@ function pullJson(
     ...(poll?.waitsFor !== undefined && { waitsFor: poll.waitsFor }),
     ...(state === 'open' &&
       seenAt !== null &&
-      Date.now() - seenAt > pullStaleAfterMs && { unknownSince: toIso(seenAt) }),
+      Date.now() - seenAt > pullStaleAfterMs && { unknownSince: toIsoTime(seenAt) }),
     ...(head !== undefined && { head }),
     ...(hasRequest && { requestWaiting: true }),
     ...(poll?.isStopped && { stopped: true }),
   };
 }
 
-const toIso = (at: WallMs): string => new Date(at).toISOString();
-const toIsoOrNull = (at: WallMs | null): string | null => (at === null ? null : toIso(at));
+const toIsoOrNull = (at: WallMs | null): string | null => (at === null ? null : toIsoTime(at));
