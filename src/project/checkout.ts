@@ -314,9 +314,15 @@ export class Checkout {
     return result;
   }
 
-  /** An environment problem that may explain test failures even though the test output does not mention it. */
-  get suspectedObstacle(): Obstacle | null {
-    return this.#installer.obstacle ?? this.toolchain.missingVersion;
+  /** An environment problem that may explain a project's test failures even though the output does not mention it. */
+  suspectObstacle(project: Project | null): Obstacle | null {
+    const { missingVersions } = this.toolchain;
+    // A Makefile or the user's own command may run any language.
+    const [missing = null] =
+      project === null || project.ecosystem === make
+        ? missingVersions.values()
+        : [missingVersions.get(project.ecosystem.name)];
+    return this.#installer.obstacle ?? missing;
   }
 
   canRun(projectCommand: ProjectCommand): Promise<boolean> {

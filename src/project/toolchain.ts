@@ -11,11 +11,12 @@ import { type Sandbox, withConfine } from '../sandbox/sandbox.ts';
 /** The local installations of the language versions that a repository pins, for example in `.nvmrc`. */
 export interface Toolchain {
   readonly binFolders: readonly string[];
-  /** Describes the first pinned version that is not installed, or null if all are available. */
-  readonly missingVersion: Obstacle | null;
+  /** The pinned versions that are not installed, by the name of their ecosystem. */
+  readonly missingVersions: ReadonlyMap<string, Obstacle>;
 }
 
 interface Language {
+  readonly ecosystem: string;
   readonly executable: string;
   readonly versionFiles: readonly string[];
   /** Regex alternatives for the language's name in `.tool-versions`. */
@@ -26,6 +27,7 @@ interface Language {
 
 const languages: readonly Language[] = [
   {
+    ecosystem: 'JavaScript',
     executable: 'node',
     versionFiles: ['.nvmrc', '.node-version'],
     toolNamePattern: 'node|nodejs',
@@ -39,6 +41,7 @@ const languages: readonly Language[] = [
     ],
   },
   {
+    ecosystem: 'Python',
     executable: 'python3',
     versionFiles: ['.python-version'],
     toolNamePattern: 'python',
@@ -50,6 +53,7 @@ const languages: readonly Language[] = [
     ],
   },
   {
+    ecosystem: 'Ruby',
     executable: 'ruby',
     versionFiles: ['.ruby-version'],
     toolNamePattern: 'ruby',
@@ -76,16 +80,17 @@ const parseVersion = (text: string): string | undefined =>
  */
 export async function findToolchain(trees: readonly Tree[], home = homedir()): Promise<Toolchain> {
   const folders: string[] = [];
-  let missingVersion: Obstacle | null = null;
+  const missingVersions = new Map<string, Obstacle>();
   for (const language of languages) {
+    const { ecosystem, executable } = language;
     const pinnedVersion = await readPinnedVersion(language, trees);
     if (pinnedVersion === undefined) continue;
     const folder = await findInstalledBinFolder(language, pinnedVersion, home);
     if (folder !== null) folders.push(folder);
     else if (!(await isPathVersionCompatible(language, pinnedVersion)))
-      missingVersion ??= { code: 'missing-version', subject: `${language.executable} ${pinnedVersion}` };
+      missingVersions.set(ecosystem, { code: 'missing-version', subject: `${executable} ${pinnedVersion}` });
   }
-  return { binFolders: folders, missingVersion };
+  return { binFolders: folders, missingVersions };
 }
 
 async function readPinnedVersion(

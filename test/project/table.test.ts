@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { ecosystems } from '../../src/ecosystems/table.ts';
 import { Tree } from '../../src/ecosystems/tree.ts';
 import { findProjects, findProjectsForFolder } from '../../src/project/projects.ts';
 import { createCheckPlan } from '../../src/project/testing/plan.ts';
@@ -350,16 +351,18 @@ describe('the version that a repository names', () => {
   ])('in %j is %s', async (files, version) => {
     expect(await findToolchain([treeOf(files)], home())).toEqual({
       binFolders: [join(home(), '.nvm/versions/node', version, 'bin')],
-      missingVersion: null,
+      missingVersions: new Map(),
     });
   });
 
   test('is reported if this PC lacks it', async () => {
-    const { missingVersion } = await findToolchain([treeOf({ '.nvmrc': '97.1' })], home());
-    expect(missingVersion).toEqual({ code: 'missing-version', subject: 'node 97.1' });
+    const pins = { '.nvmrc': '97.1', '.python-version': '97.2', '.ruby-version': '97.3' };
+    const { missingVersions } = await findToolchain([treeOf(pins)], home());
+    const subjects = ecosystems.flatMap(({ name }) => missingVersions.get(name)?.subject ?? []);
+    expect(subjects.toSorted()).toEqual(['node 97.1', 'python3 97.2', 'ruby 97.3']);
   });
 });
 
 test('a pinned toolchain does not change where the sandbox shows the clone', () => {
-  expect(withToolchain(noSandbox, { binFolders: ['/opt/node/bin'], missingVersion: null }).isInPlace).toBe(true);
+  expect(withToolchain(noSandbox, { binFolders: ['/opt/node/bin'], missingVersions: new Map() }).isInPlace).toBe(true);
 });

@@ -86,9 +86,8 @@ export class AttemptTests {
   /** Runs the project's setup. If a step fails, the agent still starts, and its prompt mentions the failure. */
   async setUp(): Promise<void> {
     const { workspace, signal, reportProgress } = this.#context;
-    const { missingVersion } = this.checkout.toolchain;
-    if (missingVersion !== null)
-      reportProgress(`the repository asks for ${missingVersion.subject}, which is not on this PC`);
+    for (const { subject } of this.checkout.toolchain.missingVersions.values())
+      reportProgress(`the repository asks for ${subject}, which is not on this PC`);
     const { lendResult, steps, builds } = await withSetupDeadline(this.#context, async (deadline) => {
       // Checking out a few files again in the next task costs less than saving a large base.
       const setUp = () => this.checkout.setUp(deadline, { maxUnsavedFiles: 100 });

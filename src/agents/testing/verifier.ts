@@ -127,7 +127,7 @@ export class Verifier {
     const { plan, target } = change;
     if (plan === null) return createVerdict('not-run', { reason: 'it is switched off for this repository' });
     if (!change.hasChecks && extraLints.length === 0)
-      return computeVerdict({ plan, runs: [], jobRuns: [], baseRuns: new Map(), suspectedObstacle: null });
+      return computeVerdict({ plan, runs: [], jobRuns: [], baseRuns: new Map() });
     const revision = this.#toRevision(target, '');
     const start = await this.#getStart();
     const request = {

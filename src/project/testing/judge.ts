@@ -14,8 +14,8 @@ export interface JudgeInput {
   readonly plan: Pick<CheckPlan, 'sources'>;
   /** The runs on the starting commit, by check id, as far as they are known. */
   readonly baseRuns: ReadonlyMap<string, CheckRun>;
-  /** A problem of this PC that the output does not mention, but that may explain failures. */
-  readonly suspectedObstacle: CheckCause | null;
+  /** A problem of this PC that the output does not mention, but that may explain failures, by check id. */
+  readonly suspectedObstacles?: ReadonlyMap<string, CheckCause | null>;
   /** Whether the change deletes test files or adds skip markers. It decides only where the counts cannot. */
   readonly seemsToDropTests?: boolean | undefined;
 }
@@ -92,7 +92,7 @@ function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: Judg
     baseRun.failure.obstacle ??
     baseRun.failure.suspectedObstacle ??
     (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(check.command.name) } : null) ??
-    (check.isRequired ? input.suspectedObstacle : null);
+    (check.isRequired ? (input.suspectedObstacles?.get(check.id) ?? null) : null);
   if (obstacle !== null) return notRun(obstacle);
   if (isBrokenTool) return notRun(check.lacks ?? { code: 'fails-on-base', subject: check.command.name });
   return {

@@ -4,8 +4,9 @@ import { hashFile, isInsideClone } from '../../base/files/inspect.ts';
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { Checkout, SetupResult } from '../checkout.ts';
 import { type CommandFailure, type CommandResult, type Deadline, limitDeadline } from '../shell/shell.ts';
-import { type Check, type CheckCause, type CheckRun, checkIdOf } from './check.ts';
+import { type Check, type CheckRun, checkIdOf } from './check.ts';
 import type { Job, JobOptions, JobRun } from './job.ts';
+import type { JudgeInput } from './judge.ts';
 import { type CheckPlan, type PlanRequest, toCheck } from './plan.ts';
 
 /** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
@@ -17,13 +18,11 @@ export interface TestRequest extends Pick<PlanRequest, 'changedPaths' | 'lacks'>
   readonly ids?: readonly string[];
 }
 
-export interface TestedView {
+export interface TestedView extends Pick<JudgeInput, 'suspectedObstacles'> {
   readonly setup: SetupResult;
   readonly plan: CheckPlan;
   readonly runs: readonly CheckRun[];
   readonly durationMs: number;
-  /** A problem of this PC that the output does not mention, but that may explain failures. */
-  readonly suspectedObstacle: CheckCause | null;
 }
 
 /** A view of the starting commit may become the warm checkout. In any other view, the checks build what they need. */
@@ -48,7 +47,8 @@ export async function runTests(checkout: Checkout, request: TestRequest): Promis
   const failures = runs.flatMap((run) => (run.type === 'failed' ? [run.failure] : []));
   const ownRuns = setupRuns.filter((run) => run.type !== 'failed' || !failures.includes(run.failure));
   const durationMs = performance.now() - startedAt;
-  return { setup, plan, runs: [...ownRuns, ...runs], durationMs, suspectedObstacle: checkout.suspectedObstacle };
+  const suspectedObstacles = new Map(runs.map(({ check }) => [check.id, checkout.suspectObstacle(check.project)]));
+  return { setup, plan, runs: [...ownRuns, ...runs], durationMs, suspectedObstacles };
 }
 
 /** Sets up a view that nothing has run in, and runs a job for at most `limitMs`. */

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { job, lint, suite, useRepository, workflow } from './repository.ts';
@@ -44,6 +44,14 @@ describe('the project’s own tests', () => {
       { 'lib/a.js': '' },
     );
     expect(problem?.subject).toBe('npm test in lib');
+  });
+
+  test.each([
+    [{ '.ruby-version': '97.1' }, 'npm test'],
+    [{ '.ruby-version': '97.1', '.nvmrc': '97' }, 'node 97'],
+  ])('that fail are explained only by a missing version of their own language: %j', async (pins, subject) => {
+    const files = { ...pins, 'package.json': '{"scripts":{"test":"echo not ok 1; false"}}' };
+    expect((await verify(files, { 'a.js': '' })).problem?.subject).toBe(subject);
   });
 
   test('are not replaced by a job that runs a part of them', async () => {
@@ -280,6 +288,19 @@ describe('the peer remembers', () => {
     expect((await verify(files, harmless)).rows[1]).toBe('check not-run too-slow');
     await rehearse(files);
     expect((await verify(files, withLintError)).type).toBe('failed');
+  });
+
+  test('how often it has left a job out only until that job fits again', async () => {
+    const step = useSlowSteps()('check', 121, 1);
+    const files = withJob([step]);
+    for (const _ of [1, 2, 3]) {
+      await verify(files, harmless);
+      expect((await verify(files, harmless)).rows[1]).toBe('check not-run too-slow');
+      expect(await rehearse(files)).toContain(`start: ${step}`);
+      expect((await verify(files, harmless)).rows[1]).toBe('check passed');
+      // The step is cold again.
+      rmdirSync(join(folder.path, 'check'));
+    }
   });
 
   test('the warm times of jobs whose cold times do not fit together', async () => {
