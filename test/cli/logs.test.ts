@@ -59,7 +59,7 @@ describe('peer logs', () => {
     expect(world.stdout).toEqual(['one', 'two']);
   });
 
-  it('names the newest step if the work on an issue has gone on, but not if an id chose the task', async () => {
+  it('names the newest step if the work on an issue has gone on', async () => {
     const pullRequest = { number: 12, url: 'https://github.com/acme/widgets/pull/12', state: 'open' } as const;
     const result = { branch: 'mesh/7', commit: 'a'.repeat(40) as CommitId, pullRequest, verified: true };
     const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
@@ -70,7 +70,7 @@ describe('peer logs', () => {
     service.change(first);
     expect([await world.run(['logs', 'acme/widgets#7']), world.stderr]).toEqual([0, []]);
     service.change(followUp);
-    expect([await world.run(['logs', first.task.id.slice(0, 8)]), world.stderr]).toEqual([0, []]);
+    expect([await world.run(['logs', followUp.task.id.slice(0, 8)]), world.stderr]).toEqual([0, []]);
     expect(await world.run(['logs', 'acme/widgets#7'])).toBe(0);
     expect(world.stderr).toEqual([
       `the work went on: \`peer logs ${followUp.task.id.slice(0, 8)}\` shows its newest step`,

@@ -76,7 +76,7 @@ export class LogStream {
     const { id, attempt: requestedAttempt } = this.#request;
     const task = await this.#client.task(id);
     if (requestedAttempt !== null && requestedAttempt > task.attempt) throw noSuchAttemptError(task);
-    if (!task.id.startsWith(id)) await this.#printLaterStep(task);
+    await this.#printLaterStep(task);
     const startedAttempts = task.attempts.filter((candidate) => !wasRefusedBeforeStart(candidate));
     const [latest, previous] = startedAttempts.toReversed();
     if (requestedAttempt !== null || latest === undefined) return;
@@ -86,7 +86,7 @@ export class LogStream {
     this.#printOnce(`attempt ${latest.number}; ${command} shows the previous one`);
   }
 
-  /** The number of an issue or pull request names its first task, also when the work has gone on in a follow-up. */
+  /** An issue's number names its own task, also when the work has gone on in a follow-up. */
   async #printLaterStep({ id }: TaskJson): Promise<void> {
     const steps = workWithStep(piecesOfWork(await this.#client.tasks()), id)?.steps;
     const newest = steps?.findLast((step) => step.attempt > 0 || step.id === id);
