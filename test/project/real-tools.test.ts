@@ -106,7 +106,10 @@ test.for(Object.entries(samples))(
     expect(failure?.summary.failureLines.size, broken.printed).toBeGreaterThan(0);
     if (!isLongRun) return;
     const deleted = await run({ path: sample.source });
-    expect(deleted.types, deleted.printed).not.toContain('passed');
+    // Go's sample has a second suite, which does not use the source.
+    const unaffectedIds = broken.runs.filter(({ type }) => type === 'passed').map(({ check }) => check.id);
+    const affected = deleted.runs.filter(({ check }) => !unaffectedIds.includes(check.id)).map(({ type }) => type);
+    expect(affected, deleted.printed).not.toContain('passed');
     const cold = await prepare({ ...sample.files, [bug.path]: bug.text })();
     expect(cold.types, cold.printed).toContain('failed');
   },
