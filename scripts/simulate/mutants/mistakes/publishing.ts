@@ -38,7 +38,7 @@ export const publishingMutants: readonly Mutant[] = [
       ),
       supervision(
         '  #scheduleLapseCheck(step: Step): void {\n',
-        "  grantLate(state: TaskState, runningAttempt: ActivePhase | null, step: Step): void {\n    const publishRequest = this.#publishRequest;\n    if (publishRequest === null || runningAttempt?.attempt !== publishRequest.attempt) return;\n    this.#handlePublishRequest(publishRequest, { ...state, publication: publishRequest }, { ...runningAttempt, nameOf: 'publishing' }, step);\n  }\n\n  #scheduleLapseCheck(step: Step): void {\n",
+        "  grantLate(state: TaskState, runningAttempt: ActivePhase | null, step: Step): void {\n    const publishRequest = this.#publishRequest;\n    if (publishRequest === null || runningAttempt?.attempt !== publishRequest.attempt) return;\n    this.#handlePublishRequest(publishRequest, { ...state, publication: publishRequest }, { ...runningAttempt, name: 'publishing' }, step);\n  }\n\n  #scheduleLapseCheck(step: Step): void {\n",
       ),
     ],
   },
