@@ -317,12 +317,13 @@ export class Checkout {
   /** An environment problem that may explain a project's test failures even though the output does not mention it. */
   suspectObstacle(project: Project | null): Obstacle | null {
     const { missingVersions } = this.toolchain;
-    // A Makefile or the user's own command may run any language.
-    const [missing = null] =
+    const { obstacles } = this.#installer;
+    // A Makefile or the user's own command may run any project, in any language.
+    const suspects =
       project === null || project.ecosystem === make
-        ? missingVersions.values()
-        : [missingVersions.get(project.ecosystem.name)];
-    return this.#installer.obstacle ?? missing;
+        ? [...obstacles.values(), ...missingVersions.values()]
+        : [obstacles.get(null), obstacles.get(project.id), missingVersions.get(project.ecosystem.name)];
+    return suspects.find(Boolean) ?? null;
   }
 
   canRun(projectCommand: ProjectCommand): Promise<boolean> {

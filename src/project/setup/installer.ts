@@ -55,10 +55,10 @@ const hashInputs = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem
 /** Installs the dependencies of a view's projects, unless the base has them. */
 export class Installer {
   /**
-   * The environment problem that made an install command fail. Kept even if a fallback command succeeds, because the
-   * fallback may skip something that the tests need.
+   * The environment problem that made an install command fail, by project id, or under null for the user's setup command.
+   * Kept even if a fallback command succeeds, because the fallback may skip something that the tests need.
    */
-  obstacle: Obstacle | null = null;
+  readonly obstacles = new Map<string | null, Obstacle | null>();
   /** What `setUp` has installed or found installed. */
   readonly installs: Installs = {};
   /** The ids of the projects that `setUp` has installed anew. */
@@ -95,7 +95,7 @@ export class Installer {
   async #setUpCustom(command: ProjectCommand, deadline: Deadline): Promise<SetupStep> {
     if (!(await this.#options.canRun(command))) return { type: 'lacks-program', command };
     const failure = await this.#options.shell.run('install', command, deadline, true);
-    this.obstacle = failure?.obstacle ?? failure?.suspectedObstacle ?? null;
+    this.obstacles.set(null, failure?.obstacle ?? failure?.suspectedObstacle ?? null);
     return failure === null ? { type: 'ran', command } : { type: 'failed', command, failure };
   }
 
@@ -160,7 +160,7 @@ export class Installer {
       // Stop on success, or if the command was killed: a fallback would hang too.
       if (failure === null || failure.exitCode === null) break;
       if ((await shell.run('install', fallback, deadline)) !== null) continue;
-      this.obstacle ??= failure.obstacle ?? failure.suspectedObstacle;
+      this.obstacles.set(project.id, failure.obstacle ?? failure.suspectedObstacle);
       [failure, fallbackCount] = [null, index + 1];
     }
     this.#failures.set(project.id, failure);

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { job, lint, suite, useRepository, workflow } from './repository.ts';
 
 const { verify, rehearse, folder } = useRepository();
@@ -52,6 +53,24 @@ describe('the project’s own tests', () => {
   ])('that fail are explained only by a missing version of their own language: %j', async (pins, subject) => {
     const files = { ...pins, 'package.json': '{"scripts":{"test":"echo not ok 1; false"}}' };
     expect((await verify(files, { 'a.js': '' })).problem?.subject).toBe(subject);
+  });
+
+  test.each([
+    ['app', 'cdn.test'],
+    ['lib', 'npm test in lib'],
+  ])('that fail in %s are explained only by a host that their own install was denied', async (failing, subject) => {
+    const blockedHosts = vi.spyOn(noSandbox, 'blockedHosts').mockReturnValue(['cdn.test']);
+    onTestFinished(() => blockedHosts.mockRestore());
+    const manifest = (name: string, scripts = {}) =>
+      JSON.stringify({ scripts: { ...scripts, test: name === failing ? 'echo not ok 1; false' : 'echo ok 1' } });
+    const files = {
+      // `npm ci` fails, and its fallback works.
+      'app/package.json': manifest('app', { preinstall: 'test $npm_command != ci' }),
+      'app/package-lock.json': '{"lockfileVersion": 3, "packages": {"": {}}}',
+      'app/.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\n',
+      'lib/package.json': manifest('lib'),
+    };
+    expect((await verify(files, { 'app/a.js': '', 'lib/a.js': '' })).problem?.subject).toBe(subject);
   });
 
   test('are not replaced by a job that runs a part of them', async () => {
