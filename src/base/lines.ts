@@ -75,6 +75,14 @@ export function clip(text: string, maxLength: number): string {
   return `${text.slice(0, end)}…`;
 }
 
+/** Like `clip`, but keeps both ends. Names that differ only in a folder or a matrix entry then stay distinct. */
+export function clipMiddle(text: string, maxLength: number): string {
+  if (text.length <= maxLength) return text;
+  const start = clip(text, Math.ceil(maxLength / 2));
+  const lastDropped = graphemesOf(text).containing(text.length - (maxLength - start.length) - 1);
+  return start + (lastDropped ? text.slice(lastDropped.index + lastDropped.segment.length) : '');
+}
+
 /** Truncates text to at most `maxBytes` of UTF-8, at a character boundary. Replaces halves of surrogate pairs. */
 export const truncateUtf8 = (text: string, maxBytes: number): string =>
   text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(Math.max(0, maxBytes))).read).toWellFormed();

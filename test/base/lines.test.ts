@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clip, LineSplitter, oneLine, stripControlCharacters, truncateUtf8 } from '../../src/base/lines.ts';
+import { clip, clipMiddle, LineSplitter, oneLine, stripControlCharacters, truncateUtf8 } from '../../src/base/lines.ts';
 
 function split(...chunks: readonly (string | Buffer)[]): readonly string[] {
   const lines: string[] = [];
@@ -48,4 +48,13 @@ test('a limit in bytes cuts no character in two', () => {
     'aä',
     'aä😀',
   ]);
+});
+
+test.each([
+  ['abcdefgh', 'abcdefgh'],
+  ['abcdefghi', 'abc…fghi'],
+  ['ab😀cdefg😀hijk', 'ab…hijk'],
+  ['abcdefg👩‍👩‍👧', 'abc…'],
+])('%s is cut in the middle between graphemes, to %s', (text, clipped) => {
+  expect(clipMiddle(text, 8)).toBe(clipped);
 });

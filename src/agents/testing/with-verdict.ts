@@ -1,4 +1,4 @@
-import { clip } from '../../base/lines.ts';
+import { clipMiddle } from '../../base/lines.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import {
@@ -49,7 +49,9 @@ function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult |
     for (const maxLength of [maxCommandLength, 40, 24]) {
       const packed = sorted
         .slice(0, count)
-        .map((one) => packCheck(clip(formatWithFolder(one.name, one.folder), maxLength), one.result, one.cause?.code));
+        .map((one) =>
+          packCheck(clipMiddle(formatWithFolder(one.name, one.folder), maxLength), one.result, one.cause?.code),
+        );
       const candidate = {
         ...result,
         checks: packed,

@@ -47,3 +47,17 @@ test('a result with any checks is one that the first release accepts, and it kee
     }),
   );
 });
+
+test.each([
+  ['entries of a matrix', (end: string) => ({ name: `${'Integration tests '.repeat(4)}(${end})`, folder: '' })],
+  ['folders', (end: string) => ({ name: 'npm test', folder: `${'packages/'.repeat(8)}${end}` })],
+])('checks of long %s keep the end that tells them apart', (_, toCheck) => {
+  const ends = ['mysql', 'postgres', 'sqlite', 'oracle', 'mssql', 'redis'];
+  const checks = ends.map((end) => ({ ...toCheck(end), result: 'passed' as const }));
+  const result = { branch: 'b', commit, pullRequest: null, verified: true };
+  const done = withVerdict({ type: 'done', result, costUsd: null }, createVerdict('passed', { checks }));
+  const rows = unpackChecks(done.type === 'done' ? done.result : {});
+  expect(rows.map(({ command }) => command)).toEqual(
+    ends.map((end) => expect.stringMatching(`^(Integration|npm test).*….*${end}`)),
+  );
+});
