@@ -1,5 +1,6 @@
 import { formatElapsed, formatLocalTime, sanitizeName } from '../base/console-text.ts';
 import { formatUsd } from '../protocol/values/money.ts';
+import { parsePullKey } from '../protocol/values/task-key.ts';
 import { explainPlacement } from './placement-reason.ts';
 import { verdictText } from './status-label.ts';
 import type { TaskJson } from './task-json.ts';
@@ -61,10 +62,12 @@ export function taskDetails(
 }
 
 /** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
-const fixHint = ({ id }: TaskJson, work: Work | null): string | null =>
-  work?.current.id === id && work.waitsFor === 'fix' && isBad(work.head)
-    ? `\`peer answer ${id.slice(0, 8)} TEXT\` tells the agent what to change on this branch; or fix it yourself`
-    : null;
+function fixHint({ id }: TaskJson, work: Work | null): string | null {
+  if (work?.current.id !== id || work.waitsFor !== 'fix' || !isBad(work.head)) return null;
+  // A person's pull request may come from a fork, which only a follow-up can push to.
+  if (parsePullKey(work.origin.key) !== null) return 'comment `/peer TEXT` on the pull request; or fix it yourself';
+  return `\`peer answer ${id.slice(0, 8)} TEXT\` tells the agent what to change on this branch; or fix it yourself`;
+}
 
 function resolutionRow({ resolution }: TaskJson, nowMs: number): DetailRow {
   if (resolution === undefined) return ['', null];

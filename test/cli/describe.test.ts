@@ -312,12 +312,20 @@ describe('a task whose work has more steps', () => {
     const fixed = shown(first, followUp('review:9', 2, pushed(2, true)));
     expect(fixed).toContain('CHECK OF AN EARLIER COMMIT');
     expect(fixed).not.toMatch(/not ready|^proof/m);
+    const list = describeTasks([first, followUp('review:9', 2, pushed(2, true))], nameOf, 0);
+    expect(list).toMatch(/\n\S+ +done, has newer commits .*\n\S+ +done {2}/);
   });
 
   it('says how to go on with a draft that fails, until a later step takes over', () => {
     expect(shown(draft())).toMatch(new RegExp(`^next +\`peer answer ${draft().id.slice(0, 8)} TEXT\``, 'm'));
     expect(shown(draft(), followUp('review:9', 2))).not.toMatch(/^next/m);
     expect(shown(step('Fix it', 1, pushed(1, true, { checks: 'failed' })))).not.toMatch(/^next/m);
+  });
+
+  it('asks for a comment on a person’s pull request, because `peer answer` cannot reach a fork', () => {
+    const continues = { branch: 'pull/2/head', pullRequest: 2 };
+    const next = /^next +(.*)/m.exec(shown(followUp('review:9', 2, { continues, ...pushed(2, false) })))?.[1];
+    expect(next).toMatch(/^comment `\/peer TEXT` on the pull request/);
   });
 
   it('points to the step that the work is at', () => {

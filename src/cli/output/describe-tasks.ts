@@ -12,6 +12,7 @@ import {
 } from '../../view/task-text.ts';
 import { createTitleFormatter } from '../../view/titles.ts';
 import { explainWait, formatWaitReason } from '../../view/wait-reason.ts';
+import { piecesOfWork, withHeadOf } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** Formats the output of `peer tasks`. Pure. */
@@ -24,9 +25,10 @@ export function describeTasks(
   if (tasks.length === 0) return 'no tasks yet: submit one with `peer submit`';
   const titleOf = createTitleFormatter(tasks);
   const hasTriggers = tasks.some(({ trigger }) => trigger !== null);
+  const workByStep = new Map(piecesOfWork(tasks).flatMap((work) => work.steps.map(({ id }) => [id, work])));
   const rows = tasks.map((task) => [
     task.id.slice(0, 8),
-    formatStateCell(task),
+    formatStateCell(withHeadOf(workByStep.get(task.id) ?? null, task)),
     nameOf(task.state === 'open' ? null : task.worker),
     String(task.attempt),
     formatElapsed(nowMs - Date.parse(task.createdAt)),
