@@ -3,7 +3,7 @@ import type { TaskJson } from './task-json.ts';
 
 const followUpLabels = { review: 'review', checks: 'failed checks', conflict: 'merge conflict' } as const;
 
-const followUpGoals = { review: 'answering a review', checks: 'fixing CI', conflict: 'resolving a conflict' } as const;
+const followUpGoals = { review: 'answering comments', checks: 'fixing CI', conflict: 'resolving a conflict' } as const;
 
 /** Returns what a follow-up is for, such as `fixing CI`. Null for other tasks. */
 export function followUpGoalOf({ key }: Pick<TaskJson, 'key'>): string | null {

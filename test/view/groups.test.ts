@@ -165,7 +165,7 @@ it('a pull request is not to be reviewed while a request waits', () => {
     'PR #2 · a request waits · its checks fail',
   ]);
   expect(notesIn(issue, followUp('review:9', 2, { state: 'assigned' }))).toEqual([
-    'PR #2 · answering a review · desktop · a request waits',
+    'PR #2 · answering comments · desktop · a request waits',
   ]);
 });
 

@@ -64,7 +64,7 @@ function formatFailedCheck({ name, step, outputText, annotations, log }: FailedC
 }
 
 const titlePrefixes = {
-  reviews: 'Answer the review of',
+  reviews: 'Answer the comments on',
   checks: 'Fix the checks of',
   conflict: 'Resolve the conflicts of',
 } as const;

@@ -182,7 +182,7 @@ function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): s
 }
 
 const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {
-  review: 'answer the review of',
+  review: 'answer the comments on',
   checks: 'fix the checks of',
   conflict: 'resolve the conflicts of',
 };

@@ -306,7 +306,7 @@ describe('a person gets a comment of its own', () => {
     await comments.report(name, [followUp], nameOf);
     expect([notices(), notices(pull)]).toEqual([
       [],
-      [expect.stringContaining(`could not answer the review of #${pull}: no`)],
+      [expect.stringContaining(`could not answer the comments on #${pull}: no`)],
     ]);
   });
 });
