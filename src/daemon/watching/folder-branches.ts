@@ -1,3 +1,4 @@
+import { lastLine } from '../../base/lines.ts';
 import { GitError, git } from '../../git/git.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { TaskResult } from '../../protocol/state.ts';
@@ -48,9 +49,15 @@ async function readBranchState(
     if (workCommit === null) return 'closed';
     // `git cherry` compares patches rather than commit ids, so it also detects a rebased merge, or a squash merge of a
     // single commit.
-    const { stdout } = await git(['cherry', base, workCommit], gitOptions);
-    if (!/^\+/m.test(stdout)) return 'merged';
-    return tip === '' ? 'closed' : 'open';
+    const hasWork = async (revision: string): Promise<boolean> =>
+      !/^\+/m.test((await git(['cherry', revision, workCommit], gitOptions)).stdout);
+    if (!(await hasWork(base))) return tip === '' ? 'closed' : 'open';
+    if (base !== 'HEAD') return 'merged';
+    // A detached HEAD, or a branch that had the work from its start, only tries it out. A bare repository has no reflog.
+    const headRef = (await git(['rev-parse', '--symbolic-full-name', 'HEAD'], gitOptions)).stdout.trim();
+    if (headRef === 'HEAD') return 'open';
+    const firstTip = lastLine((await git(['rev-list', '--walk-reflogs', headRef, '--'], gitOptions)).stdout);
+    return firstTip !== '' && (await hasWork(firstTip)) ? 'open' : 'merged';
   } catch (error) {
     if (error instanceof GitError) return 'open';
     throw error;
