@@ -14,7 +14,7 @@ import type { SubmitFlags } from '../submit-flags.ts';
 /** Adds the arguments and options that `submit` and `run` share. */
 export const addTaskOptions = (command: Command): Command =>
   command
-    .argument('[issues...]', 'GitHub issues: 7, acme/widgets#7 or a URL; each becomes a task')
+    .argument('[issues...]', 'issues on GitHub or Gitea: 7, acme/widgets#7 or a URL; each becomes a task')
     .option('--issue <n|url>', 'same as the argument; may be repeated', collectRepeated)
     .option('--prompt <text>', 'what to do, or - for standard input; may be repeated', collectRepeated)
     .option('--file <path>', 'a text file with the prompt, or -; may be repeated', collectRepeated)
