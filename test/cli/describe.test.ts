@@ -160,7 +160,7 @@ it('a task that ended with a question says so, with the command that answers it'
   const task = taskJson(makeView('Paint it', { state: endedAs(asks) }));
   const id = task.id.slice(0, 8);
   expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(
-    new RegExp(`^${id} +asks .* Paint it\n\n${id} asks: Which green\\?; \`peer answer ${id} TEXT\` answers$`, 'm'),
+    new RegExp(`^${id} +asks .* Paint it\n\n${id} asks: Which green\\?\n  \`peer answer ${id} TEXT\` answers$`, 'm'),
   );
   const detail = `attempt 1 failed: ${asks.reason}`;
   const history = [{ at: task.createdAt, event: 'ended', detail, by: task.submitter, attempt: 1 }];
@@ -179,7 +179,7 @@ it('what an agent said before its question stands beside it', () => {
   );
   const asked = 'asks: Which one? / 1. the dark one / 2. the light one';
   expect(describeTask(task, nameOf)).toContain(`  ${asked}\nPaint it\n\nsaid       The page has two greens.\nnext `);
-  expect(describeTasks([task], nameOf, 0)).toContain(`${asked}; \`peer answer `);
+  expect(describeTasks([task], nameOf, 0)).toContain(`${asked}\n  \`peer answer `);
 });
 
 describe('a result', () => {

@@ -84,7 +84,10 @@ export const taskFootnotes = (tasks: readonly TaskJson[]): readonly string[] => 
   ...tasks.flatMap((task) =>
     task.question === null
       ? []
-      : [`${shortIdOf(task)} asks: ${sanitizeLine(splitQuestion(task.question).questionText)}; ${answerHint(task)}`],
+      : [
+          `${shortIdOf(task)} asks: ${sanitizeLine(splitQuestion(task.question).questionText)}`,
+          `  ${answerHint(task)}`,
+        ],
   ),
   ...waitReasonLines(tasks),
 ];
