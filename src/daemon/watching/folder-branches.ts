@@ -53,10 +53,12 @@ async function readBranchState(
       !/^\+/m.test((await git(['cherry', revision, workCommit], gitOptions)).stdout);
     if (!(await hasWork(base))) return tip === '' ? 'closed' : 'open';
     if (base !== 'HEAD') return 'merged';
-    // A detached HEAD, or a branch that had the work from its start, only tries it out. A bare repository has no reflog.
+    // A detached HEAD, or a branch that had the work from its start, only tries it out.
     const headRef = (await git(['rev-parse', '--symbolic-full-name', 'HEAD'], gitOptions)).stdout.trim();
     if (headRef === 'HEAD') return 'open';
-    const firstTip = lastLine((await git(['rev-list', '--walk-reflogs', headRef, '--'], gitOptions)).stdout);
+    // Reflog entries expire, so the oldest one may be the merge itself. Only the entry for the creation tells the start.
+    const creation = ['rev-list', '--walk-reflogs', '--grep-reflog=^branch: Created from', headRef, '--'];
+    const firstTip = lastLine((await git(creation, gitOptions)).stdout);
     return firstTip !== '' && (await hasWork(firstTip)) ? 'open' : 'merged';
   } catch (error) {
     if (error instanceof GitError) return 'open';

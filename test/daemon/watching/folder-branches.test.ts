@@ -55,6 +55,11 @@ test.each<[string, () => unknown, readonly string[]]>([
   ['was merged', () => merge('--no-edit'), ['merged']],
   ['was merged and deleted', () => [merge('--no-edit'), git(folder, 'branch', '--delete', branch)], ['merged']],
   ['was squashed into one commit', () => [merge('--squash'), git(folder, 'commit', '--message', 'Mine')], ['merged']],
+  [
+    'was merged after the reflog had expired',
+    () => [git(folder, 'reflog', 'expire', '--expire=now', '--all'), merge('--no-edit')],
+    ['merged'],
+  ],
   ['was deleted', () => git(folder, 'branch', '-D', branch), ['closed']],
   ['is checked out', () => git(folder, 'switch', '--quiet', branch), []],
   ['is tried out under another name', () => git(folder, 'switch', '--quiet', '--create', 'try', branch), []],
