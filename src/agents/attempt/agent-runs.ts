@@ -44,9 +44,8 @@ export interface AgentRunOptions
 /** Runs the agents of an attempt, one after the other. All runs share the attempt's time and budget. */
 export class AgentRuns {
   readonly #deps: AgentRunsDeps;
-  readonly #startedAt = performance.now();
-  /** Time this PC spent suspended while agents were running. */
-  #suspendedMs = 0;
+  /** How long agents have run while this PC was awake. The checks between their runs have their own time. */
+  #spentMs = 0;
   readonly #usage = new AttemptUsage();
 
   constructor(deps: AgentRunsDeps) {
@@ -86,7 +85,6 @@ export class AgentRuns {
       processTag: this.createProcessTag(),
     };
     const clock = new AwakeClock();
-    const startedAt = performance.now();
     const clockTimer = setInterval(() => clock.tick(), 1_000);
     try {
       return await executor.run(context, (event) => {
@@ -95,7 +93,7 @@ export class AgentRuns {
       });
     } finally {
       clearInterval(clockTimer);
-      this.#suspendedMs += Math.max(0, performance.now() - startedAt - clock.tick());
+      this.#spentMs += clock.tick();
       this.#usage.endRun();
       await tmpDir.close();
       // The agent's CLI may have refreshed its login tokens, so register them for redaction again.
@@ -114,10 +112,10 @@ export class AgentRuns {
     return this.remainingMs > 1_000 && (costUsd === null || costUsd > 0);
   }
 
-  /** The attempt's remaining time. At least 1 ms, because a time limit of 0 would mean no limit. */
+  /** The agents' remaining time. At least 1 ms, because a time limit of 0 would mean no limit. */
   get remainingMs(): number {
     const { wallMs } = this.#deps.job.task.body.limits;
-    return Math.max(1, wallMs - (performance.now() - this.#startedAt - this.#suspendedMs));
+    return Math.max(1, wallMs - this.#spentMs);
   }
 
   #onEvent(event: ExecutorEvent): void {

@@ -382,10 +382,10 @@ export class WorkLoop {
     return verdict;
   }
 
+  /** The repository's commands have their own time, however little the agent has left. */
   get #deadline(): Deadline {
     const { idleMs } = this.#deps.job.task.body.limits;
-    const remainingLimits = () => ({ wallMs: Math.min(testTimeoutMs, this.#runs.remainingMs), idleMs });
-    return { remainingLimits, signal: this.#signal };
+    return { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs }), signal: this.#signal };
   }
 
   /** Starts the agent's first run, which may resume an earlier session. */

@@ -37,7 +37,7 @@ export function addRetryCommand(program: Command, context: Context): void {
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
     .option('--model <name>', 'continue with another model, such as opus', parseModelName)
     .option('--budget-usd <amount>', 'what it may cost from now on (default: its budget again)', parseUsdOption)
-    .option('--timeout <duration>', 'how long an attempt may take from now on', parseDurationOption)
+    .option('--timeout <duration>', "the agent's time in each attempt from now on", parseDurationOption)
     .option('--follow', 'show its progress until it ends: exit 0 if done, 1 on a failure or question, 3 if cancelled')
     .option('--json', 'as JSON')
     .addHelpText(

@@ -41,7 +41,11 @@ export const addTaskOptions = (command: Command): Command =>
       parseModelName,
     )
     .option('--budget-usd <amount>', 'what all attempts together may cost before the task fails', parseUsdOption)
-    .option('--timeout <duration>', 'how long an attempt may take (default: 60m)', parseDurationOption)
+    .option(
+      '--timeout <duration>',
+      "the agent's time in each attempt, without the checks (default: 60m)",
+      parseDurationOption,
+    )
     .option('--again', 'submit an issue again whose task has ended, or a closed issue');
 
 export function addSubmitCommand(program: Command, context: Context): void {

@@ -1,4 +1,7 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { Executor } from '../../../src/agents/executors/executor.ts';
 import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
 import { withSharedAccess } from '../../../src/sandbox/sharing.ts';
 import { usePc } from '../pc.ts';
@@ -15,4 +18,19 @@ test('an agent whose tests start too many processes is told why they were stoppe
   const { published, job } = pc.start(agent, jobFor(pc.task({ verify })), { sandboxes });
   await published();
   expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt', 'calm']);
+});
+
+test('the checks have their own time, however little the agent has left', async () => {
+  const executor: Executor = {
+    name: 'late',
+    sessionFormat: null,
+    checkUsability: async () => ({ isUsable: true }),
+    run: async ({ cwd }) => {
+      await writeFile(join(cwd, 'b.txt'), 'b');
+      return { type: 'finished', summary: null };
+    },
+  };
+  const task = pc.task({ verify: 'sleep 0.3', limits: { wallMs: 1, idleMs: 600_000, budgetUsd: null } });
+  const { published } = pc.start('', jobFor(task), { executor });
+  expect(await published()).toMatchObject({ verified: true });
 });

@@ -8,7 +8,7 @@ import { useFolder } from '../support.ts';
 const folder = useFolder();
 afterEach(() => vi.restoreAllMocks());
 
-test('a night with the lid closed is not taken from the time of an attempt', async () => {
+test('neither a night with the lid closed nor the checks are taken from the time of the agent', async () => {
   await inVirtualTime(async (pass) => {
     const limits = { wallMs: 3_600_000, idleMs: 600_000, budgetUsd: null };
     const job = { task: { body: { limits } }, attempt: 1, spendableUsd: null } as unknown as AgentRunsDeps['job'];
@@ -29,6 +29,8 @@ test('a night with the lid closed is not taken from the time of an attempt', asy
       run,
     } satisfies Executor;
     await runs.run(executor, { attemptPaths: {}, folder: folder.path } as Parameters<AgentRuns['run']>[1]);
+    expect(runs.remainingMs).toBeCloseTo(2_400_000, -4);
+    pass(900_000);
     expect(runs.remainingMs).toBeCloseTo(2_400_000, -4);
   });
 });
