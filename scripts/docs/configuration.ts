@@ -63,6 +63,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   costs: 'What agents have cost, for a year.',
   store:
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
+  clones: 'Where your own clones are, so that commits get [your identity](handover.md#the-author) there.',
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
   downloads:
     'The [warm checkout](testing.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',

@@ -13,7 +13,7 @@ import { createSubmissionLookups } from './forge/peer-queries.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
 import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
-import { warnAboutLocalWork } from './work/local-work.ts';
+import { rememberCloneOrWarn, warnAboutLocalWork } from './work/local-work.ts';
 
 /** `peer submit`: uses the peer on this PC, or a temporary client if none is running. */
 export async function submit(context: Context, flags: SubmitFlags): Promise<void> {
@@ -34,6 +34,7 @@ export async function submitRequests(
 ): Promise<void> {
   await using connection = await connectToMesh(context, { needsTasks: false });
   const { client } = connection;
+  for (const { repository } of requests) await rememberCloneOrWarn(context, repository);
   if (flags.budgetUsd !== undefined) await warnIfCostUnknown(context, client);
   const exitCodes: ExitCode[] = [];
   const taskNamesById = new Map<string, string>();

@@ -45,8 +45,8 @@ export interface StepDeps extends Pick<JobDeps, 'freeBytes'> {
 /** Dependencies shared by all attempts on this PC. */
 export type JobDeps = ReturnType<typeof createJobDeps>;
 
-export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
-  const resolvedOptions: Omit<Required<AgentRunnerOptions>, 'signOff'> = {
+export function createJobDeps(options: AgentRunnerOptions) {
+  const resolvedOptions: Required<AgentRunnerOptions> = {
     extraExecutors: [],
     reviewer: null,
     askForReview: async () => null,
@@ -60,7 +60,7 @@ export function createJobDeps({ signOff, ...options }: AgentRunnerOptions) {
     freeBytes: freeBytesOf,
     model: null,
     planReservePercent: 0,
-    identityFor: (repository) => readGitIdentity(repository, signOff),
+    identityFor: readGitIdentity,
     ...options,
   };
   const { home, host, forgeFor, freeBytes, retentionStatusOf } = resolvedOptions;

@@ -48,8 +48,6 @@ export interface AgentRunnerOptions {
    * Returns the author and committer of published commits. Defaults to the identity in the user's git configuration.
    */
   readonly identityFor?: typeof readGitIdentity;
-  /** For each repository, whether its commits get a `Signed-off-by` trailer in the user's name. */
-  readonly signOff?: Readonly<Record<string, boolean>>;
   /** Reads the free disk space at a path, in bytes. */
   readonly freeBytes?: FreeSpaceReader;
   /** Delays between retries after a network error. */

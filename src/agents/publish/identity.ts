@@ -5,6 +5,14 @@ import { GitError, git } from '../../git/git.ts';
 import type { Repository } from '../../protocol/record.ts';
 import { settingFor } from '../intake/repository.ts';
 
+/** What git's conditional settings (`includeIf`) depend on. */
+export interface IdentitySource {
+  /** The user's own clone, whose configuration applies too. */
+  readonly clone?: string;
+  /** Stand in for the remotes of a clone. */
+  readonly remoteUrls?: readonly string[];
+}
+
 /**
  * Reads the commit author and the signing settings from the user's git configuration. For a local repository, the
  * repository's configuration applies too. Falls back to `meshIdentity` if the name or email is missing. Call this
@@ -13,9 +21,9 @@ import { settingFor } from '../intake/repository.ts';
 export async function readGitIdentity(
   repository: Repository,
   signOffByRepository: Readonly<Record<string, boolean>> = {},
-  cwd = repository.type === 'path' ? repository.path : '/',
+  { clone = repository.type === 'path' ? repository.path : '/', remoteUrls = [] }: IdentitySource = {},
 ): Promise<GitIdentity> {
-  const settings = await readUserSettings(cwd);
+  const settings = await readUserSettings(clone, remoteUrls);
   const name = settings.get('user.name') ?? '';
   const email = settings.get('user.email') ?? '';
   if (name === '' || email === '') return meshIdentity;
@@ -50,12 +58,13 @@ async function canSign(identity: GitIdentity): Promise<boolean> {
  * Reads the user's identity and signing settings from git. If a key is set several times, git lists the effective value
  * last, so the map keeps that value.
  */
-async function readUserSettings(cwd: string): Promise<ReadonlyMap<string, string>> {
+async function readUserSettings(cwd: string, remoteUrls: readonly string[]): Promise<ReadonlyMap<string, string>> {
   try {
     const keyPattern = '^(user\\.(name|email|signingkey)|commit\\.gpgsign|gpg\\..*)$';
     const { stdout } = await git(['config', '-z', '--show-scope', '--get-regexp', keyPattern], {
       cwd,
       loadsUserConfig: true,
+      settings: remoteUrls.map((url) => ['remote.origin.url', url]),
     });
     // Each entry is `<scope>NUL<key>LF<value>NUL`. A key without a value means true.
     const entries = [...stdout.matchAll(/(\w+)\0([^\0\n]+)(?:\n([^\0]*))?\0/g)];

@@ -108,6 +108,8 @@ async function saveWatch(
   if (parseList(watchOptions.label ?? '').length > 1)
     context.err(`note: a repository is watched for one label: this one is called "${watchOptions.label}"`);
   if (watchOptions.budgetUsd !== undefined) await (await import('../submit.ts')).warnIfCostUnknown(context, client);
+  const [owner = '', name = ''] = request.repo.split('/');
+  await (await import('../work/local-work.ts')).rememberCloneOrWarn(context, { type: 'github', owner, name });
   // Reading and submitting each issue of a backlog takes about a second.
   const options = { body: request, ...(request.backlog && { timeoutMs: 15 * 60_000 }) };
   const reply = await withProgress(context, 'asking GitHub', client.call('watch', options));

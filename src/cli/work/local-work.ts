@@ -1,5 +1,7 @@
 import { pluralize } from '../../base/console-text.ts';
+import { messageOf } from '../../base/exit.ts';
 import { findRemoteFor } from '../../daemon/work/repository.ts';
+import { rememberClone } from '../../daemon/work/user-clones.ts';
 import { countChangedFiles, countUnpushedCommits, readUncommittedChanges } from '../../git/local/changes.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import type { Repository } from '../../protocol/record.ts';
@@ -19,3 +21,8 @@ export async function warnAboutLocalWork(context: Context, repository: Repositor
   if (counts.length > 0)
     context.err(`note: your local work stays behind (${counts.join(', ')}): \`peer submit --here\` takes it along`);
 }
+
+export const rememberCloneOrWarn = (context: Context, repository: Repository): Promise<void> =>
+  rememberClone(context, repository).catch((error: unknown) =>
+    context.err(`note: commits may not get the git identity of this clone: ${messageOf(error)}`),
+  );

@@ -1,4 +1,5 @@
 import { Runner } from '../../agents/attempt/runner.ts';
+import { readGitIdentity } from '../../agents/publish/identity.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
@@ -23,6 +24,7 @@ import { setPipesFolder } from '../../sandbox/processes/supervised.ts';
 import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
 import { cliPath } from '../updater/cli-path.ts';
 import { Rollout } from '../updater/rollout.ts';
+import { findIdentitySource } from '../work/user-clones.ts';
 import { type Offer, toAdvertisedAgents } from './offer.ts';
 import { openPeerState } from './open-peer-state.ts';
 import type { StartOptions } from './start-options.ts';
@@ -101,7 +103,8 @@ export async function startService(
         freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.minFreeDiskBytes),
         sandboxes: options.sandboxes,
         verify: options.verify,
-        signOff: options.signOff,
+        identityFor: async (repository) =>
+          readGitIdentity(repository, options.signOff, await findIdentitySource(repository, env)),
         setup: options.setup,
         watchedBranchOf: (repository) =>
           (repository.type === 'github' &&

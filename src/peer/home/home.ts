@@ -39,6 +39,8 @@ export interface Home {
   readonly idlePulls: string;
   /** The LevelDB folder. Only one process can lock it at a time. */
   readonly store: string;
+  /** Holds the path of the user's own clone of each repository. */
+  readonly clones: string;
   /** Local mirrors of git repositories. */
   readonly mirrors: string;
   /** The download cache of package managers. */
@@ -106,6 +108,7 @@ export function locateHome(env: Environment): Home {
     legacyPulls: join(folder, 'pulls.json'),
     idlePulls: join(folder, 'resting-pulls.json'),
     store: join(folder, 'store'),
+    clones: join(folder, 'clones'),
     mirrors: join(folder, 'mirrors'),
     downloads: join(folder, 'downloads'),
     checks: join(folder, 'checks'),

@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readGitIdentity } from '../../../src/agents/publish/identity.ts';
+import { findIdentitySource, rememberClone } from '../../../src/daemon/work/user-clones.ts';
 import { meshIdentity } from '../../../src/git/commit/commit.ts';
 import { useFolder } from '../support.ts';
 
@@ -62,4 +63,35 @@ test('commits are signed off only in repositories for which the person allows it
 test('nobody is signed off if git does not know the person', async () => {
   writeFileSync(process.env.GIT_CONFIG_GLOBAL ?? '', '');
   expect(await readGitIdentity(repository, { 'acme/widgets': true })).toEqual(meshIdentity);
+});
+
+/** Gives Ada another address under `condition`. */
+function useWorkAddress(condition: string) {
+  const file = join(folder.path, 'work.conf');
+  writeFileSync(file, '[user]\nemail = ada@work.example\n');
+  appendFileSync(process.env.GIT_CONFIG_GLOBAL ?? '', `[includeIf "${condition}"]\npath = ${file}\n`);
+  const env = { PEER_HOME: join(folder.path, 'state') };
+  const addressFor = async (owner: string): Promise<string> => {
+    const target = { ...repository, owner };
+    return (await readGitIdentity(target, {}, await findIdentitySource(target, env))).email;
+  };
+  return { env, addressFor };
+}
+
+test.each(['https://github.com/acme/**', 'git@github.com:acme/**'])('a rule for %s needs no clone', async (pattern) => {
+  const { addressFor } = useWorkAddress(`hasconfig:remote.*.url:${pattern}`);
+  expect(await addressFor('acme')).toBe('ada@work.example');
+  expect(await addressFor('ada')).toBe('ada@example.org');
+});
+
+test('a rule for a folder applies to the repository that is cloned there, while the clone exists', async () => {
+  const { env, addressFor } = useWorkAddress('gitdir:employer/');
+  const cwd = join(folder.path, 'employer', 'widgets');
+  execFileSync('git', ['init', '-q', cwd]);
+  execFileSync('git', ['remote', 'add', 'origin', 'https://github.com/acme/widgets.git'], { cwd });
+  for (const owner of ['acme', 'ada']) await rememberClone({ cwd, env }, { ...repository, owner });
+  expect(await addressFor('acme')).toBe('ada@work.example');
+  expect(await addressFor('ada')).toBe('ada@example.org');
+  rmSync(cwd, { recursive: true });
+  expect(await addressFor('acme')).toBe('ada@example.org');
 });

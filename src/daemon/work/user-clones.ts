@@ -1,0 +1,46 @@
+import { createHash } from 'node:crypto';
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { IdentitySource } from '../../agents/publish/identity.ts';
+import { isFolder } from '../../base/files/inspect.ts';
+import type { Environment, ProcessContext } from '../../base/process-context.ts';
+import { forgeAddress } from '../../forge/address.ts';
+import { findLocalClone } from '../../git/local/clone.ts';
+import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
+import { locateHome } from '../../peer/home/home.ts';
+import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { findRemoteFor } from './repository.ts';
+
+/**
+ * Remembers the current folder if it is the user's clone of `repository`. Their git identity may depend on that folder,
+ * and the peer needs it long after this command has ended.
+ */
+export async function rememberClone(
+  { cwd, env }: Pick<ProcessContext, 'cwd' | 'env'>,
+  repository: Repository,
+): Promise<void> {
+  const root = await findCloneOf(repository, cwd, env);
+  if (root === null) return;
+  await mkdir(locateHome(env).clones, { recursive: true, mode: 0o700 });
+  await writeAtomically(pointerPath(repository, env), root);
+}
+
+/** Returns the user's clone of `repository`, or else the addresses that such a clone would have. */
+export async function findIdentitySource(repository: Repository, env: Environment): Promise<IdentitySource> {
+  const folder = await tryReadFile(pointerPath(repository, env));
+  const clone = folder === null ? null : await findCloneOf(repository, folder, env);
+  if (clone !== null) return { clone };
+  const name = formatRepository(repository);
+  if (repository.type !== 'github') return { remoteUrls: [name] };
+  const { url } = forgeAddress(env);
+  const login = `git@${URL.parse(url)?.hostname}`;
+  return { remoteUrls: [`${url}/${name}.git`, `${login}:${name}.git`, `ssh://${login}/${name}.git`] };
+}
+
+async function findCloneOf(repository: Repository, folder: string, env: Environment): Promise<string | null> {
+  const clone = isFolder(folder) ? await findLocalClone(folder) : null;
+  return clone !== null && (await findRemoteFor(repository, clone, { env })) !== null ? clone.root : null;
+}
+
+const pointerPath = (repository: Repository, env: Environment): string =>
+  join(locateHome(env).clones, createHash('sha256').update(formatRepository(repository).toLowerCase()).digest('hex'));
