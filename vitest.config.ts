@@ -1,3 +1,4 @@
+import { matchesGlob } from 'node:path';
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compileCache } from './test/support/compile-cache.ts';
@@ -40,6 +41,10 @@ const slow = [
 
 /** Tests with whole meshes of real peers. Some also kill, stop, disconnect, attack or flood the peers. */
 const e2e = [...testsIn('e2e', 'chaos', 'fuzz'), 'test/docs/commands.test.ts'];
+
+/** SLOW_FILES narrows the suites `slow` and `e2e`. File names on the command line would narrow `npm test` too. */
+const selectFrom = (globs: string[]): string[] =>
+  process.env.SLOW_FILES?.split(' ').filter((file) => globs.some((glob) => matchesGlob(file, glob))) ?? globs;
 
 const containers = ['test/containers/podman.test.ts'];
 const onDemand = [...containers, ...testsIn('soak', 'claude-code', 'codex', 'acp', 'sandbox-runtime')];
@@ -109,14 +114,14 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       inProcess('pure', { include: pure, exclude: slow, pool: 'threads' }),
-      inProcess('slow', { include: slow }),
+      inProcess('slow', { include: selectFrom(slow) }),
       inProcess('processes', {
         include: ['test/**/*.test.ts'],
         exclude: [...configDefaults.exclude, ...pure, ...slow, ...e2e, ...onDemand],
       }),
       // They run after the others, some of which would notice their meshes on the network.
       project('e2e', {
-        include: e2e,
+        include: selectFrom(e2e),
         globalSetup: 'test/support/build-quick.ts',
         sequence: { groupOrder: 2 },
         env: { ...compileCache, FUZZ_INPUTS: '20000' },

@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
   workflow_dispatch:
 
 permissions:
@@ -16,7 +18,9 @@ jobs:
       matrix:
         os: [ubuntu-latest, macos-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 45
+    timeout-minutes: 120
+    env:
+      LONG: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--long' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -26,19 +30,18 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - name: Install bubblewrap
+      - uses: mamba-org/setup-micromamba@v2
         if: runner.os == 'Linux'
+      - name: Check a clean clone
+        if: runner.os == 'Linux'
+        # As root, the script installs the programs that its tests need.
         run: |
           sudo apt-get update
           sudo apt-get install -y bubblewrap socat ripgrep
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          sudo env "PATH=$PATH" .ci/run $LONG
       - run: npm ci
-      - run: npm run check
-      - run: npm test
-        if: ${{ !cancelled() }}
-      - run: npm run test:slow
-        if: ${{ !cancelled() && runner.os == 'Linux' }}
+      - run: npm run check && npm test && npm run demo
+        if: runner.os == 'macOS'
       - run: npm run test:sandbox-runtime
-        if: ${{ !cancelled() }}
-      - run: npm run demo
         if: ${{ !cancelled() }}

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestCase, TestModule, TestSuite } from 'vitest/node';
 
-const slowestFileCount = 15;
+const slowestFileCount = 10;
 const maxErrorLength = 1_500;
 
 /** Writes the end of `.ci/run`'s output to SUMMARY_FILE: the slowest files, causes of skips, failures and counts. */
