@@ -119,7 +119,7 @@ export class Core {
     const { hasRestarted } = membership.onPeerUp(peer, hello, step);
     if (hasRestarted) leaders.onPeerGone(peer, 'its peer was restarted', step);
     adverts.recordPeerFunds(hello.advert);
-    resolutions.sendToNewPeer(peer, hello.role === 'client', step);
+    resolutions.sendToNewPeer(peer, step);
     members.onPeerUp(peer, step);
     sync.onPeerUp(peer, step);
     incompatiblePeers.onPeerUp(peer, step);

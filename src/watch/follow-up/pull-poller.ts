@@ -30,7 +30,7 @@ export interface PullHandler {
  * fingerprints are unavailable. Otherwise one failed request could cause thousands of reads.
  */
 const recheckIntervalMs = 5 * 60_000;
-/** How often to rebroadcast an unchanged state, for peers that have started since. */
+/** How often to rebroadcast an unchanged state, because gossip can get lost. */
 const rebroadcastIntervalMs = 5 * 60_000;
 /** A fingerprint misses some changes, such as new rules or permissions. */
 const fullReadIntervalMs = 24 * 3_600_000;

@@ -4,7 +4,7 @@ import { Limits } from '../../../src/protocol/values/limits.ts';
 import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
 import { type PublishScript, someCommit } from '../../sim/script.ts';
 import { World } from '../../sim/world.ts';
-import { five, names, submitted, untilPhase } from './support.ts';
+import { five, names, others, submitted, untilPhase } from './support.ts';
 
 const facts = (number: number, changes: Partial<PullRequestStatus> = {}): PullRequestStatus => ({
   repository: 'acme/tools' as WatchKey,
@@ -63,6 +63,46 @@ describe('the state of a pull request', () => {
     world.start('client');
     world.runFor(200);
     expect(world.task('client', task)?.pull).toMatchObject({ state: 'merged' });
+  });
+
+  /** Five peers that know the task of pull request 12. */
+  function opened() {
+    const world = new World(five, { publish: opensPull });
+    world.runFor(100);
+    const repository = { type: 'github', owner: 'acme', name: 'tools' } as const;
+    const task = submitted(world, world.submit('alpha', { repository }));
+    untilPhase(world, task, 'done');
+    const tell = (changes: Partial<PullRequestStatus>): void => {
+      world.command('alpha', { type: 'pulls', pulls: [facts(12, changes)] });
+      world.runFor(10_000);
+    };
+    return { world, task, tell };
+  }
+
+  it.each([
+    ['kill', 'start'],
+    ['sleep', 'wake'],
+  ] as const)('is known to a peer as soon as it is back (%s)', (leave, comeBack) => {
+    const { world, task, tell } = opened();
+    tell({ checks: 'failed' });
+    world[leave]('gamma');
+    const news = { head: someCommit, checks: 'passed', at: wallMs(2_000) } as const;
+    tell(news);
+    world[comeBack]('gamma');
+    world.runFor(1_000);
+    for (const name of names) expect(world.task(name, task)?.pull).toMatchObject(news);
+  });
+
+  it('stays merged when a peer comes back that saw it open by a clock that is ahead', () => {
+    const { world, task, tell } = opened();
+    tell({ at: wallMs(5_000) });
+    world.sleep('gamma');
+    tell({ state: 'merged', at: wallMs(6_000), endedAt: wallMs(4_000) });
+    for (const name of others(world, 'gamma')) world.exit(name);
+    world.start('alpha');
+    world.wake('gamma');
+    world.runFor(1_000);
+    for (const name of ['alpha', 'gamma']) expect(world.task(name, task)?.pull).toMatchObject({ state: 'merged' });
   });
 
   it('travels like a dismissal, which a peer that was off learns and then stores', () => {

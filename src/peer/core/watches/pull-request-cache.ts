@@ -8,9 +8,9 @@ import { workExpiryOf } from '../tasks/saved-work.ts';
 type Now = Pick<Step, 'wallMs'>;
 
 /**
- * Caches the state of the mesh's pull requests. The state is shown to users, and keeps a task
- * under review from being pruned early. The cache is not persisted, because pollers rebroadcast the states periodically. After a
- * restart, merged and closed pull requests are restored from the tasks' resolutions.
+ * Caches the state of the mesh's pull requests. The state is shown to users, and keeps a task under review from being
+ * pruned early. The cache is not persisted, because neighbours and pollers send the states again. After a restart,
+ * merged and closed pull requests are restored from the tasks' resolutions.
  */
 export class PullRequestCache {
   readonly #timing: Timing;
@@ -30,7 +30,7 @@ export class PullRequestCache {
 
   /** Stores the states that are newer than the cached ones. Returns the tasks whose pull request changed. */
   applyUpdates(pulls: readonly PullRequestStatus[], step: Step): readonly CatalogueEntry[] {
-    const newerPulls = pulls.filter((pull) => pull.at > (this.#byId.get(pullIdOf(pull))?.at ?? 0));
+    const newerPulls = pulls.filter((pull) => isNewer(pull, this.#byId.get(pullIdOf(pull))));
     const changedIds = new Set(
       newerPulls.filter((pull) => hasChanged(pull, this.#byId.get(pullIdOf(pull)))).map(pullIdOf),
     );
@@ -59,6 +59,15 @@ export class PullRequestCache {
     if (id === null || now.wallMs >= workExpiryOf(entry, this.#timing)) return false;
     return (this.#byId.get(id)?.state ?? 'open') === 'open';
   }
+}
+
+/**
+ * A merge is final. Times cannot decide that: a restored merge has the forge's time, and a neighbour that missed it may
+ * have seen the pull request open by a clock that is ahead.
+ */
+function isNewer(pull: PullRequestStatus, known: PullRequestStatus | undefined): boolean {
+  const isMerged = pull.state === 'merged';
+  return isMerged === (known?.state === 'merged') ? pull.at > (known?.at ?? 0) : isMerged;
 }
 
 const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boolean =>

@@ -50,19 +50,13 @@ export class Resolutions {
     for (const entry of this.#pullRequests.applyUpdates(pulls, step)) this.persist(entry, step);
   }
 
-  /**
-   * Sends the known resolutions to a new neighbour. A client also gets the open pull requests, because it exits after
-   * one command and cannot wait for the next broadcast.
-   */
-  sendToNewPeer(peer: PeerId, isClient: boolean, step: Step): void {
+  /** Sends the known pull requests and resolutions to a new neighbour, which has missed their broadcasts. */
+  sendToNewPeer(peer: PeerId, step: Step): void {
     const encodedResolutions = this.#catalogue.all().flatMap((entry) => {
       const resolution = this.#pullRequests.statusOf(entry) === null ? this.resolutionOf(entry) : null;
       return resolution === null ? [] : [encodeResolution(entry.task.id, resolution)];
     });
-    const pulls = [
-      ...this.#pullRequests.all().filter(({ state }) => isClient || state !== 'open'),
-      ...encodedResolutions,
-    ];
+    const pulls = [...this.#pullRequests.all(), ...encodedResolutions];
     for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
       step.send(peer, { type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
   }
