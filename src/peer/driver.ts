@@ -252,6 +252,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
       },
       // Do not clear the peer's cached hello here: the cached hello may already belong to a new connection.
       onDown: (peer, hasEnded) => this.#mailbox.put({ type: 'peer-down', peer, hasEnded }, peer),
+      onSilence: (peer, isSilent) => this.#mailbox.put({ type: 'peer-silence', peer, isSilent }, peer),
       onPut: (from, name, chunks) => this.#fileHandlerFor(name).onPut(from, name, chunks),
       onGet: (from, name) => this.#fileHandlerFor(name).onGet(from, name),
       onFrame: (from, frame) => this.#onFrame(from, frame),

@@ -74,6 +74,11 @@ export interface Timing {
   readonly endedTaskRetentionMs: number;
   /** How long the saved work of a failed task is kept for a retry. */
   readonly savedWorkRetentionMs: number;
+  /**
+   * A neighbour counts as absent after it has sent nothing for this long, even if its connection is open. A running peer
+   * sends a keep-alive every 2 s.
+   */
+  readonly silenceTimeoutMs: number;
   /** How long a lost peer is still shown to the user. */
   readonly lostPeerDisplayMs: number;
   /**
@@ -124,6 +129,7 @@ export const defaultTiming: Timing = {
   budgetDayMs: 24 * 3_600_000,
   endedTaskRetentionMs: 30 * 24 * 3_600_000,
   savedWorkRetentionMs: 14 * 24 * 3_600_000,
+  silenceTimeoutMs: 20_000,
   lostPeerDisplayMs: 15 * 60_000,
   initialPollDelayMs: 5_000,
   incompatiblePeerStartupMs: 2 * 60_000,

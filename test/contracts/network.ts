@@ -60,6 +60,10 @@ export class Recorder implements NetworkHandler {
     if (hasEnded) this.ended.add(peer);
   }
 
+  onSilence(peer: PeerId, isSilent: boolean): void {
+    this.events.push(`${isSilent ? 'silent' : 'heard'} ${peer}`);
+  }
+
   onFrame(from: PeerId, frame: Uint8Array): Promise<void> | undefined {
     this.frames.push(frame.slice());
     this.events.push(`frame ${from} ${text(frame.subarray(0, 40))}`);

@@ -31,6 +31,7 @@ await network.start({
   hello: () => encodeHello({ ...hello, advert: { ...hello.advert, peer: network.self, name, addresses: [] } }),
   acceptHello: () => null,
   onUp: (peer) => void neighbours.add(peer),
+  onSilence: () => {},
   onDown: (peer) => void neighbours.delete(peer),
   onFrame: (_, frame) => {
     const messages = decodeCbor(frame);

@@ -68,6 +68,7 @@ async function member(mesh: LocalMesh): Promise<{ readonly self: Identity; reado
     hello: () => encodeHello({ ...hello, advert: { ...hello.advert, peer: self.peer, addresses: [] } }),
     acceptHello: () => null,
     onUp: () => {},
+    onSilence: () => {},
     onDown: () => {},
     onFrame: () => undefined,
     onPut: () => Promise.reject(new Error('not wanted here')),

@@ -70,6 +70,8 @@ export class Driver {
       },
       onDown: (peer, neighbour, hasEnded) =>
         this.input(this.at(peer), { type: 'peer-down', peer: neighbour, hasEnded }),
+      onSilence: (peer, neighbour, isSilent) =>
+        this.input(this.at(peer), { type: 'peer-silence', peer: neighbour, isSilent }),
     });
     this.#copies = new VirtualCopies(this, parts.random('copies'), parts.lostCheckpoints);
   }

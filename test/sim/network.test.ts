@@ -13,6 +13,7 @@ function mesh(size: number, conditions: Partial<Conditions> = {}) {
     canGreet: () => true,
     mayLink: () => true,
     onUp: (peer: PeerId, neighbour: PeerId) => told.push(`${peer} has ${neighbour}`),
+    onSilence: () => {},
     onDown: (peer: PeerId, neighbour: PeerId) => told.push(`${peer} lost ${neighbour}`),
   };
   const network = new VirtualNetwork(queue, new Random(1), host, { ...goodConditions, ...conditions });

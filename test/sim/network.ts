@@ -1,3 +1,4 @@
+import { defaultTiming } from '../../src/protocol/timing.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import type { EventQueue } from './queue.ts';
 import type { Random } from './random.ts';
@@ -11,6 +12,7 @@ export interface NetworkHost {
   mayLink(a: PeerId, b: PeerId): boolean;
   onUp(peer: PeerId, neighbour: PeerId): void;
   onDown(peer: PeerId, neighbour: PeerId, hasEnded: boolean): void;
+  onSilence(peer: PeerId, neighbour: PeerId, isSilent: boolean): void;
 }
 
 /**
@@ -98,6 +100,8 @@ export class VirtualNetwork {
   readonly #cuts = new Set<Cut>();
   /** The order in which each peer prefers its neighbours for gossip. */
   readonly #preferences = new Map<PeerId, readonly PeerId[]>();
+  /** For each suspended process, the neighbours that have noticed its silence. */
+  readonly #suspended = new Map<PeerId, Set<PeerId>>();
   #conditions: Conditions;
 
   constructor(queue: EventQueue, random: Random, host: NetworkHost, conditions: Conditions) {
@@ -118,11 +122,37 @@ export class VirtualNetwork {
     for (const other of this.#host.peers) if (other !== peer) this.#link(peer, other);
   }
 
+  /** A process is stopped. Its links stay open, and after a while its neighbours miss its keep-alives. */
+  suspend(peer: PeerId): void {
+    if (this.#suspended.has(peer)) return;
+    const witnesses = new Set<PeerId>();
+    this.#suspended.set(peer, witnesses);
+    const check = (): void => {
+      if (this.#suspended.get(peer) !== witnesses) return;
+      for (const other of this.#host.peers) {
+        if (witnesses.has(other) || !this.isLinked(peer, other) || !this.#host.canGreet(other)) continue;
+        witnesses.add(other);
+        this.#host.onSilence(other, peer, true);
+      }
+      // A neighbour that is stopped itself notices later.
+      this.#queue.after(defaultTiming.silenceTimeoutMs, check);
+    };
+    this.#queue.after(defaultTiming.silenceTimeoutMs, check);
+  }
+
+  resume(peer: PeerId): void {
+    const witnesses = this.#suspended.get(peer) ?? [];
+    this.#suspended.delete(peer);
+    for (const other of witnesses) if (this.isLinked(peer, other)) this.#host.onSilence(other, peer, false);
+    this.connect(peer);
+  }
+
   /**
    * A process is gone, and its links with it. Neighbours notice when their redial is refused, or by the silence if
    * there is a cut.
    */
   sever(peer: PeerId): void {
+    this.#suspended.delete(peer);
     for (const other of this.#host.peers) {
       const link = other === peer ? undefined : this.#links.get(this.#pair(peer, other));
       if (link === undefined) continue;

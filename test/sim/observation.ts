@@ -120,7 +120,7 @@ type NetworkObservation =
     }
   | { readonly type: 'healed'; readonly id: number };
 
-/** At the end of the run: what the living peers know of watched repositories, and can read. */
+/** After the faults: what the running peers know of watched repositories, and can read. */
 interface WatchedObservation {
   readonly type: 'watched';
   /** The last edit, made after the faults. */

@@ -234,11 +234,12 @@ class Run {
     return new Watchers(this.#world, random, this.#observers, followUps);
   }
 
-  /** I15: the peers agree, and have submitted all issues, within this time after the faults. */
+  /** I15: the peers agree, and have submitted all issues, within this time after the faults. They also replace a suspended poller. */
   #agreeOn(watchers: Watchers): void {
     watchers.calmDown(this.#living);
     this.#world.runFor(recoveryMs);
     watchers.look(this.#living);
+    watchers.suspendPoller(this.#living);
   }
 
   /** A pull request gets one follow-up at a time, so the next one starts only when the others have ended. */

@@ -46,6 +46,7 @@ function describe(input: Input): string {
       return `${input.type} ${input.run} ${input.holders.join(' ')}`;
     case 'peer-up':
     case 'peer-down':
+    case 'peer-silence':
     case 'incompatible-peer':
       return `${input.type} ${input.peer}`;
     case 'command':

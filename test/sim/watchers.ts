@@ -1,3 +1,4 @@
+import { defaultTiming } from '../../src/protocol/timing.ts';
 import type { PeerId, TaskKey } from '../../src/protocol/values/ids.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyHashOf, watchKeyOf } from '../../src/protocol/watch.ts';
@@ -20,6 +21,8 @@ const pollEveryMs = 5_000;
 const newerShare = 0.1;
 /** How long after the faults all peers have the same watches, and a person edits one of them again. */
 const calmMs = 60_000;
+/** By then the peers agree on another poller. */
+const takeoverMs = defaultTiming.silenceTimeoutMs + 2 * pollEveryMs;
 
 /**
  * Repositories whose issues start work. People watch them on any PC, and issues there get the label. The watcher of
@@ -76,7 +79,21 @@ export class Watchers {
     this.#show(living, labelled);
   }
 
-  /** The same for each pull request that needs something. Nobody polls after that. */
+  /** Suspends a poller, as Ctrl-Z does, and shows the oracles who polls without it, and after it has continued. */
+  suspendPoller(living: readonly string[]): void {
+    const poller = living.find((name) => this.#world.watches(name).some(({ isOurs }) => isOurs));
+    // Released versions keep waiting for it.
+    if (poller === undefined || this.#world.isMixed) return;
+    const others = living.filter((name) => name !== poller);
+    this.#world.pause(poller);
+    this.#world.runFor(takeoverMs);
+    this.#show(others, []);
+    this.#world.resume(poller);
+    this.#world.runFor(takeoverMs);
+    this.look(living);
+  }
+
+  /** Like `look`, for each pull request that needs something. Nobody polls after that. */
   lookAtPulls(living: readonly string[]): void {
     this.#over = true;
     this.#show(living, this.#followUps.events(living));

@@ -3,6 +3,7 @@ import type {
   Effect,
   Input,
   PeerClock,
+  PeerView,
   Reply,
   SpendView,
   TaskView,
@@ -166,10 +167,11 @@ export class World implements Records {
     this.#driver.exit(this.#node(name));
   }
 
-  /** `kill -STOP` and `-CONT`: the clocks and agents continue, but the peer handles nothing. */
+  /** `kill -STOP` and `-CONT`: the clocks, agents and connections continue, but the peer handles nothing. */
   pause(name: string): void {
     this.#node(name).standing = 'paused';
     this.#driver.changed(this.#node(name), 'paused');
+    this.#driver.network.suspend(this.#node(name).id);
   }
 
   resume(name: string): void {
@@ -178,7 +180,7 @@ export class World implements Records {
     node.standing = 'running';
     this.#driver.changed(node, 'continued');
     node.release();
-    this.#driver.network.connect(node.id);
+    this.#driver.network.resume(node.id);
   }
 
   /** The PC goes to sleep: its monotonic clock stands still, nothing reaches it, and its agents stop as well. */
@@ -322,6 +324,13 @@ export class World implements Records {
 
   peers(name: string): readonly string[] {
     return this.adverts(name).map((advert) => advert.name);
+  }
+
+  /** The other peer's row in `peer status`. */
+  peerView(name: string, other: string): PeerView | undefined {
+    return this.#view(name)
+      ?.peers()
+      .find(({ advert }) => advert.peer === peerIdOf(other));
   }
 
   hasMet(name: string, other: string): boolean {

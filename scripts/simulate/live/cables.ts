@@ -87,6 +87,7 @@ export class Cables {
         links.set(peer, link);
         if (!this.#isCut(self, peer)) handler.onUp(peer, link);
       },
+      onSilence: (peer, isSilent) => handler.onSilence(peer, isSilent),
       onDown: (peer, hasEnded) => {
         links.delete(peer);
         if (!this.#isCut(self, peer)) handler.onDown(peer, hasEnded);

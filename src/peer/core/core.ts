@@ -97,6 +97,9 @@ export class Core {
       case 'peer-down':
         membership.onPeerDown(input.peer, input.hasEnded, step);
         return leaders.onPeerGone(input.peer, 'its connection closed', step);
+      case 'peer-silence':
+        membership.onSilence(input.peer, input.isSilent, step);
+        return leaders.reevaluateAll(step);
       case 'incompatible-peer':
         return this.#machines.incompatiblePeers.onDirectIntroduction(input, step);
       case 'command':

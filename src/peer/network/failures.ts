@@ -72,6 +72,7 @@ export function withCrashOnError(handler: NetworkHandler): NetworkHandler {
     hello: guard((to) => handler.hello(to), new Uint8Array(0)),
     acceptHello: guard((from, hello) => handler.acceptHello(from, hello), 'internal error'),
     onUp: guard((peer, link) => handler.onUp(peer, link), undefined),
+    onSilence: guard((peer, isSilent) => handler.onSilence(peer, isSilent), undefined),
     onDown: guard((peer, hasEnded) => handler.onDown(peer, hasEnded), undefined),
     onFrame: guard((from, frame) => handler.onFrame(from, frame), undefined),
     onPut: (from, name, chunks) => handler.onPut(from, name, chunks),

@@ -76,6 +76,11 @@ export interface NetworkHandler {
    */
   onDown(peer: PeerId, hasExited: boolean): void;
   /**
+   * A neighbour has sent nothing for `silenceTimeoutMs`, or is sending again. Its link stays up and loses no frame: the
+   * kernel keeps the connections of a suspended process open. `onUp` and `onDown` also end the silence.
+   */
+  onSilence(peer: PeerId, isSilent: boolean): void;
+  /**
    * Handles a frame. Return a promise to apply backpressure: the network delivers no more frames from this neighbour
    * until the promise resolves.
    */

@@ -185,6 +185,22 @@ describe('the poller of a watched repository', () => {
     expect(others(world, first)).toContain(next);
   });
 
+  it('is replaced while it is suspended, and catches up before it polls again', () => {
+    const world = running();
+    watch(world, 'alpha', watchOf('Tools'));
+    world.runFor(200);
+    polls(world, ...names);
+    const first = pollers(world)[0] ?? '';
+    const polling = () => names.filter((name) => world.isRunning(name) && world.watches(name)[0]?.isOurs);
+    world.pause(first);
+    world.runFor(21_000);
+    expect(polling()).toHaveLength(1);
+    world.resume(first);
+    expect(polling()).not.toContain(first);
+    world.runFor(15_000);
+    expect(polling()).toEqual([first]);
+  });
+
   it.each(['restarted', 'woken'] as const)('is no %s peer that may not know yet what the others have done', (how) => {
     const world = running();
     watch(world, 'alpha', watchOf('Tools'));

@@ -276,4 +276,18 @@ describe('a neighbour', () => {
       expect(one.holds.at(-1)).toBe(0);
     });
   });
+
+  it('keeps its link while it is suspended, and is reported once as silent and once as heard again (N4)', async () => {
+    const { one, link } = await up(larger);
+    const reports = () => one.handler.events.filter((event) => /^(?:up|down|silent|heard) /.test(event));
+    await beSilentFor(one, 19);
+    expect(reports()).toEqual(['up m']);
+    await beSilentFor(one, 2);
+    expect(reports()).toEqual(['up m', 'silent m']);
+    await beSilentFor(one, 60);
+    link.keepAlive(0);
+    await settle();
+    await beSilentFor(one, 2);
+    expect(reports()).toEqual(['up m', 'silent m', 'heard m']);
+  });
 });

@@ -19,6 +19,7 @@ await network.start({
   hello: () => new Uint8Array([1]),
   acceptHello: () => null,
   onUp: (peer) => print({ event: 'up', peer }),
+  onSilence: () => {},
   onDown: (peer) => print({ event: 'down', peer }),
   onFrame: (from, frame) => {
     print({ event: 'frame', from, sizeBytes: frame.length });

@@ -30,6 +30,7 @@ function listener(self: string) {
     hello: () => bytes(self),
     acceptHello: () => null,
     onUp: (peer) => void heard.push(`up ${peer}`),
+    onSilence: () => {},
     onDown: (peer) => void heard.push(`down ${peer}`),
     onFrame: (from, frame) => void heard.push(`${from}: ${new TextDecoder().decode(frame)}`),
     onPut: async (from, name) => void heard.push(`${from} puts ${name}`),

@@ -4,7 +4,7 @@ import type { IdOf, Report } from './oracle.ts';
 
 /**
  * I15: an earlier edit of a watch never replaces a later one. Once faults stop, all peers know the same watches, and
- * agree on one live peer that polls each: one that can read it. Every labelled issue gets a task. If a peer with a newer
+ * agree on one peer that polls each: one that runs and can read it. Every labelled issue gets a task. If a peer with a newer
  * program is there, which nobody can talk to, all leave the repositories to it.
  */
 export class AgreedWatches implements Observer {

@@ -39,6 +39,18 @@ export const watchMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'silent-poller-kept',
+    mistake: 'Watches: a suspended peer stays the poller, because its connections are open',
+    breaks: ['I15'],
+    edits: [{ file: 'src/peer/core/mesh/membership.ts', find: ', ...this.#silentSince.keys()]', replace: ']' }],
+  },
+  {
+    id: 'silence-never-ends',
+    mistake: 'Watches: a peer that was suspended still counts as absent after it has continued',
+    breaks: ['I15'],
+    edits: [{ file: 'src/peer/core/mesh/membership.ts', find: 'else this.#silentSince.delete(peer);', replace: '' }],
+  },
+  {
     id: 'newer-ignored',
     mistake: 'Watches: a peer polls although a peer with a newer program, which it cannot talk to, does so too',
     breaks: ['I15'],

@@ -7,6 +7,7 @@ import {
   type Now,
   type PeerId,
   shortPeerId,
+  monoMs as toMonoMs,
   wallMs as toWallMs,
   type WallMs,
 } from '../../../protocol/values/ids.ts';
@@ -55,6 +56,9 @@ export interface AdvertStatus {
  * Tracks which peers are live. A neighbour (a directly connected peer) is live while its connection is open. Any other
  * peer is live while its adverts keep arriving. Clients (one-off CLI commands) also connect, but never become electors
  * or workers.
+ *
+ * A suspended process keeps its connections. Such a silent neighbour still gets all messages, and reads them when it
+ * continues. Until then it counts as disconnected, so others take over its votes and its repositories.
  */
 export class Membership {
   readonly knownPeers: KnownPeers;
@@ -69,6 +73,8 @@ export class Membership {
   readonly #lostPeers: LostPeers;
   /** Peers that announced their shutdown, possibly including this peer. */
   readonly #leavingPeers = new Set<PeerId>();
+  /** When each silent neighbour was last heard. */
+  readonly #silentSince = new Map<PeerId, MonoMs>();
   /** Cached lists of the live peers. Null until they are needed, and after every change of the peers. */
   #roster: Roster | null = null;
   /** This peer's name. Differs from the configured name if another peer already uses that name. */
@@ -117,22 +123,36 @@ export class Membership {
   /** Handles a new link. Reports whether the peer has restarted since its last advert. */
   onPeerUp(peer: PeerId, hello: Hello, step: Step): { readonly hasRestarted: boolean } {
     const previous = this.#presenceByPeer.get(peer);
+    const wasConnected = this.isConnected(peer);
     if (hello.role === 'peer') this.#recordPeerAndFixNameClash(hello.advert, step);
     this.#disconnectedAt.delete(peer);
     this.#exitedPeers.delete(peer);
     this.#lostPeers.delete(peer);
     this.#leavingPeers.delete(peer);
+    this.#silentSince.delete(peer);
     this.#roster = null;
     const { advert, role } = hello;
     // Send a client all known adverts now: it runs a single command and cannot wait for the next adverts.
-    const presencesToRelay =
-      role === 'client' ? [...this.#presenceByPeer.values()].filter((presence) => presence.role === 'peer') : [];
-    for (const presence of presencesToRelay) step.send(peer, { type: 'advert', advert: presence.advert });
+    if (role === 'client') this.#relayAdverts(peer, step);
     this.#presenceByPeer.set(peer, { advert, role, isConnected: true, advertReceivedAt: step.monoMs });
-    if (previous?.isConnected !== true && hello.role === 'peer') {
+    if (!wasConnected && hello.role === 'peer') {
       step.emit({ type: 'peer-up', peer, name: hello.advert.name });
     }
     return { hasRestarted: previous !== undefined && previous.advert.incarnation !== hello.advert.incarnation };
+  }
+
+  #relayAdverts(client: PeerId, step: Step): void {
+    for (const [peer, { role, advert }] of this.#presenceByPeer)
+      if (role === 'peer' && !this.#silentSince.has(peer)) step.send(client, { type: 'advert', advert });
+  }
+
+  onSilence(peer: PeerId, isSilent: boolean, step: Step): void {
+    const presence = this.#presenceByPeer.get(peer);
+    if (presence?.role !== 'peer' || !presence.isConnected || isSilent === this.#silentSince.has(peer)) return;
+    if (isSilent) this.#silentSince.set(peer, toMonoMs(step.monoMs - this.#config.timing.silenceTimeoutMs));
+    else this.#silentSince.delete(peer);
+    this.#roster = null;
+    step.emit({ type: isSilent ? 'peer-down' : 'peer-up', peer, name: presence.advert.name });
   }
 
   /** Handles a closed connection. The peer gets no work until its adverts arrive by another route. */
@@ -140,6 +160,7 @@ export class Membership {
     const presence = this.#presenceByPeer.get(peer);
     if (presence === undefined) return;
     this.#presenceByPeer.delete(peer);
+    this.#silentSince.delete(peer);
     this.#roster = null;
     if (presence.role !== 'peer') return;
     if (presence.isConnected) this.#disconnectedAt.set(peer, step.monoMs);
@@ -164,11 +185,12 @@ export class Membership {
   }
 
   /**
-   * Returns how long the peer has been disconnected. If no disconnect is recorded, returns the time since this peer
-   * started.
+   * Returns how long the peer has been disconnected or silent. If no disconnect is recorded, returns the time since this
+   * peer started.
    */
   goneForMs(peer: PeerId, now: MonoMs): number {
-    return this.isConnected(peer) ? 0 : now - (this.#disconnectedAt.get(peer) ?? this.#startedAt);
+    if (this.isConnected(peer)) return 0;
+    return now - (this.#silentSince.get(peer) ?? this.#disconnectedAt.get(peer) ?? this.#startedAt);
   }
 
   /**
@@ -227,9 +249,10 @@ export class Membership {
     return Math.max(this.#config.timing.advertIntervalMs, (this.#presenceByPeer.size * 1_000) / maxAdvertsPerSecond);
   }
 
-  /** Whether `peer` has a direct connection to this peer. Also true for this peer itself. */
+  /** Whether `peer` has a direct connection to this peer, and is not silent. Also true for this peer itself. */
   isConnected(peer: PeerId): boolean {
-    return peer === this.#config.self || this.#presenceByPeer.get(peer)?.isConnected === true;
+    if (peer === this.#config.self) return true;
+    return this.#presenceByPeer.get(peer)?.isConnected === true && !this.#silentSince.has(peer);
   }
 
   /**
@@ -289,7 +312,7 @@ export class Membership {
   advertsWithFreeSlot(): readonly Advert[] {
     const { self } = this.#config;
     return this.livePeers().flatMap((peer) => {
-      const advert = peer === self ? undefined : this.#presenceByPeer.get(peer)?.advert;
+      const advert = peer === self || this.#silentSince.has(peer) ? undefined : this.#presenceByPeer.get(peer)?.advert;
       const isFree = advert !== undefined && advert.unavailable === null && advert.running < advert.capacity;
       return isFree ? [advert] : [];
     });
@@ -352,9 +375,11 @@ export class Membership {
       spentTodayUsd: spending.peerTotalUsd(this.#config.self, wallMs),
     };
     const otherViews = [...this.#presenceByPeer.values()].flatMap(
-      ({ advert, role, isConnected, advertReceivedAt }): readonly PeerView[] => {
+      ({ advert, role, advertReceivedAt }): readonly PeerView[] => {
         if (role !== 'peer') return [];
-        const lastSeenMs = isConnected ? 0 : Math.max(0, monoMs - advertReceivedAt);
+        const isConnected = this.isConnected(advert.peer);
+        const lastSeenAt = this.#silentSince.get(advert.peer) ?? advertReceivedAt;
+        const lastSeenMs = isConnected ? 0 : Math.max(0, monoMs - lastSeenAt);
         const spentTodayUsd = spending.peerTotalUsd(advert.peer, wallMs);
         return [{ self: false, connected: isConnected, lastSeenMs, advert, spentTodayUsd }];
       },
@@ -400,7 +425,7 @@ export class Membership {
   }
 
   #currentRoster(): Roster {
-    this.#roster ??= buildRoster(this.#presenceByPeer, this.#leavingPeers, {
+    this.#roster ??= buildRoster(this.#presenceByPeer, new Set([...this.#leavingPeers, ...this.#silentSince.keys()]), {
       peer: this.#config.self,
       role: this.#config.role,
     });

@@ -23,7 +23,7 @@ export interface PollerCandidate {
 export interface Roster {
   /** The other peers that are directly connected. */
   readonly neighbours: readonly PeerId[];
-  /** Peers that can become electors: connected and not about to stop. Includes this peer. */
+  /** Peers that can become electors: connected, and neither silent nor about to stop. Includes this peer. */
   readonly electorCandidates: readonly PeerId[];
   /** Every peer known to be up. Includes this peer unless it is a client. */
   readonly livePeers: readonly PeerId[];
@@ -35,7 +35,7 @@ export interface Roster {
   readonly membershipHash: string | null;
   /** Whether all other peers advertise the same membership hash, which proves that this peer knows every peer. */
   readonly isFullyConnected: boolean;
-  /** The other peers that can poll watched repositories and are not about to stop. */
+  /** The other peers that can poll watched repositories, and are neither silent nor about to stop. */
   readonly pollerCandidates: readonly PollerCandidate[];
 }
 
@@ -44,7 +44,8 @@ export const directSendSizeLimit = 16;
 
 export function buildRoster(
   presenceByPeer: ReadonlyMap<PeerId, PeerPresence>,
-  leavingPeers: ReadonlySet<PeerId>,
+  /** Peers that are about to stop, or silent. They get messages, but no new duty. */
+  unavailablePeers: ReadonlySet<PeerId>,
   { peer: self, role }: { readonly peer: PeerId; readonly role: Hello['role'] },
 ): Roster {
   const sortedEntries = [...presenceByPeer].sort(([a], [b]) => compareStrings(a, b));
@@ -57,7 +58,7 @@ export function buildRoster(
   const membershipHash = canSendDirectly && role === 'peer' ? hashPeers(livePeers) : null;
   return {
     neighbours,
-    electorCandidates: [...neighbours, self].filter((peer) => !leavingPeers.has(peer)).sort(compareStrings),
+    electorCandidates: [...neighbours, self].filter((peer) => !unavailablePeers.has(peer)).sort(compareStrings),
     livePeers,
     directRecipients: canSendDirectly ? sortedEntries.map(([peer]) => peer) : null,
     membershipHash,
@@ -69,7 +70,7 @@ export function buildRoster(
         {
           advert: { polls },
         },
-      ]) => (polls === undefined || leavingPeers.has(peer) ? [] : [{ peer, polls: new Set(polls) }]),
+      ]) => (polls === undefined || unavailablePeers.has(peer) ? [] : [{ peer, polls: new Set(polls) }]),
     ),
   };
 }

@@ -35,6 +35,8 @@ export type Input =
    * reachable.
    */
   | { readonly type: 'peer-down'; readonly peer: PeerId; readonly hasEnded: boolean }
+  /** A neighbour has sent nothing over its open connection for `silenceTimeoutMs`, or is sending again. */
+  | { readonly type: 'peer-silence'; readonly peer: PeerId; readonly isSilent: boolean }
   /**
    * A mesh member connected but has no protocol version in common with this peer. That member may take over the polling
    * of watched repositories.

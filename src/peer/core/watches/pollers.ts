@@ -41,6 +41,7 @@ export class Pollers {
    * `initialPollDelayMs` before it polls. Null if this peer knew no other peers at that time.
    */
   #resumedAt: MonoMs | null = null;
+  #updatedAt: MonoMs;
   #inputs: PollerInputs;
   /** Short hashes of the watched repositories that this peer can read and that no incompatible peer polls. */
   #advertisedPollIds: readonly string[] = [];
@@ -57,6 +58,7 @@ export class Pollers {
     this.#membership = membership;
     this.#watches = watches;
     this.#incompatiblePeers = incompatiblePeers;
+    this.#updatedAt = now;
     this.onWake(now);
     this.#inputs = this.#currentInputs(now);
   }
@@ -80,6 +82,9 @@ export class Pollers {
 
   /** Recomputes the pollers if their inputs changed. Called after every step. */
   update(step: Step): void {
+    // A running peer takes a step every 5 s. After a long gap it was suspended, and another peer has polled in its place.
+    if (step.monoMs - this.#updatedAt >= this.#config.timing.silenceTimeoutMs) this.onWake(step.monoMs);
+    this.#updatedAt = step.monoMs;
     const previous = this.#inputs;
     const inputs = this.#currentInputs(step.monoMs);
     const isSame = (Object.keys(inputs) as (keyof PollerInputs)[]).every((field) => inputs[field] === previous[field]);

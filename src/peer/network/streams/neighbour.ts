@@ -1,6 +1,7 @@
 import type { Stream } from '@libp2p/interface';
 import { spawnJob } from '../../../base/supervisor.ts';
 import type { MembershipStatus } from '../../../protocol/mesh/member.ts';
+import { defaultTiming } from '../../../protocol/timing.ts';
 import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
 import { Backoff } from '../dialing/backoff.ts';
 import type { NetworkLog } from '../events.ts';
@@ -20,6 +21,7 @@ const keepAliveMs = 2_000;
  * instead of time avoids blaming the neighbour when this PC was too busy to read.
  */
 const silentChecksToProbe = 5;
+const silentChecksToReport = defaultTiming.silenceTimeoutMs / 1_000;
 /**
  * A neighbour without a known address cannot be probed. It counts as lost after it has sent no data for this many
  * checks.
@@ -90,7 +92,7 @@ export type PeerProbeResult = 'gone' | 'stopped' | 'answers' | 'unknown';
  *   the loss, and its link is up within 5 s of the loss.
  * - N4: A silent link is aborted only if a probe shows that it is dead, because a suspended or slow process is not
  *   lost. A connection that never had a link is probed too. Exception: a peer that cannot be probed is lost after
- *   `maxSilentChecks`.
+ *   `maxSilentChecks`. The handler hears of a long silence, so that the mesh does not wait for a suspended peer.
  * - N5: A relayed link moves to a direct connection as soon as one exists, by the same rules.
  */
 export class Neighbour {
@@ -104,6 +106,7 @@ export class Neighbour {
   private isLinkDirect = false;
   /** Whether the handler considers the link up: `onUp` was called, and `onDown` has not followed yet. */
   private isReportedUp = false;
+  private isReportedSilent = false;
   private wasHelloRefused = false;
   private refusedAt = Number.NEGATIVE_INFINITY;
   private isOpening = false;
@@ -190,6 +193,7 @@ export class Neighbour {
     const isSilent = this.link?.consumeActivity() !== true && !this.wasHelloRefused && hasConnection();
     this.silentCheckCount = isSilent ? this.silentCheckCount + 1 : 0;
     if (this.silentCheckCount >= silentChecksToProbe && !this.isProbing) spawnJob('probing a peer', () => this.probe());
+    this.reportSilence(this.silentCheckCount >= silentChecksToReport);
   }
 
   /**
@@ -291,6 +295,7 @@ export class Neighbour {
     if (this.graceTimer !== null) clearTimeout(this.graceTimer);
     this.graceTimer = null;
     this.isReportedUp = true;
+    this.isReportedSilent = false;
     this.deps.handler.onUp(this.peer, { addresses: this.deps.getAddresses(this.peer) });
     // N5: close the relayed connections once the link is direct, or try to move a relayed link to a direct connection.
     if (this.isLinkDirect) this.deps.closeRelayedConnections(this.peer);
@@ -335,6 +340,12 @@ export class Neighbour {
       this.deps.handler.onDown(this.peer, this.hasExited);
     };
     this.graceTimer = setTimeout(reportDown, Math.min(durationMs, this.lostAt + helloTimeoutMs - performance.now()));
+  }
+
+  private reportSilence(isSilent: boolean): void {
+    if (this.isStopped || !this.isUp() || isSilent === this.isReportedSilent) return;
+    this.isReportedSilent = isSilent;
+    this.deps.handler.onSilence(this.peer, isSilent);
   }
 
   private async probe(): Promise<void> {
