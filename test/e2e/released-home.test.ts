@@ -6,14 +6,14 @@ import { freePort } from '../support/free-port.ts';
 import { Mesh, type PeerProcess } from '../support/mesh.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';
-import { releasedProgram, whyNotReleased } from '../support/other-programs.ts';
+import { releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
 import { packAs } from '../support/packages.ts';
 import { git, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
 import { beginWork, cloneIn, commitSchedules, inClone } from './person.ts';
 import { Scene, slug } from './support.ts';
 
-it.skipIf(whyNotReleased !== null).each(['second', 'previous', 'latest'] as const)(
+it.skipIf(whyNotReleased !== null).each(releases.filter((release) => release !== 'first'))(
   whyNotReleased ?? 'the %s release updates itself to this version, and members, costs and dismissals remain',
   async (release) => {
     const usage = { input: 100_000 };
@@ -62,9 +62,9 @@ grep -q 'The answer is' || { echo half >> parser.txt; echo 'Which client?'; exit
 echo rest >> parser.txt`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'work that a person has handed over to the previous release goes on after an update',
+  whyNotReleased ?? 'work that a person has handed over to the third release goes on after an update',
   async () => {
-    const program = releasedProgram('previous');
+    const program = releasedProgram('third');
     await using scene = await Scene.start([{ name: 'alpha', program }], asksOnce);
     const alpha = scene.peer('alpha');
     const clone = beginWork(cloneIn(scene.mesh.folder, scene));
@@ -99,9 +99,9 @@ it.skipIf(whyNotReleased !== null)(
 const whyNoCache = whyNotReleased ?? (await whyNoSandbox());
 
 it.skipIf(whyNoCache !== null)(
-  whyNoCache ?? "the previous release's cache gives way to a base after an update",
+  whyNoCache ?? "the third release's cache gives way to a base after an update",
   async () => {
-    const start = { name: 'alpha', program: releasedProgram('previous') };
+    const start = { name: 'alpha', program: releasedProgram('third') };
     await using scene = await Scene.start([start], 'cp node_modules/stamp stamp.txt');
     addStampingInstall(scene);
     const stampOf = async (issue: number): Promise<string> => {
@@ -125,10 +125,10 @@ case "$(cat)" in
 esac`;
 
 it.skipIf(whyNoCache !== null)(
-  whyNoCache ?? "the latest release's waiting plan, schedule, sign-in and base all go on after an update",
+  whyNoCache ?? "the fourth release's waiting plan, schedule, sign-in and base all go on after an update",
   async () => {
     const page = `http://127.0.0.1:${await freePort()}`;
-    const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('latest') };
+    const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('fourth') };
     // The watch and the schedule begin days ago, so that one slot is due.
     let lagMs = 10 * dayMs;
     await using scene = await Scene.start([start], plansFirst, { now: () => Date.now() - lagMs });

@@ -5,7 +5,15 @@ import { describe, expect, it } from 'vitest';
 import type { StatusJson } from '../../src/peer/control/schemas.ts';
 import { isLongRun, leftToLongRun } from '../support/long-run.ts';
 import type { PeerProcess, TaskJson } from '../support/mesh.ts';
-import { mixedReleases, type Release, releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
+import {
+  isBefore,
+  latestRelease,
+  mixedReleases,
+  type Release,
+  releasedProgram,
+  releases,
+  whyNotReleased,
+} from '../support/other-programs.ts';
 import { waitFor } from '../support/wait.ts';
 import { letGo, untilLetGo } from './held-agents.ts';
 import { beginWork, cloneIn } from './person.ts';
@@ -101,15 +109,15 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
   );
 
   it('latest: it continues work that was handed over to this version', async () => {
-    await using scene = await startMixed('latest');
+    await using scene = await startMixed(latestRelease);
     await handsOver(scene, 'new', 'old', issues.fromNew.number, beginWork(cloneIn(scene.mesh.folder, scene)));
   });
 
-  it('previous: it shares handed-over work with this version, but takes none whose commits it would squash', async ({
+  it('third: it shares handed-over work with this version, but takes none whose commits it would squash', async ({
     skip,
   }) => {
     skip(!isLongRun, leftToLongRun);
-    await using scene = await startMixed('previous');
+    await using scene = await startMixed('third');
     const clone = beginWork(cloneIn(scene.mesh.folder, scene));
     await handsOver(scene, 'new', 'old', issues.fromNew.number, clone);
     await scene.mesh.makeWhole();
@@ -127,11 +135,11 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['new']);
   });
 
-  it('previous: it leads a task that needs a plan and passes the plan on, but never works on it', async ({ skip }) => {
+  it('third: it leads a task that needs a plan and passes the plan on, but never works on it', async ({ skip }) => {
     skip(!isLongRun, leftToLongRun);
     const steps = Array.from({ length: 400 }, (_, index) => `Step ${index} of a long plan.`).join('\n');
     const plans = "if grep -q 'Plan first'; then seq -f 'Step %g of a long plan.' 0 399; else echo x > done.txt; fi";
-    const program = releasedProgram('previous');
+    const program = releasedProgram('third');
     const starts = [{ name: 'old', program }, { name: 'new' }, { name: 'late' }, { name: 'witness', program }];
     await using scene = await Scene.start(starts, plans);
     const [old, updated, late] = [scene.peer('old'), scene.peer('new'), scene.peer('late')];
@@ -159,8 +167,8 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
     expect(attempts.map(({ worker }) => scene.peer(worker).name)).toEqual(['late']);
   });
 
-  // The latest release knows plans.
-  it.each(mixedReleases.filter((release) => release !== 'latest'))(
+  // The fourth release knows plans.
+  it.each(mixedReleases.filter((release) => isBefore(release, 'fourth')))(
     '%s: the work that it starts is replaced if it needs a plan',
     async (release) => {
       const webhooks = await Webhooks.create();
@@ -200,7 +208,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
   );
 
   it('words for an agent stay with the updated PCs: another one still follows the task, and says what it cannot do', async () => {
-    const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('oldest') }];
+    const starts = [{ name: 'new' }, { name: 'old', program: releasedProgram('first') }];
     await using scene = await Scene.start(starts, untilLetGo('cat >> heard.txt; echo fixed'));
     const [updated, old] = [scene.peer('new'), scene.peer('old')];
     await old.end('SIGTERM');

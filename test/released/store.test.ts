@@ -8,7 +8,7 @@ import { createSignatureVerifier } from '../../src/peer/home/identity.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import { taskStateSchema } from '../../src/protocol/state.ts';
-import { type Release, releasedFolder, releases, whyNotReleased } from '../support/other-programs.ts';
+import { isBefore, type Release, releasedFolder, releases, whyNotReleased } from '../support/other-programs.ts';
 import {
   everyKind,
   peerA,
@@ -89,7 +89,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
     await store.close();
     expect(contents).toMatchObject({
       unreadable: [],
-      [['oldest', 'second'].includes(release) ? 'loss' : 'dataLoss']: null,
+      [isBefore(release, 'third') ? 'loss' : 'dataLoss']: null,
     });
     for (const list of Object.values(contents.stored)) expect(list).toHaveLength(1);
   });
@@ -99,12 +99,12 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'the released program
   it.each([
     ['what people say', { ...accepted?.value, notes }],
     ['a value that only newer programs know', { ...accepted?.value, phase: { name: 'paused' } }],
-  ])('oldest: refuses it, and changes nothing, if a vote contains %s', async (_, state) => {
+  ])('first: refuses it, and changes nothing, if a vote contains %s', async (_, state) => {
     const value = taskStateSchema.parse(state);
     const register = { ...someRegister(1), accepted: accepted && { ...accepted, value } };
     await fill([...everyKind(taskOf('a')), { kind: 'register', task: taskOf('a'), register }]);
     const writes = await readFile(join(home, 'store.writes'), 'utf8');
-    await expect((await released('oldest')).open()).rejects.toMatchObject({ code: 'newer-format' });
+    await expect((await released('first')).open()).rejects.toMatchObject({ code: 'newer-format' });
     expect(await readFile(join(home, 'store.writes'), 'utf8')).toBe(writes);
     const store = createLevelStore(join(home, 'store'));
     const { stored, unreadable, dataLoss } = await store.open();

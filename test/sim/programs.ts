@@ -43,11 +43,12 @@ export const today: Program = {
   lacks: [],
 };
 
-const releaseOf = {
-  released: 'oldest',
+export const releaseOf = {
+  released: 'first',
   'second-release': 'second',
-  'previous-release': 'previous',
-  'latest-release': 'latest',
+  'third-release': 'third',
+  'fourth-release': 'fourth',
+  'fifth-release': 'fifth',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -64,10 +65,11 @@ export function programOf(version: OtherVersion): Program {
 }
 
 const lacking: Readonly<Record<Release, readonly string[]>> = {
-  oldest: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'kept sessions'],
+  first: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'kept sessions'],
   second: ['kept sessions'],
-  previous: ['kept sessions'],
-  latest: [],
+  third: ['kept sessions'],
+  fourth: [],
+  fifth: [],
 };
 
 async function released(release: Release): Promise<Program> {
@@ -77,7 +79,7 @@ async function released(release: Release): Promise<Program> {
     (file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href),
   );
   const exports = Object.assign({}, ...(await Promise.all(parts)));
-  const hasOldNames = release === 'oldest' || release === 'second';
+  const hasOldNames = release === 'first' || release === 'second';
   const renamed = hasOldNames ? { Core: withCurrentNames(exports) } : { openTask: exports.verifyTask };
   // Older releases bring their own `decodeFrame`.
   return { decodeFrame: frameDecoderOf(exports), ...exports, ...renamed, toBytes: encodeCbor, lacks: lacking[release] };

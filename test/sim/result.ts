@@ -8,8 +8,14 @@ export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'members'] as co
 export type Profile = (typeof Profiles)[number];
 
 /** `released`: the oldest version that people may still run. `later`: has an outcome that today's version does not know. */
-/** `released` is the oldest release that is supported. */
-export const OtherVersions = ['released', 'second-release', 'previous-release', 'latest-release', 'later'] as const;
+export const OtherVersions = [
+  'released',
+  'second-release',
+  'third-release',
+  'fourth-release',
+  'fifth-release',
+  'later',
+] as const;
 export type OtherVersion = (typeof OtherVersions)[number];
 
 export interface RunOptions {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { whyNotReleased } from '../support/other-programs.ts';
-import { load } from './programs.ts';
+import { mixedReleases, whyNotReleased } from '../support/other-programs.ts';
+import { load, releaseOf } from './programs.ts';
 import { type OtherVersion, OtherVersions } from './result.ts';
 import { run } from './run.ts';
 
@@ -16,7 +16,9 @@ it('peers of a later version and of this one keep every promise together', async
   expect(await violationsBeside('later')).toEqual([]);
 });
 
-it.skipIf(whyNotReleased !== null).each(OtherVersions.filter((version) => version !== 'later'))(
+const released = OtherVersions.filter((version) => version !== 'later' && mixedReleases.includes(releaseOf[version]));
+
+it.skipIf(whyNotReleased !== null).each(released)(
   whyNotReleased ?? 'so do peers of this version beside: %s',
   async (beside) => {
     expect(await violationsBeside(beside)).toEqual([]);

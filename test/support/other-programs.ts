@@ -7,18 +7,22 @@ import { isLongRun } from './long-run.ts';
 
 /**
  * The versions that people may still run, or have data from. Later versions must open their state folders and work with
- * their peers. Remove one only when it is no longer supported.
+ * their peers. They are in order, and keep their names. Remove one only when it is no longer supported.
  */
 const commits = {
-  oldest: 'f9048fa57bdc5bc888439be3fb1c85dd26a82b5f',
+  first: 'f9048fa57bdc5bc888439be3fb1c85dd26a82b5f',
   second: '92942b661b067afd2411b8442a54965c368fae11',
-  previous: '366a1b9d44edb359afb2ed7b182f65af675de56f',
-  latest: '479453b2d3bb7c146cdd6a9f0e2b8c6cada691dc',
+  third: '366a1b9d44edb359afb2ed7b182f65af675de56f',
+  fourth: '479453b2d3bb7c146cdd6a9f0e2b8c6cada691dc',
+  fifth: '192c3951dc84737ae504f6f1201073388b4c02c3',
 } as const;
 export type Release = keyof typeof commits;
-export const releases: readonly Release[] = ['oldest', 'second', 'previous', 'latest'];
+export const releases = Object.keys(commits) as readonly Release[];
+export const latestRelease = releases.at(-1) as Release;
+export const isBefore = (release: Release, other: Release): boolean =>
+  releases.indexOf(release) < releases.indexOf(other);
 /** Those that run in one mesh with this version. */
-export const mixedReleases: readonly Release[] = isLongRun ? releases : ['oldest', 'latest'];
+export const mixedReleases: readonly Release[] = isLongRun ? releases : ['first', latestRelease];
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Below the project, so that the program finds the packages that are installed there. */
