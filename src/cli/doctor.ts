@@ -18,6 +18,7 @@ import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/reta
 import type { ControlClient } from '../peer/control/client.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';
+import { findMicromamba } from '../project/environment/tools/micromamba.ts';
 import { findTools } from '../sandbox/files/tools.ts';
 import { agentsText, unavailableText } from '../view/peer-text.ts';
 import type { Context } from './context.ts';
@@ -57,6 +58,7 @@ export async function runDoctorChecks(
       : runStartupChecks(startOptions, client).catch((error) => [{ name: 'start', ...badFinding(messageOf(error)) }]),
     runIfStateFolderUsable('secrets', (checkedHome) => checkSecretPermissions(checkedHome, env)),
     runIfStateFolderUsable('your home', (checkedHome) => listSharedHomePaths(checkedHome, env)),
+    runIfStateFolderUsable('tools', (checkedHome) => checkToolInstaller(checkedHome, env)),
     runIfStateFolderUsable('store', checkDamagedStores),
     runIfStateFolderUsable('disk', checkDiskSpace),
     runIfStateFolderUsable('kept work', checkUnsavedWork),
@@ -136,6 +138,15 @@ async function listSharedHomePaths(home: Home, env: Environment): Promise<Findin
   );
   const listed = groups.length === 0 ? 'nothing else' : groups.join(' ');
   return goodFinding(sanitizeLine(`a sandbox shows the paths in --command and personal MCP servers, and ${listed}`));
+}
+
+async function checkToolInstaller(home: Home, env: Environment): Promise<Finding> {
+  const config = await loadNormalizedConfig(env, home, () => {}).catch(() => null);
+  if (config?.installTools === false) return goodFinding("only this PC's own, because installTools is off");
+  if ((await findMicromamba(env.PATH)) !== null) return goodFinding('micromamba installs those that are missing');
+  return warningFinding(
+    "only this PC's own: with micromamba on the PATH, the peer installs the languages, package managers and database servers that a repository needs",
+  );
 }
 
 /** Reports databases that `peer start` found corrupt and renamed to `*.damaged-*`. */

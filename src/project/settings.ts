@@ -18,6 +18,8 @@ export interface SetupSettings {
   /** Local files, such as `.env`, to copy into each repository's clone. */
   readonly lend: Readonly<Record<string, ProjectSettings['lend']>>;
   readonly network: ProjectSettings['setupNetwork'];
+  /** Whether the peer may install the tools and servers that a repository needs. */
+  readonly installTools: boolean;
 }
 
 export interface VerifySettings {
@@ -27,5 +29,5 @@ export interface VerifySettings {
   readonly maxFixes: number;
 }
 
-export const defaultSetup: SetupSettings = { commands: {}, lend: {}, network: 'public' };
+export const defaultSetup: SetupSettings = { commands: {}, lend: {}, network: 'public', installTools: true };
 export const defaultVerify: VerifySettings = { commands: {}, maxFixes: 2 };

@@ -30,6 +30,16 @@ describe('peer doctor', () => {
     expect(states['kept work']).toBe('good');
   });
 
+  it('says what micromamba would give, unless installs are off', async () => {
+    using world = new World();
+    await world.run(['doctor'], { PATH: world.folder });
+    expect(world.stdout.join('\n')).toMatch(/^! +tools +.*with micromamba on the PATH, the peer installs/m);
+    mkdirSync(world.home);
+    writeFileSync(join(world.home, 'config.json'), '{"installTools":false}');
+    await world.run(['doctor'], { PATH: world.folder });
+    expect(world.stdout.join('\n')).toMatch(/^ok +tools +.*installTools is off/m);
+  });
+
   it('lists what a sandbox shows of the home', async ({ skip }) => {
     skip((await whyNoSandbox()) !== null, 'no sandbox works here');
     using world = new World();

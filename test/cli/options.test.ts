@@ -65,7 +65,7 @@ describe('the options of a peer', () => {
       checkpointEveryMs: 60_000,
       verify: { commands: {}, maxFixes: 2 },
       signOff: {},
-      setup: { commands: {}, lend: {}, network: 'public' },
+      setup: { commands: {}, lend: {}, network: 'public', installTools: true },
       sandbox: 'auto',
       allowHosts: [],
       allowPaths: [],
@@ -114,6 +114,7 @@ describe('the options of a peer', () => {
       setup: { 'acme/widgets': 'make' },
       lend: { 'acme/widgets': { '.env': '~/env' } },
       setupNetwork: 'allowed' as const,
+      installTools: false,
     };
     const reviewed = { verify: verify.commands, maxFixes: 0, review: 'codex' } as const;
     const agentLimits = { memoryGiB: 0.5, processes: 200, freeDiskGiB: 2 };
@@ -129,7 +130,7 @@ describe('the options of a peer', () => {
       budgets: { dailyUsd: dailyBudgetUsd, meshDailyUsd: meshDailyBudgetUsd },
       checkpointEveryMs: 300_000,
       verify,
-      setup: { commands: steps.setup, lend: steps.lend, network: 'allowed' },
+      setup: { commands: steps.setup, lend: steps.lend, network: 'allowed', installTools: false },
       notify: { desktop: true, customTarget: 'tell-me' },
       http: { host: '127.0.0.1', port: 8080 },
       webhook: { host: '127.0.0.1', port: 8081 },

@@ -88,7 +88,12 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
       flags.checkpointEvery ?? Number(parseDurationMs(config.checkpointEvery ?? settings.checkpointEvery.default)),
     verify: { commands: config.verify ?? {}, maxFixes: config.maxFixes ?? settings.maxFixes.default },
     signOff: config.signOff ?? {},
-    setup: { commands: config.setup ?? {}, lend: config.lend ?? {}, network: config.setupNetwork ?? 'public' },
+    setup: {
+      commands: config.setup ?? {},
+      lend: config.lend ?? {},
+      network: config.setupNetwork ?? 'public',
+      installTools: config.installTools ?? true,
+    },
     sandbox: flags.sandbox ?? config.sandbox ?? settings.sandbox.default,
     allowHosts: config.allowHosts ?? [],
     allowPaths: config.allowPaths ?? [],

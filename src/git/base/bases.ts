@@ -13,7 +13,7 @@ import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
  */
 
 const maxTotalBytes = 20 * 1024 ** 3;
-const maxAgeMs = 30 * 24 * 60 * 60_000;
+export const maxUnusedMs = 30 * 24 * 60 * 60_000;
 
 /** Names a base. */
 export interface BaseKey {
@@ -108,7 +108,7 @@ export class Bases {
     let remainingBytes = maxTotalBytes;
     for (const { id, bytes, usedAtMs } of bases.toSorted((a, b) => b.usedAtMs - a.usedAtMs)) {
       remainingBytes -= bytes;
-      if (remainingBytes < 0 || Date.now() - usedAtMs > maxAgeMs) await this.#folderOf(id).removeUnlessLeased();
+      if (remainingBytes < 0 || Date.now() - usedAtMs > maxUnusedMs) await this.#folderOf(id).removeUnlessLeased();
     }
   }
 

@@ -20,7 +20,7 @@ afterEach(() => {
 
 const locked = { 'package.json': '{}', 'package-lock.json': '{}\n', '.gitignore': 'node_modules\nbuild\n' };
 const withSetup = (command: string, network: 'public' | 'allowed' = 'public') => ({
-  setup: { commands: { [pc.origin]: command }, lend: {}, network },
+  setup: { commands: { [pc.origin]: command }, lend: {}, network, installTools: false },
 });
 
 describe.for(['a sandbox', 'no sandbox'])('with %s', (kind) => {
@@ -322,7 +322,7 @@ test.each([
   pc.personPushes(locked);
   has('npm', `echo "npm $*"; mkdir -p build node_modules; ${script}`);
   const lend = { [pc.origin]: { '.env': join(pc.folder, 'mine.env') } };
-  const options = { setup: { commands: {}, lend, network: 'allowed' as const } };
+  const options = { setup: { commands: {}, lend, network: 'allowed' as const, installTools: false } };
   const [first, second] = [await work('true', options), await work('true', options)];
   expect([...first.said('npm'), ...second.said('npm')]).toEqual(commands);
   expect(spawnSync('grep', ['-rl', token, pc.home], { encoding: 'utf8' })).toMatchObject({ stdout: '' });

@@ -25,7 +25,7 @@ async function work(first: string, { later = ':', isSandboxed = true, setup = ''
   const agent = `echo agent; cat >&2; if [ -e ${done} ]; then ${later}; else : > ${done}; ${first}; fi`;
   const task = pc.task({ title: `Task ${pc.forge.pulls.length}` });
   const { published, log, agents } = pc.start(agent, jobFor(task), {
-    setup: { commands: setup === '' ? {} : { [pc.origin]: setup }, lend: {}, network: 'allowed' },
+    setup: { commands: setup === '' ? {} : { [pc.origin]: setup }, lend: {}, network: 'allowed', installTools: false },
     ...(isSandboxed && { sandboxes: await sandboxesFor(pc.home) }),
     verify: { commands: {}, maxFixes: 1 },
     freeBytes: async () => 100 * 1024 ** 3,

@@ -24,7 +24,12 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
     tasks += 1;
     const { published, log, agents } = pc.start(`echo agent; ${agent}`, jobFor(pc.task({ title: `Task ${tasks}` })), {
       sandboxes: await sandboxesFor(pc.home),
-      setup: { commands: setup === undefined ? {} : { [pc.origin]: setup }, lend: {}, network: 'allowed' },
+      setup: {
+        commands: setup === undefined ? {} : { [pc.origin]: setup },
+        lend: {},
+        network: 'allowed',
+        installTools: false,
+      },
       freeBytes: async () => 100 * 1024 ** 3,
     });
     const [result, text] = [await published(), await log()];

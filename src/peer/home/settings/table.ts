@@ -142,6 +142,11 @@ export const settings = {
     default: 'public',
     description: 'Which hosts [the setup of the default branch](sandbox.md#the-setup-of-the-default-branch) may reach.',
   },
+  installTools: {
+    type: t.boolean,
+    default: true,
+    description: 'Whether micromamba may install the [tools](tools.md) and database servers that a repository needs.',
+  },
   lend: {
     type: t.perRepository(t.lentFiles, '{".env": "~/code/name/.env"}'),
     description: 'Files of this PC that agents may read but never publish, by their path in the clone.',

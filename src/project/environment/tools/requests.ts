@@ -1,0 +1,129 @@
+import { posix } from 'node:path';
+import semver from 'semver';
+import { oneLine } from '../../../base/lines.ts';
+import { type Declaration, type DeclaringFile, versionFile } from './declarations.ts';
+import { type Tool, type ToolName, toolNames, tools } from './table.ts';
+import { intersect, lineOf, parseVersion, toRange } from './versions.ts';
+
+/** A tool that a repository needs. */
+export interface ToolRequest {
+  readonly name: ToolName;
+  /** As declared, such as `lts/iron` or `>=3.12`. Null if nothing names a version. */
+  readonly version: string | null;
+  readonly declaredIn: string;
+  /** The semver range of the versions that fit. Null if all do. */
+  readonly range: string | null;
+  /** The plain version that the repository names. It is preferred to the others that fit. */
+  readonly pin: string | null;
+}
+
+interface Source {
+  readonly files: readonly string[];
+  readFile(path: string): Promise<string | null>;
+}
+
+export interface SetupAction {
+  /** Such as `actions/setup-node`. */
+  readonly action: string;
+  readonly inputs: Readonly<Record<string, string>>;
+  readonly declaredIn: string;
+}
+
+type Wish = Omit<ToolRequest, 'name'>;
+type ReadFile = (path: string, read: DeclaringFile[1]) => Promise<Declaration | null>;
+
+const maxVersionLength = 100;
+
+const inputOf = (actions: Tool['otherActions'], action: string): string | undefined =>
+  Object.entries(actions ?? {}).find(([name]) => name === action.toLowerCase().split('@')[0])?.[1];
+
+export const isSetupAction = (action: string): boolean =>
+  toolNames.some((name) => inputOf(tools[name].actions, action) !== undefined);
+
+/**
+ * Finds the tools that a repository needs, and their versions. Setup actions come first, then the files of each folder
+ * in order. A later declaration narrows the earlier ones, and is ignored if it contradicts them.
+ */
+export async function findToolRequests(
+  source: Source,
+  folders: readonly string[],
+  setupActions: readonly SetupAction[],
+): Promise<readonly ToolRequest[]> {
+  const readFile = createFileReader(source);
+  const requests: ToolRequest[] = [];
+  for (const name of toolNames) {
+    const tool = tools[name];
+    const ofActions = (await Promise.all(setupActions.map((action) => readAction(tool, action, readFile)))).flat();
+    const wishes = ofActions.length === 0 ? [] : [ofActions.reduce(eitherOf)];
+    for (const folder of folders) wishes.push(...(await readFiles(tool, folder, tool.files, readFile)));
+    if (wishes.length === 0) continue;
+    const wish = wishes.reduce(narrow);
+    const copies = await readFiles(tool, posix.dirname(wish.declaredIn), tool.ownCopy ? [tool.ownCopy] : [], readFile);
+    requests.push({ name, ...wish, range: copies.length === 0 ? wish.range : null });
+  }
+  return requests;
+}
+
+function createFileReader(source: Source): ReadFile {
+  const paths = new Set(source.files);
+  const texts = new Map<string, Promise<string | null>>();
+  return async (path, read) => {
+    if (!paths.has(path)) return null;
+    if (read === undefined) return {};
+    const text = texts.get(path) ?? source.readFile(path);
+    texts.set(path, text);
+    return read(((await text) ?? '').replaceAll(/^\uFEFF|\r/g, ''));
+  };
+}
+
+async function readFiles(tool: Tool, folder: string, files: readonly DeclaringFile[], readFile: ReadFile) {
+  const wishes: Wish[] = [];
+  for (const [name, read] of files) {
+    const path = posix.join(folder, name);
+    const declaration = await readFile(path, read);
+    if (declaration !== null) wishes.push(toWish(tool, declaration, path));
+  }
+  return wishes;
+}
+
+async function readAction(tool: Tool, setup: SetupAction, readFile: ReadFile): Promise<readonly Wish[]> {
+  const { action, inputs, declaredIn } = setup;
+  const ownInput = inputOf(tool.actions, action);
+  const input = ownInput ?? inputOf(tool.otherActions, action);
+  if (input === undefined) return [];
+  // Of several versions in one input, the last becomes the default.
+  const version = inputs[input]?.trim().split('\n').at(-1);
+  if (version) return [toWish(tool, { version }, declaredIn)];
+  if (ownInput === undefined) return [];
+  const { dir, base } = posix.parse(inputs[`${input}-file`] ?? '');
+  const knownFiles = tool.files.filter(([name]) => name === base);
+  const wishes = await readFiles(tool, dir, knownFiles.length > 0 ? knownFiles : [[base, versionFile]], readFile);
+  return [wishes.reduce(narrow, toWish(tool, {}, declaredIn))];
+}
+
+function toWish({ normalize, lineLength }: Tool, declaration: Declaration, declaredIn: string): Wish {
+  const version = oneLine(declaration.version ?? '', maxVersionLength);
+  const text = normalize?.(version) ?? version;
+  const isPlain = declaration.constraint === undefined && !/[\s|,]/.test(text);
+  const pin = isPlain ? parseVersion(text) : null;
+  const constraint = declaration.constraint ?? (pin === null ? text : lineOf(pin, lineLength));
+  return { version: version || null, declaredIn, range: toRange(constraint.slice(0, maxVersionLength)), pin };
+}
+
+/** Joins the entries of a matrix. An alias such as `latest` names no range, and does not make every version fit. */
+function eitherOf(a: Wish, b: Wish): Wish {
+  if (a.range === null) return b.version === null ? a : b;
+  if (b.range === null || semver.subset(b.range, a.range)) return a;
+  return { ...a, version: `${a.version} or ${b.version}`, range: `${a.range}||${b.range}`, pin: null };
+}
+
+function narrow(earlier: Wish, later: Wish): Wish {
+  if (later.range === null) return earlier;
+  if (earlier.range === null) return later;
+  const range = intersect(earlier.range, later.range);
+  if (range === null) return earlier;
+  // Of `20` in CI and `20.11.0` in a file, the second says more.
+  const isMoreExact = later.pin !== null && (earlier.pin === null || later.pin.startsWith(`${earlier.pin}.`));
+  const isNarrower = semver.subset(later.range, earlier.range) && !semver.subset(earlier.range, later.range);
+  return { ...(isMoreExact || (isNarrower && later.version !== null) ? later : earlier), range };
+}
