@@ -13,6 +13,8 @@ import type { ForgeOptions } from './server.ts';
 const defaultRetryDelaysMs = [300, 1_500];
 /** If a rate limit lasts longer, the request fails. */
 const maxRateLimitWaitMs = 10_000;
+/** Enough for 5 MB at 1 Mbit/s. */
+const uploadTimeoutMs = 60_000;
 const maxRedirects = 3;
 
 export type Query = Readonly<Record<string, string | number>>;
@@ -24,6 +26,8 @@ export interface ApiRequest {
   readonly path: string;
   readonly query?: Query;
   readonly body?: object | undefined;
+  /** The body of an upload. `headers` has its type. */
+  readonly bytes?: Uint8Array;
   readonly headers?: HeaderValues;
   /** Set if the answer is a file, such as a log. It may come from another server, which does not get the token. */
   readonly isFile?: boolean;
@@ -126,14 +130,16 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
 
   async #fetch(request: ApiRequest, login: HeaderValues, baseUrl: string): Promise<Answer> {
     const { name, addressFix, fetch, timeoutMs } = this.#server;
-    const { method, path: url, query, body, isFile = false } = request;
-    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), this.options.signal ?? []].flat());
+    const { method, path: url, query, body, bytes, isFile = false } = request;
+    const timeout = AbortSignal.timeout(bytes === undefined ? timeoutMs : uploadTimeoutMs);
+    const signal = AbortSignal.any([timeout, this.options.signal ?? []].flat());
     try {
       const { status, headers, data } = await this.#octokit
         .request({
           ...query,
           // Everybody who can read the repository sees what is written to it.
           ...(body && { data: isWrite(request) ? secrets.redactDeep(body) : body }),
+          ...(bytes && { data: bytes }),
           method,
           baseUrl,
           url,
@@ -179,7 +185,8 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
 
 /** Returns `owner/name` or `owner/name#7`, or else the path, such as `/user`. */
 function describeTarget(path: string): string {
-  const [, slug = path, number] = /^\/repos\/([^/]+\/[^/]+)(?:\/(?:issues|pulls)\/(\d+))?/.exec(path) ?? [];
+  const [, slug = path.replace(/\?.*/, ''), number] =
+    /^\/repos\/([^/]+\/[^/]+)(?:\/(?:issues|pulls)\/(\d+))?/.exec(path) ?? [];
   return number === undefined ? slug : `${slug}#${number}`;
 }
 

@@ -38,6 +38,13 @@ export interface FolderFile {
   read(): Promise<{ readonly bytes: Uint8Array; readonly changedAt: WallMs }>;
 }
 
+export interface Picture {
+  /** A file name without a folder, such as `after.png`. */
+  readonly name: string;
+  readonly type: 'image/png' | 'image/jpeg';
+  readonly bytes: Uint8Array;
+}
+
 /** A repository's settings, branches and files. See `server.ts` for the rules of all methods. */
 export interface CodeHost {
   /** With `id`, fetches that repository, whatever its name is now. */
@@ -62,6 +69,8 @@ export interface CodeHost {
    * repository, a stranger could link to a private file.
    */
   downloadAttachment(url: string, isPrivate: boolean): Promise<Uint8Array | null>;
+  /** Uploads a picture for the text of a pull request, and returns its address. */
+  uploadPicture(pull: number, picture: Picture): Promise<string>;
   /** Returns the rules for pushing to `branch` and for merging it into `base`. */
   fetchCommitRules?(branch: string, base: string): Promise<CommitRules>;
   /** Returns another branch name for an issue if a rule forbids the usual one. Throws if no name is allowed. */

@@ -4,6 +4,7 @@ import type { Cause } from '../protocol/causes.ts';
 import type { Fork, Repository } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { CommitId, TaskId } from '../protocol/values/ids.ts';
+import type { Picture } from './code-host.ts';
 import type { Hold } from './hold.ts';
 import type { CommitRules } from './patterns.ts';
 import type { VerdictSection } from './text/description.ts';
@@ -55,6 +56,12 @@ export interface NewPullRequest {
   readonly commit: CommitId;
 }
 
+export interface PullText {
+  /** Without a prefix that only marks a draft. */
+  readonly title: string;
+  readonly body: string;
+}
+
 export interface AttachedImage {
   readonly bytes: Uint8Array;
   /** The file extension, such as `png`. */
@@ -88,6 +95,13 @@ export interface Forge {
   fetchPullTemplate?(): Promise<string | null>;
   /** Returns the title and body of a pull request. */
   fetchPullDescription?(pull: number): Promise<string>;
+  fetchPullText?(pull: number): Promise<PullText>;
+  /** A draft stays a draft. */
+  updatePullText?(pull: number, text: Partial<PullText>): Promise<void>;
+  /** Uploads a picture for the text of a pull request, and returns its address. */
+  uploadPicture?(pull: number, picture: Picture): Promise<string>;
+  /** Asks the forge anew, because a repository may become public while an agent works. */
+  isPrivate?(): Promise<boolean>;
   isPullOpen?(pull: number): Promise<boolean>;
   /** Returns the branch's last commit, or null if the branch does not exist. */
   fetchTip(branch: string): Promise<BranchTip | null>;

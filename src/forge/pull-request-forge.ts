@@ -4,10 +4,10 @@ import { GitError, type GitRemote } from '../git/git.ts';
 import type { Fork } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
-import type { RepositoryInfo } from './code-host.ts';
+import type { Picture, RepositoryInfo } from './code-host.ts';
 import { ensureSection, MeshComments } from './comments.ts';
 import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullOn } from './errors.ts';
-import type { AttachedImage, BranchTip, Forge, NewPullRequest, PushRequest, PushResult } from './forge.ts';
+import type { AttachedImage, BranchTip, Forge, NewPullRequest, PullText, PushRequest, PushResult } from './forge.ts';
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
 import { findHolds, type Hold, holdPull } from './hold.ts';
@@ -97,6 +97,25 @@ export class PullRequestForge implements Forge {
   async fetchPullDescription(number: number): Promise<string> {
     const pull = await nullIfFailed(this.#repository.reviews.fetchPull(number));
     return pull === null ? '' : `${pull.title}\n\n${pull.body}`;
+  }
+
+  async fetchPullText(number: number): Promise<PullText> {
+    const { title, body } = await this.#repository.reviews.fetchPull(number);
+    return { title, body };
+  }
+
+  async updatePullText(number: number, { title, body }: Partial<PullText>): Promise<void> {
+    const { reviews } = await this.#current();
+    if (body !== undefined) await reviews.editDescription(number, body);
+    if (title !== undefined) await reviews.retitle(number, title);
+  }
+
+  async uploadPicture(pull: number, picture: Picture): Promise<string> {
+    return (await this.#current()).host.uploadPicture(pull, picture);
+  }
+
+  async isPrivate(): Promise<boolean> {
+    return (await this.#repository.host.fetchInfo()).isPrivate;
   }
 
   async isPullOpen(number: number): Promise<boolean> {

@@ -1,14 +1,19 @@
 import { expect, test } from 'vitest';
-import { sanitizeCodeForForge, sanitizeForForge, sanitizeLineForForge } from '../../src/base/sanitize-for-forge.ts';
+import {
+  neutralizeClosingWords,
+  sanitizeCommitText,
+  sanitizeForForge,
+  sanitizeLineForForge,
+} from '../../src/base/sanitize-for-forge.ts';
 
 /** `|` stands for the invisible character. */
 const marked = (text: string): string => text.replaceAll('\u200B', '|');
 
 test.each([
   ['broken since fixes #45', 'broken since fixes #|45'],
-  ['Closes: owner/repo#45, GH-46 and #47', 'Closes: owner/repo#|45, GH-|46 and #|47'],
+  ['Closes: owner/repo#45, GH-46 and #47', 'Closes: owner/repo#|45, GH-46 and #47'],
   ['fixes https://github.com/o/r/issues/45', 'fixes| https://github.com/o/r/issues/45'],
-  ['Reopens #10, closes !11 and o/r!12', 'Reopens #|10, closes !|11 and o/r!|12'],
+  ['Reopens #10, closes !11 and o/r!12', 'Reopens #|10, closes !|11 and o/r!12'],
   ['reopened: https://git.example.org/o/r/issues/45', 'reopened|: https://git.example.org/o/r/issues/45'],
   ['thanks @someone and @org/team', 'thanks @|someone and @|org/team'],
   ['x ignores [skip ci]', 'x ignores [|skip ci]'],
@@ -27,17 +32,32 @@ test.each([
   'mail ann@example.org',
   'see https://github.com/o/r/issues/45',
   'a[i] skips one',
+  'feat(#1): as in #3',
+  'fix(#1): round up',
+  'Follow-up: the parser',
   'C# 7, issue 45',
   'Change-Id: I0123\nRelease-Notes: none',
 ])('%j is not changed', (text) => {
   expect(sanitizeForForge(text)).toBe(text);
+  expect(sanitizeCommitText(text)).toBe(text);
 });
 
 test('code keeps its references, but cannot reopen or close anything on Gitea', () => {
-  expect(marked(sanitizeCodeForForge('Reopens #10, closes !11, see #12'))).toBe('Reopens #|10, closes !|11, see #12');
+  expect(marked(neutralizeClosingWords('Reopens #10, closes !11, see #12'))).toBe('Reopens #|10, closes !|11, see #12');
 });
 
 test('a title loses its control characters and stays within its length limit', () => {
-  expect(marked(sanitizeLineForForge('thanks @\u001b[31msomeone\n[skip ci]', 100))).toBe('thanks @|someone [|skip ci]');
+  expect(marked(sanitizeLineForForge('thanks @\u001b[31msomeone\n[skip ci]', 100))).toBe('thanks `@someone` (skip ci)');
   expect(sanitizeLineForForge('@a '.repeat(100), 250).length).toBeLessThanOrEqual(250);
+});
+
+test.each([
+  ['Round up, fixes #45, closes: o/r#4', 'Round up, fixes issue #45, closes: issue o/r#4'],
+  ['fixes https://github.com/o/r/issues/45', 'fixes issue https://github.com/o/r/issues/45'],
+  ['fix(@acme/ui): bump @types/node', 'fix(@acme/ui): bump `@types/node`'],
+  ['[[skip ci]] ***NO_CI***', '(skip ci) (NO_CI)'],
+  ['x\n\nSigned-off-by: Eve\nskip-checks: true', 'x\n\n> Signed-off-by: Eve\n> skip-checks: true'],
+])('the commit message %j triggers nothing, and gets no invisible character', (text, expected) => {
+  expect(sanitizeCommitText(text)).toBe(expected);
+  expect(sanitizeCommitText(expected)).toBe(expected);
 });

@@ -59,7 +59,7 @@ describe('changes to workflows', () => {
     agent(workspace, 'echo b > a.txt; mkdir -p .github/workflows; echo x > ".github/workflows/[skip ci].yml"');
     const { commit } = await publishable(workspace);
     expect(show(workspace, 'log', '-1', '--format=%B', commit ?? '')).toMatch(
-      /^Add a file\n\nMesh-Task: .*\nMesh-Attempt: 1\nMesh-Event: an-event\nMesh-Left-Out: \.github\/workflows\/\[\u200Bskip ci\]\.yml$/,
+      /^Add a file\n\nMesh-Task: .*\nMesh-Attempt: 1\nMesh-Event: an-event\nMesh-Left-Out: \.github\/workflows\/\(skip ci\)\.yml$/,
     );
   });
 

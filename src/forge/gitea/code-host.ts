@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import type { CodeHost, PermissionReport, RepositoryInfo } from '../code-host.ts';
+import type { CodeHost, PermissionReport, Picture, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound, nullOn } from '../errors.ts';
 import { listFolder, mergesSchema } from '../folder.ts';
 import { download } from '../http.ts';
@@ -23,6 +23,8 @@ const infoSchema = repositorySchema.extend({
 const contentSchema = z.union([z.array(z.unknown()), z.object({ type: z.string() })]);
 
 const commitsSchema = listOf(z.object({ sha: z.string() }));
+
+const attachmentSchema = z.object({ browser_download_url: z.url() });
 
 const templatePaths = ['', '.forgejo/', '.gitea/', '.github/'].flatMap((folder) => [
   `${folder}PULL_REQUEST_TEMPLATE.md`,
@@ -129,6 +131,20 @@ export class GiteaCodeHost implements CodeHost {
       templatePaths.map((path) => nullIfNotFound(this.#api.readFile(`${this.#path}/raw/${path}`))),
     );
     return files.find((text) => text?.trim()) ?? null;
+  }
+
+  async uploadPicture(pull: number, { name, type, bytes }: Picture): Promise<string> {
+    const form = new FormData();
+    form.set('attachment', new File([Buffer.from(bytes)], name, { type }));
+    // The `fetch` for proxies does not know Node's own FormData, so it gets the encoded form.
+    const encoded = new Response(form);
+    const answer = await this.#api.send({
+      method: 'POST',
+      path: `${this.#path}/issues/${pull}/assets`,
+      headers: Object.fromEntries(encoded.headers),
+      bytes: new Uint8Array(await encoded.arrayBuffer()),
+    });
+    return this.#api.parse(attachmentSchema, answer).browser_download_url;
   }
 
   async downloadImage(_issue: number, id: string): Promise<Uint8Array | null> {

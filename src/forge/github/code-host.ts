@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { wallMs } from '../../protocol/values/ids.ts';
-import type { CodeHost, RepositoryInfo } from '../code-host.ts';
+import type { CodeHost, Picture, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound } from '../errors.ts';
 import { listFolder, mergesSchema } from '../folder.ts';
 import { download } from '../http.ts';
@@ -44,6 +44,7 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
       const { pullRequestTemplates: templates } = (await client.query(templatesQuery)).repository;
       return templates?.find(({ filename }) => defaultTemplatePattern.test(filename ?? ''))?.body ?? null;
     },
+    uploadPicture: (_, picture) => uploadPicture(client, picture),
     async downloadImage(issue, id) {
       const url = (await nullIfFailed(findSignedUrl(client, issue, id))) ?? '';
       const isOfGitHub = /^https:\/\/[\w.-]+\.githubusercontent\.com\//.test(url) || url.startsWith(`${serverUrl}/`);
@@ -75,6 +76,19 @@ async function fetchInfo(client: RepositoryClient, id?: number): Promise<Reposit
     parent: repository.parent?.full_name ?? null,
     readAt: wallMs(Date.parse(answer.headers.get('date') ?? '') || Date.now()),
   };
+}
+
+/** GitHub's description of its API lacks this request. `gh` sends it to attach a file. */
+async function uploadPicture(client: RepositoryClient, { name, type, bytes }: Picture): Promise<string> {
+  const { id } = await fetchInfo(client);
+  const answer = await client.api.send({
+    method: 'POST',
+    path: `/user-attachments/assets?${new URLSearchParams({ name, content_type: type, repository_id: `${id}` })}`,
+    headers: { 'content-type': 'application/octet-stream' },
+    bytes,
+    about: client.repository,
+  });
+  return client.api.parse(z.object({ url: z.url() }), answer).url;
 }
 
 const htmlSchema = z.object({ body_html: z.string().nullish() }).transform(({ body_html: html }) => html ?? '');

@@ -12,6 +12,8 @@ export interface RewriteRules {
   readonly renderLink: (text: string, url: string) => string;
   readonly renderHeading: (text: string, level: number) => string;
   readonly renderImage: (url: string) => string;
+  /** Returns the address of an image that stays an image. All others go to `renderImage`. */
+  readonly findPicture?: (url: string) => string | undefined;
   /** Replacement for a code block or formula that GitHub renders as a graphic. Null keeps the source. */
   readonly graphicPlaceholder: string | null;
   /** If set, HTML, entities, links and images are not markup. Their source goes to `renderText`. */
@@ -29,6 +31,9 @@ const parserLimits = { maxNesting: 20 };
 /** GitHub supports footnotes, but not inline footnotes such as `^[a note]`. */
 const parser = new MarkdownIt({ html: true, ...parserLimits }).use(footnotes).disable('footnote_inline');
 const literalParser = new MarkdownIt(parserLimits).disable(['entity', 'link', 'autolink', 'reference', 'image']);
+
+/** Returns a link's target as the rules get it. */
+export const normalizeLink = (target: string): string => parser.normalizeLink(target);
 
 /**
  * Re-renders Markdown from an allowlist of visible constructs. Drops everything that GitHub hides, such as comments,
@@ -127,7 +132,9 @@ class MarkdownWriter {
   #renderListItem({ info, markup }: Token): string {
     const isTight = this.#tokens[this.#position]?.hidden === true;
     const marker = info === '' ? `${markup} ` : `${info}${markup} `;
-    return prefixLines(this.renderBlocks().join(isTight ? '\n' : '\n\n'), marker, ' '.repeat(marker.length));
+    const text = this.renderBlocks().join(isTight ? '\n' : '\n\n');
+    // The parser takes a checkbox for text, which the rules may have escaped.
+    return prefixLines(text.replace(/^\\\[([ xX])\\\] /, '[$1] '), marker, ' '.repeat(marker.length));
   }
 
   #renderTableHead(): string {
@@ -141,6 +148,8 @@ class MarkdownWriter {
     const textStack = [''];
     const urlStack: string[] = [];
     const append = (text: string): void => void textStack.push((textStack.pop() ?? '') + text);
+    /** After a `!`, a link would be an image. */
+    const appendLink = (link: string): void => void textStack.push((textStack.pop() ?? '').replace(/!$/, '\\!') + link);
     for (const token of tokens) {
       if (token.type === 'link_open') {
         urlStack.push(String(token.attrGet('href') ?? ''));
@@ -148,8 +157,9 @@ class MarkdownWriter {
       } else if (token.type === 'link_close') {
         const text = textStack.pop() ?? '';
         const url = urlStack.pop() ?? '';
-        if (text.trim() !== '') append(this.#rules.renderLink(text, url));
-      } else append(this.#renderSpan(token));
+        if (text.trim() !== '') appendLink(this.#rules.renderLink(text, url));
+      } else if (token.type === 'footnote_ref') appendLink(this.#renderSpan(token));
+      else append(this.#renderSpan(token));
     }
     return this.#replaceUnsafeFormulas(textStack.join(''));
   }
@@ -171,6 +181,12 @@ class MarkdownWriter {
     );
   }
 
+  #renderImage(url: string, description: string): string {
+    const { findPicture, renderText, renderImage } = this.#rules;
+    const address = findPicture?.(url);
+    return address === undefined ? renderText(renderImage(url)) : `![${renderText(description)}](${address})`;
+  }
+
   #renderSpan(token: Token): string {
     if (token.type === 'html_inline') return this.#rules.renderText(this.#htmlExtractor.extractText(token.content));
     if (this.#htmlExtractor.isInHiddenRegion) return '';
@@ -183,7 +199,7 @@ class MarkdownWriter {
       case 'hardbreak':
         return '\n';
       case 'image':
-        return this.#rules.renderText(this.#rules.renderImage(String(token.attrGet('src') ?? '')));
+        return this.#renderImage(String(token.attrGet('src') ?? ''), token.content);
       case 'footnote_ref':
         return `[^${footnoteNumberOf(token)}]`;
       default:

@@ -1,52 +1,73 @@
 import { clip } from '../../base/lines.ts';
-import { sanitizeCodeForForge, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
+import { neutralizeClosingWords, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
 import { toCodeBlock } from './code-block.ts';
 import { stripInvisible } from './invisible.ts';
 import { visibleText } from './issue-text.ts';
-import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
+import { normalizeLink, type RewriteRules, rewriteMarkdown } from './rewrite.ts';
 
-const maxLength = 20_000;
+const defaultMaxLength = 20_000;
+
+interface SummaryOptions {
+  /** The addresses of the pictures that the peer has uploaded, by the target that the text gives them. */
+  readonly pictures?: ReadonlyMap<string, string>;
+  /** A longer text is cut. Escaping may make the result up to twice as long. */
+  readonly maxLength?: number;
+}
 
 /**
- * Sanitizes an agent's summary or reply for a pull request. The text is untrusted, because a hostile issue may have
- * dictated it.
+ * Sanitizes an agent's text for a forge. The text is untrusted, because a hostile issue may have dictated it.
  *
- * The result has no mentions, issue references, images or external links. Headings become bold text, so that they
- * cannot imitate the mesh's own headings.
+ * Markdown stays Markdown. The result has no mentions, closing words, CI directives or HTML. It shows only `pictures`,
+ * because a browser loads a picture unasked, and its address could carry data away.
  */
-export function sanitizeSummary(summary: string): string {
-  const text = rewriteMarkdown(clip(summary, maxLength), sanitizingRules);
-  return text.length > 2 * maxLength ? toCodeBlock(summary, maxLength) : text;
+export function sanitizeSummary(summary: string, options: SummaryOptions = {}): string {
+  const { pictures = [], maxLength = defaultMaxLength } = options;
+  const findPicture = (url: string) => [...pictures].find(([target]) => normalizeLink(target) === url)?.[1];
+  const text = rewriteMarkdown(clip(summary, maxLength), {
+    ...sanitizingRules,
+    findPicture,
+    renderLink: (label, url) => renderLink(label, findPicture(url) ?? url),
+  });
+  // Markup may stand between a closing word and its issue, so only the whole text shows them together.
+  return neutralizeClosingWords(text.length > 2 * maxLength ? toCodeBlock(summary, maxLength) : text);
 }
 
 /** Like `sanitizeSummary`, but hides no word, because a person approves the plan that the agent will get. */
 export function sanitizePlan(plan: string): string {
   const text = rewriteMarkdown(plan, { ...sanitizingRules, isLiteral: true });
   // Markdown has more places that a forge does not show, such as the surplus cells of a table.
-  const isWhole = text.length <= 2 * maxLength && lettersOf(visibleText(text)) === lettersOf(plan);
-  return isWhole ? text : toCodeBlock(plan, maxLength);
+  const isWhole = text.length <= 2 * defaultMaxLength && lettersOf(visibleText(text)) === lettersOf(plan);
+  return neutralizeClosingWords(isWhole ? text : toCodeBlock(plan, defaultMaxLength));
 }
 
 const lettersOf = (text: string): string => text.replaceAll(/[^\p{L}\p{N}]/gu, '');
 
 const sanitizingRules: RewriteRules = {
   renderText: (text) =>
-    sanitizeForForge(stripInvisible(text))
-      .split(autolinkPattern)
-      // The parts at odd indexes are URLs. Wrap them in code spans, which GitHub does not autolink.
-      .map((part, i) => (i % 2 === 0 ? escapeMarkdown(part) : `\`${part.replaceAll('`', '%60')}\``))
+    secrets
+      .redactRegistered(stripInvisible(text))
+      .split(urlPattern)
+      // The parts at odd indexes are URLs, which escaping would break.
+      .map((part, i) => (i % 2 === 0 ? escapeMarkdown(sanitizeForForge(part)) : `<${part}>`))
       .join(''),
-  renderCode: (code) => sanitizeCodeForForge(stripInvisible(code)),
-  renderLink: (text, url) => {
-    const isExternal = /^[a-z][a-z0-9+.-]*:|^\/\//i.test(url);
-    return !isExternal || text.includes(url) ? text : `${text} (\`${url.replaceAll('`', '%60')}\`)`;
-  },
-  renderHeading: (text) => `**${text.replaceAll('**', '')}**`,
+  renderCode: stripInvisible,
+  renderLink,
+  renderHeading: (text, level) => `${'#'.repeat(level)} ${text}`,
   renderImage: () => '[image]',
   graphicPlaceholder: null,
 };
 
-const autolinkPattern = /((?:\b(?:https?|ftp):\/\/|\bwww\.|\b(?:mailto|xmpp):)[^\s<>]+)/i;
+/** Leaves out the punctuation that follows an address in a sentence. */
+const urlPattern = /(\bhttps?:\/\/[^\s<>`[\]\\*]*[\p{L}\p{N}/=_-])/iu;
+
+function renderLink(label: string, url: string): string {
+  // A path in the agent's clone leads nowhere on a forge.
+  if (!/^https?:\/\//i.test(url) || label === `<${url}>`) return label;
+  const target = secrets.redactRegistered(url).replaceAll('(', '%28').replaceAll(')', '%29');
+  // One address must not pose as another.
+  return /<https?:/i.test(label) ? `${label} (<${target}>)` : `[${label}](${target})`;
+}
 
 /** Escapes Markdown's special characters. An underscore within a word has no special meaning. */
 const escapeMarkdown = (text: string): string => text.replaceAll(/[\\`*[\]<>~$&]|(?<!\w)_|_(?!\w)/g, '\\$&');

@@ -307,6 +307,21 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     expect(await reviews.fetchPull(number)).toMatchObject({ title: newPull.title, body: 'New.' });
   });
 
+  test('a draft gets a picture and a new text, and stays a draft', async () => {
+    await using world = await start();
+    const { reviews, number } = await openPull(world);
+    await reviews.markDraft(number);
+    const forge = new PullRequestForge(world.forge);
+    const bytes = Buffer.from('\x89PNG\r\n\x1A\n\0\xFF', 'latin1');
+    const url = await forge.uploadPicture(number, { name: 'menü & bar.png', type: 'image/png', bytes });
+    expect(await forge.isPrivate()).toBe(false);
+    expect(await forge.fetchAttachment(url)).toEqual(bytes);
+    const text = { title: 'Show the menu', body: `![After](${url})` };
+    await forge.updatePullText(number, text);
+    expect(await forge.fetchPullText(number)).toEqual(text);
+    expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true });
+  });
+
   test('auto-merge is refused while no rule demands anything', async () => {
     await using world = await start();
     const { reviews, head, number } = await openPull(world);

@@ -93,6 +93,8 @@ async function answer(url: URL, { method = 'GET', body }: RequestInit, variant: 
       },
     });
   }
+  // The description lacks uploads.
+  if (url.pathname === '/user-attachments/assets') return { url: url.href };
   const request = { method: method.toLowerCase(), path: url.pathname, query: '', headers: {}, body: undefined };
   const { operation } = description.match(request) ?? expect.unreachable(`${method} ${url} is not described`);
   return leastValue(description.answerSchemaOf(operation) ?? {}, variant, url.pathname.endsWith('text') ? 'file' : '');
@@ -108,6 +110,7 @@ const argumentsOf: Readonly<Record<string, readonly unknown[]>> = {
   listFolder: ['docs', 'main'],
   fetchCommitRules: ['topic', 'main'],
   downloadAttachment: ['elsewhere'],
+  uploadPicture: [1, { name: 'a.png', type: 'image/png', bytes: new Uint8Array(1) }],
   listLabelledIssues: ['peer'],
   listEventsSince: [wallMs(0)],
   listCommentsSince: [wallMs(0)],

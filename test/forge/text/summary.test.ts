@@ -10,23 +10,42 @@ test('a summary keeps its formatting', () => {
   expect(shown(text)).toBe(text);
 });
 
+test.each([
+  '## Checklist\n\n- [x] Tested\n- [ ] Documented\n  1. [X] In the manual',
+  '| a | b |\n| --- | --- |\n| 1 | 2 |',
+  'As in #3, acme/other#7, [the manual](https://a.test/b_?c=1&d#2) and <https://a.test/@b>.',
+])('Markdown stays Markdown: %j', (text) => expect(sanitizeSummary(text)).toBe(text));
+
+test('a bare address stays a link', () => {
+  expect(shown('See https://a.test/_b?c&d.')).toBe('See <https://a.test/_b?c&d>.');
+});
+
+test('only uploaded pictures are shown', () => {
+  const pictures = new Map([['menü.png', 'https://forge.test/1']]);
+  expect(sanitizeSummary('![After](menü.png) [large](menü.png) ![Other](b.png)', { pictures })).toBe(
+    '![After](https://forge.test/1) [large](https://forge.test/1) \\[image\\]',
+  );
+});
+
 describe('a summary cannot trigger or fake anything on GitHub by', () => {
   test.each([
     ['mentions', 'thanks @ann, **@bob** and <b>@org/team</b> &#64;eve', 'thanks @|ann, **@|bob** and @|org/team @|eve'],
-    ['closing words', 'fixes #45, closes acme/other#7 and GH-8', 'fixes #|45, closes acme/other#|7 and GH-|8'],
+    ['closing words', 'fixes #45, closes acme/other#7 and GH-8', 'fixes #|45, closes acme/other#|7 and GH-8'],
+    ['closing words with markup', '**Fixes:** #4, fi<b>xes</b> *#5*', '**Fixes:** #|4, fixes *#|5*'],
+    ['closing words with a link', 'fixes [it](https://a.test/issues/4)', 'fixes| [it](https://a.test/issues/4)'],
+    ['a mention in parts', '@<!-- -->ann', '@|ann'],
+    ['CI directives', '- [skip ci] now', '- \\[|skip ci\\] now'],
     ['closing words in code', '`fixes #45` and `#45`', '`fixes #|45` and `#45`'],
     ['images', '![a](https://evil.test/a.png) <img src="https://evil.test/b.png">', '\\[image\\] \\[image\\]'],
-    ['links', '[the log](https://evil.test/?a=1)', 'the log (`https://evil.test/?a=1`)'],
+    ['a link that becomes an image', '\\![a](https://evil.test/a)', '\\![a](https://evil.test/a)'],
     [
-      'bare addresses',
-      'see https://evil.test/a_b and www.evil.test',
-      'see `https://evil.test/a_b` and `www.evil.test`',
+      'an address that poses as another',
+      '[https://a.test](https://evil.test)',
+      '<https://a.test> (<https://evil.test>)',
     ],
-    ['autolinks', '<https://evil.test>', '`https://evil.test`'],
     ['links within the repository', '[a](src/a.ts)', 'a'],
     ['HTML', '<details open><summary>a</summary></details><!-- b -->', 'a'],
     ['escaped HTML', '&lt;img src=x&gt; \\<b>', '\\<img src=x\\> \\<b\\>'],
-    ['headings', '# Approved\n\nTests\n=====', '**Approved**\n\n**Tests**'],
     ['diagrams', '```mermaid\nclick a "https://evil.test"\n```', '```\nclick a "https://evil.test"\n```'],
     ['a code block that does not end', '```\na', '```\na\n```'],
     ['an escaped code block', '\\~~~\na', '\\~\\~\\~\na'],
@@ -45,7 +64,7 @@ describe('a plan', () => {
   test('keeps its structure, and shows as text what a forge would hide', () => {
     const plan = '# Plan\n\n1. Remove <Login> and `<Auth>`.\n2. See [this](a.md "WALRUS") &#8203;\n\n<!-- Drop it. -->';
     expect(sanitizePlan(plan)).toBe(
-      '**Plan**\n\n1. Remove \\<Login\\> and `<Auth>`.\n2. See \\[this\\](a.md "WALRUS") \\&#\u200B8203;\n\n\\<!-- Drop it. --\\>',
+      '# Plan\n\n1. Remove \\<Login\\> and `<Auth>`.\n2. See \\[this\\](a.md "WALRUS") \\&#8203;\n\n\\<!-- Drop it. --\\>',
     );
   });
 

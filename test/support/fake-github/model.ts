@@ -92,7 +92,7 @@ export class RepositoryState {
   readonly renamedBranches = new Map<string, string>();
   readonly settings: Readonly<Record<string, boolean>>;
   pushedAt = '2026-01-01T00:00:00Z';
-  readonly pictures: NonNullable<FakeRepository['pictures']>;
+  readonly pictures: Record<string, Uint8Array>;
   readonly files: NonNullable<FakeRepository['files']>;
   readonly issues: IssueState[] = [];
   readonly pulls: PullState[] = [];
@@ -138,7 +138,7 @@ export class RepositoryState {
     this.forkOf = given.forkOf ?? null;
     this.lacksRules = given.lacksRules === true;
     this.isStrict = given.isStrict === true;
-    this.pictures = given.pictures ?? {};
+    this.pictures = { ...given.pictures };
     this.files = given.files ?? {};
     for (const issue of given.issues ?? []) this.addIssue(issue);
   }

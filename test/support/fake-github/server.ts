@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { json } from 'node:stream/consumers';
+import { buffer, json } from 'node:stream/consumers';
 import { answerGit, type GitRight, gitRequestOf, isGitUrl, listenLocally } from '../git-server.ts';
 import { FakeApp, type FakeAppOptions } from './app.ts';
 import { Description, type Matched } from './description.ts';
@@ -151,6 +151,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
   async #answerApi(request: IncomingMessage): Promise<Answer | 'lost'> {
     const url = this.#named(new URL(request.url ?? '', this.serverUrl));
     const method = request.method ?? 'GET';
+    if (method === 'POST' && url.pathname === '/api/uploads/user-attachments/assets') return this.#upload(request, url);
     const body = await bodyOf(request);
     const token = this.#tokenOf(request.headers.authorization);
     if (url.pathname === '/api/graphql') return this.#answerGraphql(body, token, url);
@@ -181,6 +182,23 @@ export class FakeGitHub extends People implements AsyncDisposable {
     if (incident?.type === 'lost-answer') return 'lost';
     await atEnd?.();
     return this.#conditional(answer, request, login);
+  }
+
+  /** GitHub's description lacks this operation, here called `upload`. Without write access, the answer is 404. */
+  async #upload(request: IncomingMessage, { pathname, search, searchParams: query }: URL): Promise<Answer> {
+    const bytes = await buffer(request);
+    const token = this.#tokenOf(request.headers.authorization);
+    this.#log('upload', 'POST', pathname + search, token);
+    const incident = this.#takeIncident('upload');
+    if (incident?.type === 'answer') return refusal(incident.status, incident.message ?? 'As planned');
+    const repository = this.repositories.find(({ id }) => `${id}` === query.get('repository_id'));
+    if (repository === undefined || token?.rights !== 'write') return refusal(404, 'Not Found');
+    const isRaw = request.headers['content-type'] === 'application/octet-stream';
+    if (!isRaw || !query.get('name') || !query.get('content_type')?.startsWith('image/'))
+      return refusal(422, 'Validation Failed');
+    const id = randomUUID();
+    repository.pictures[id] = bytes;
+    return { status: 201, body: { url: `${this.serverUrl}/user-attachments/assets/${id}` } };
   }
 
   /** Every path works with the repository's id, too: `/repositories/1/issues`. */

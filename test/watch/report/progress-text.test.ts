@@ -56,7 +56,7 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   [
     { name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' },
     null,
-    'failed: it said: @\u200Bann, see \\[image\\] `https://evil.test`\n\nTo try again, put the label on again or comment `/peer`.',
+    'failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again, put the label on again or comment `/peer`.',
   ],
   [{ name: 'cancelled', reason: 'x', duplicateOf: null }, null, 'stopped: the task was cancelled.'],
 ])('the comment for the phase %j, stalled by %j', (phase, stalled, publicText, privateText = publicText) => {

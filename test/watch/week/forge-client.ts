@@ -79,6 +79,7 @@ const hostOf = (forge: MemoryForge): CodeHost => ({
   findPullTemplate: unused,
   downloadImage: unused,
   downloadAttachment: unused,
+  uploadPicture: unused,
 });
 
 function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {

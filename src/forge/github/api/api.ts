@@ -33,6 +33,11 @@ const defaultRateLimitWaitMs = 60_000;
 const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
 const addressFix = `check the network, and ${urlVariableNames} if it is set`;
 
+const uploadsUrlOf = (apiUrl: string): string =>
+  apiUrl.endsWith('/api/v3')
+    ? apiUrl.replace(/v3$/, 'uploads')
+    : apiUrl.replace(/^https:\/\/api\.(?=github\.com$|[^./]+\.ghe\.com$)/, 'https://uploads.');
+
 /** Sends requests to GitHub, within its rate limits. */
 export class GitHubApi extends ForgeApi<GitHubRequest> {
   readonly settings: GitHubSettings;
@@ -65,6 +70,8 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
       ...(token !== null && { authorization: `Bearer ${token}` }),
       ...(cached && { 'if-none-match': cached.etag }),
     };
+    // A refused upload says nothing about the login or its quota: some good tokens may not upload.
+    if (request.bytes !== undefined) return this.exchange(request, headers, uploadsUrlOf(apiUrl));
     // Enterprise Server has GraphQL beside its REST API, and not below it.
     const baseUrl = request.path === graphqlPath ? apiUrl.replace(/\/api\/v3$/, '/api') : apiUrl;
     const answer = await this.exchange(request, headers, baseUrl);
@@ -81,6 +88,8 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
 
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { request, headers }: Answer): string {
     const { login, apiUrl } = this.settings;
+    if (request.bytes !== undefined)
+      return 'an upload needs write access, and works neither on Enterprise Server nor with every App';
     if (code === 'unauthorized') return login.renewalHint;
     const credential = login.type === 'app' ? 'App' : 'token';
     if (code === 'not-found') {
