@@ -33,19 +33,24 @@ export class ProcessTree {
 
   /** Returns the pids of the live members. */
   scan(): readonly number[] {
+    return [...this.scanMembers().keys()];
+  }
+
+  /** Returns the live members by pid. */
+  scanMembers(): ReadonlyMap<number, ProcessInfo> {
     const processes = new Map(this.#listProcesses(this.#processTag).map((info) => [info.pid, info]));
-    const members = new Set<number>();
+    const members = new Map<number, ProcessInfo>();
     for (let hasGrown = true; hasGrown; ) {
       hasGrown = false;
       for (const info of processes.values()) {
         if (info.pid === process.pid || members.has(info.pid) || !this.#belongsToRun(info, processes)) continue;
-        members.add(info.pid);
+        members.set(info.pid, info);
         this.#startTimes.set(info.pid, info.startTime);
         hasGrown = true;
       }
     }
     this.#pruneUnusedPids([...processes.values()]);
-    return [...members];
+    return members;
   }
 
   /** Drops pids that were reused or are free for reuse, so that unrelated processes are not mistaken for members. */

@@ -1,11 +1,18 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isLinux } from '../../base/systems/linux.ts';
 import type { ProcessTree } from './process-tree.ts';
-import { sendSignal } from './processes.ts';
+import { type ProcessInfo, sendSignal } from './processes.ts';
 
 /** A process usually stops immediately, but may take a moment if it is waiting for disk I/O. */
 const stopTimeoutMs = 5_000;
+/** How long a resumed parent may take to handle its signals. */
+const settleTimeoutMs = 1_000;
+const pollIntervalMs = 2;
+
+/** The processes that got SIGSTOP, by pid. Parents come before their children. */
+type Signaled = Map<number, ProcessInfo>;
 
 /**
  * Runs `read` while all processes of the tree are suspended, to prevent time-of-check to time-of-use races. For
@@ -18,7 +25,7 @@ export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T
   try {
     return await read();
   } finally {
-    resume();
+    await resume();
   }
 }
 
@@ -26,44 +33,86 @@ export async function whileSuspended<T>(tree: ProcessTree, read: () => Promise<T
  * Stops all processes of the tree and returns a function that resumes them.
  * @throws if a process does not stop in time.
  */
-export async function suspend(tree: ProcessTree): Promise<() => void> {
-  const signaledPids = new Set<number>();
-  const resume = (): void => {
-    for (const pid of signaledPids) sendSignal(pid, 'SIGCONT');
-  };
+export async function suspend(tree: ProcessTree): Promise<() => Promise<void>> {
+  const signaled: Signaled = new Map();
   try {
-    await stopAll(tree, signaledPids);
-    return resume;
+    await stopAll(tree, signaled);
+    return () => resumeAll(signaled);
   } catch (error) {
-    resume();
+    await resumeAll(signaled);
     throw error;
   }
 }
 
-async function stopAll(tree: ProcessTree, signaledPids: Set<number>): Promise<void> {
+/** Stops parents before their children, so that no parent reacts to a stopped child. */
+async function stopAll(tree: ProcessTree, signaled: Signaled): Promise<void> {
   const deadline = performance.now() + stopTimeoutMs;
+  const isRunning = ({ pid }: ProcessInfo): boolean => !isStopped(pid, signaled.has(pid));
   // Require two scans that find nothing running: a process that forks and stops during a scan hides its child from that
   // scan.
   for (let quietScans = 0; quietScans < 2; ) {
-    const runningPids = tree.scan().filter((pid) => !isStopped(pid, signaledPids));
-    for (const pid of runningPids) {
-      signaledPids.add(pid);
-      sendSignal(pid, 'SIGSTOP');
+    let running = [...tree.scanMembers().values()].filter(isRunning);
+    quietScans = running.length === 0 ? quietScans + 1 : 0;
+    while (running.length > 0) {
+      if (performance.now() > deadline) throw new Error(`the agent's process ${running[0]?.pid} does not stop`);
+      const runningPids = new Set(running.map(({ pid }) => pid));
+      for (const info of running.filter(({ ppid }) => !runningPids.has(ppid))) {
+        signaled.set(info.pid, info);
+        sendSignal(info.pid, 'SIGSTOP');
+      }
+      await sleep(pollIntervalMs);
+      running = running.filter(isRunning);
     }
-    quietScans = runningPids.length === 0 ? quietScans + 1 : 0;
-    if (quietScans > 0) continue;
-    if (performance.now() > deadline) throw new Error(`the agent's process ${runningPids[0]} does not stop`);
-    await sleep(2);
+  }
+}
+
+/**
+ * Two kinds of parent watch whether their children stop:
+ * - A shell with job control gives up waiting for a job that it finds stopped. So jobs resume before their shells.
+ * - `script` reads the queued SIGCHLD and stops itself, even if its child runs again. So it needs a second SIGCONT. It
+ *   must read that signal before the child ends, because the kernel queues only one SIGCHLD.
+ */
+async function resumeAll(signaled: Signaled): Promise<void> {
+  const isJob = ({ ppid, groupId, sessionId }: ProcessInfo): boolean => {
+    const parent = signaled.get(ppid);
+    return parent?.sessionId === sessionId && parent.groupId !== groupId;
+  };
+  const processes = [...signaled.values()];
+  for (const { pid } of [...processes.filter(isJob).reverse(), ...processes.filter((info) => !isJob(info))]) {
+    const hasQueuedSignal = hasChildSignal(pid, 'SigBlk') && hasChildSignal(pid, 'ShdPnd');
+    sendSignal(pid, 'SIGCONT');
+    if (hasQueuedSignal) await resumeUntilIdle(pid);
+  }
+}
+
+async function resumeUntilIdle(pid: number): Promise<void> {
+  const deadline = performance.now() + settleTimeoutMs;
+  while (performance.now() < deadline) {
+    await sleep(pollIntervalMs);
+    const state = readStatus(pid, 'State');
+    if (state === 'T') sendSignal(pid, 'SIGCONT');
+    else if (state !== 'R' && state !== 'D') return;
+  }
+}
+
+/** Whether SIGCHLD is among the blocked or the pending signals of the process. */
+const hasChildSignal = (pid: number, mask: 'SigBlk' | 'ShdPnd'): boolean =>
+  ((BigInt(`0x${readStatus(pid, mask) ?? 0}`) >> BigInt(constants.signals.SIGCHLD - 1)) & 1n) === 1n;
+
+/** Returns null if the process has exited, or if the system has no /proc. */
+function readStatus(pid: number, field: string): string | null {
+  try {
+    return new RegExp(`^${field}:\\s+(\\w+)`, 'm').exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1] ?? null;
+  } catch {
+    return null;
   }
 }
 
 /** On Linux, checks that every thread has stopped. On other systems, assumes that a signaled process has stopped. */
-function isStopped(pid: number, signaledPids: ReadonlySet<number>): boolean {
-  if (!isLinux) return signaledPids.has(pid);
+function isStopped(pid: number, wasSignaled: boolean): boolean {
+  if (!isLinux) return wasSignaled;
   try {
-    return readdirSync(`/proc/${pid}/task`).every((id) =>
-      isThreadStopped(`/proc/${pid}/task/${id}`, signaledPids.has(pid)),
-    );
+    return readdirSync(`/proc/${pid}/task`).every((id) => isThreadStopped(`/proc/${pid}/task/${id}`, wasSignaled));
   } catch {
     // The process has exited.
     return true;

@@ -1,7 +1,7 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
@@ -107,3 +107,24 @@ test.skipIf(noVforks)('such a process stops as soon as it no longer waits for it
     });
   }),
 );
+
+test.skipIf(process.platform !== 'linux').each([
+  ['under `script`', 'script -qec "sh work.sh" /dev/null'],
+  ['in a shell with job control', 'set -m; sh work.sh; exit $?'],
+  ['under both', `script -qec 'set -m; sh work.sh; exit $?' /dev/null`],
+])('a command %s goes on after it was suspended', async (_, command) => {
+  const mark = `still.${randomUUID()}`;
+  writeFileSync(join(folder.path, 'work.sh'), 'touch begun; until [ -e go ]; do sleep 0.02; done; exit 7');
+  const env = { PATH: process.env.PATH, SHELL: '/bin/bash', [ProcessTagVariable]: mark };
+  const child = spawn('/bin/bash', ['-c', command], { cwd: folder.path, env, detached: true });
+  const tree = new ProcessTree(mark);
+  try {
+    await waitFor('the command', () => existsSync(join(folder.path, 'begun')));
+    await whileSuspended(tree, async () => {});
+    await whileSuspended(tree, async () => writeFileSync(join(folder.path, 'go'), ''));
+    await waitFor('its end', () => child.exitCode !== null);
+    expect(child.exitCode).toBe(7);
+  } finally {
+    await tree.kill();
+  }
+});
