@@ -33,7 +33,7 @@ import {
 } from '../attempt-result.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
-import type { Executor } from '../executors/executor.ts';
+import { attachmentsFolderName, type Executor } from '../executors/executor.ts';
 import { ExistingBranchPublisher } from '../publish/existing-branch.ts';
 import { Grants } from '../publish/grants.ts';
 import { NewBranchPublisher } from '../publish/new-branch.ts';
@@ -288,7 +288,7 @@ export class JobRun {
     const task = await downloadAttachments(
       await withPullDescription(this.#job.task, forge),
       forge,
-      join(workspace.executorDir, 'attachments'),
+      join(workspace.executorDir, attachmentsFolderName),
     );
     await tests.setUp();
     if (tests.commandLines.length > 0) workspace.prepareView();

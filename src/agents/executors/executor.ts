@@ -34,6 +34,11 @@ export const costLimitOf = ({ costUsd, spentUsd = 0 }: Pick<RunLimits, 'costUsd'
  * out before the whole run does.
  */
 export const commandTimeoutFraction = 0.8;
+/** The timeout of a shell command for which the model names none. */
+export const defaultCommandTimeoutMs = 2 * 60_000;
+
+/** The folder with an issue's pictures and files, inside the executor's `folder`. */
+export const attachmentsFolderName = 'attachments';
 
 export interface ExecutorContext {
   readonly task: Task;

@@ -6,7 +6,7 @@ import { readText } from '../../base/user-input/text-file.ts';
 const maxGuidanceBytes = 64 * 1024;
 
 /** A repository's instruction file for agents, such as AGENTS.md. */
-interface Guidance {
+export interface Guidance {
   readonly path: string;
   readonly text: string;
 }
@@ -33,7 +33,7 @@ export async function findRepositoryRoot(cwd: string): Promise<string> {
   return root;
 }
 
-async function listFoldersFromRoot(cwd: string): Promise<readonly string[]> {
+export async function listFoldersFromRoot(cwd: string): Promise<readonly string[]> {
   const folders = [cwd];
   for (let folder = cwd; ; ) {
     if (await isRepositoryRoot(folder)) return folders;
@@ -55,7 +55,7 @@ async function isRepositoryRoot(folder: string): Promise<boolean> {
  * Reads a guidance file. Returns null for a symlink that points outside `root`, because following it would expose a
  * file of this PC to the model.
  */
-async function readGuidanceFile(root: string, path: string): Promise<Guidance | null> {
+export async function readGuidanceFile(root: string, path: string): Promise<Guidance | null> {
   try {
     const realPath = await realpath(path);
     if (!realPath.startsWith(root + sep)) return null;

@@ -1,8 +1,10 @@
 import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { RepositoryInstructions } from '../../../src/agents/executors/anthropic/instructions.ts';
 import { buildSystemPrompt } from '../../../src/agents/executors/anthropic/system-prompt.ts';
 import { findRepositoryRoot } from '../../../src/agents/executors/guidance.ts';
+import { writeFiles } from '../specialists/files.ts';
 import { useFolder } from '../support.ts';
 
 const folder = useFolder();
@@ -13,13 +15,15 @@ const clone = (): string => {
   mkdirSync(join(path, 'packages', 'one'), { recursive: true });
   return path;
 };
+const promptIn = async (specialist: string, cwd: string): Promise<string> =>
+  buildSystemPrompt(specialist, await RepositoryInstructions.open(cwd));
 
 test('the system prompt starts with the specialist, then has each CLAUDE.md from the repository’s root to the task’s folder', async () => {
   const root = clone();
   writeFileSync(join(folder.path, 'CLAUDE.md'), 'Not of this repository.');
   writeFileSync(join(root, 'CLAUDE.md'), 'Use tabs.');
   writeFileSync(join(root, 'packages', 'one', 'CLAUDE.md'), 'No tabs here.');
-  const text = await buildSystemPrompt('You are a tester.', join(root, 'packages', 'one'));
+  const text = await promptIn('You are a tester.', join(root, 'packages', 'one'));
   expect(text).toMatch(
     /^You are a tester\.[\s\S]*\(CLAUDE\.md\)\n\nUse tabs\.[\s\S]*\(packages\/one\/CLAUDE\.md\)\n\nNo tabs/,
   );
@@ -32,7 +36,7 @@ test('a CLAUDE.md that links out of the clone is not read', async () => {
   symlinkSync('../secret', join(root, 'CLAUDE.md'));
   symlinkSync('../../AGENTS.md', join(root, 'packages', 'one', 'CLAUDE.md'));
   writeFileSync(join(root, 'AGENTS.md'), 'Use tabs.');
-  const text = await buildSystemPrompt('', join(root, 'packages', 'one'));
+  const text = await promptIn('', join(root, 'packages', 'one'));
   expect(text).not.toContain('s3cret');
   expect(text).toContain('Use tabs.');
 });
@@ -43,7 +47,7 @@ test('outside a repository, the CLAUDE.md of a parent folder is not read', async
   writeFileSync(join(folder.path, 'a', 'CLAUDE.md'), 'Use tabs.');
   // Sandboxes of other tools create such folders, for example in /tmp.
   mkdirSync(join(folder.path, '.git'));
-  expect(await buildSystemPrompt('', inner)).not.toContain('Use tabs.');
+  expect(await promptIn('', inner)).not.toContain('Use tabs.');
 });
 
 test('the root of a clone is the folder with its git data, and not one with an empty .git', async () => {
@@ -51,4 +55,55 @@ test('the root of a clone is the folder with its git data, and not one with an e
   mkdirSync(join(root, 'packages', '.git'));
   expect(await findRepositoryRoot(join(root, 'packages', 'one'))).toBe(realpathSync(root));
   expect(await findRepositoryRoot(folder.path)).toBe(realpathSync(folder.path));
+});
+
+const filesOf = (...names: readonly string[]) => Object.fromEntries(names.map((name) => [name, 'Some text.']));
+const namesIn = (sections: readonly string[]) => sections.map((section) => /\((.*)\)/.exec(section)?.[1]);
+
+test.each([
+  {
+    title: 'every kind of CLAUDE.md, and then no AGENTS.md',
+    files: filesOf('CLAUDE.md', '.claude/CLAUDE.md', 'CLAUDE.local.md', 'AGENTS.md', 'a/AGENTS.md', 'a/b/CLAUDE.md'),
+    initial: ['CLAUDE.md', '.claude/CLAUDE.md', 'CLAUDE.local.md'],
+    later: ['a/b/CLAUDE.md'],
+  },
+  {
+    title: 'AGENTS.md where there is no CLAUDE.md',
+    files: filesOf('AGENTS.md', '.claude/AGENTS.md', 'a/AGENTS.md', 'a/b/AGENTS.md', 'a/b/CLAUDE.md'),
+    initial: ['AGENTS.md', '.claude/AGENTS.md'],
+    later: ['a/AGENTS.md', 'a/b/CLAUDE.md'],
+  },
+  {
+    title: 'imports, but not from code, comments or outside the clone',
+    files: {
+      'CLAUDE.md': '\uFEFF@docs/one.md#top\r\n`@no.md` me@no.md <!-- @no.md --> @../out.md\r\n```\r\n@no.md\r\n```',
+      'docs/one.md': 'See **@my\\ notes.md** and @../CLAUDE.md and @missing.md',
+      ...filesOf('docs/my notes.md', 'no.md', '../out.md'),
+    },
+    initial: ['CLAUDE.md', 'docs/one.md', 'docs/my notes.md'],
+    later: [],
+  },
+  {
+    title: 'imports up to four steps deep',
+    files: { 'AGENTS.md': '@1', 1: 'See @2.', 2: '@3', 3: '@4', 4: '@5', 5: 'Too deep.' },
+    initial: ['AGENTS.md', '1', '2', '3', '4'],
+    later: [],
+  },
+  {
+    title: 'rules, when their paths match',
+    files: {
+      '.claude/rules/deep/all.md': 'Always.',
+      '.claude/rules/code.md': '\uFEFF---\r\npaths: "docs, *.{js,ts}"\r\n---\r\nCode.',
+      '.claude/rules/folder.md': '---\npaths:\n  - a/b\n---\nFolder.',
+      '.claude/rules/other.md': '---\npaths: b/*.ts\n---\nOther.',
+    },
+    initial: ['.claude/rules/deep/all.md'],
+    later: ['.claude/rules/code.md', '.claude/rules/folder.md'],
+  },
+])('the instructions are $title', async ({ files, initial, later }) => {
+  const root = clone();
+  writeFiles(root, { ...files, 'a/b/c.ts': '' });
+  const instructions = await RepositoryInstructions.open(root);
+  expect(namesIn(await instructions.takeInitial())).toEqual(initial);
+  expect(namesIn(await instructions.takeFor('a/b/c.ts'))).toEqual(later);
 });

@@ -81,7 +81,8 @@ function blockEvents(block: Messages.ContentBlock, index: number): readonly Stre
       ];
     case 'thinking':
       return [
-        { type: 'content_block_start', index, content_block: { ...block, signature: '' } },
+        { type: 'content_block_start', index, content_block: { ...block, thinking: '', signature: '' } },
+        ...pieces(block.thinking).map((thinking) => delta({ type: 'thinking_delta', thinking })),
         delta({ type: 'signature_delta', signature: block.signature }),
         { type: 'content_block_stop', index },
       ];

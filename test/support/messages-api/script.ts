@@ -5,6 +5,8 @@ import type { Call } from './call.ts';
 export interface Turn {
   readonly type: 'turn';
   readonly blocks: readonly Block[];
+  /** A progress update. Its thinking block has this text only if the request asks for it. */
+  readonly narration?: string;
   readonly usage?: Partial<TurnUsage>;
   /** Other usage data returned by the API. */
   readonly moreUsage?: Partial<Messages.Usage>;

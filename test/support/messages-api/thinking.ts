@@ -15,11 +15,21 @@ interface Signed {
   readonly previous: string | null;
 }
 
-/** The thinking at the beginning of the model's reply to this call. Its text is empty, as usual. */
-export function thinkingFor(call: Call, { blocks, stopReason }: Turn): readonly Messages.ThinkingBlock[] {
-  if (blocks.length > 0) return [{ type: 'thinking', thinking: '', signature: signatureFor(call) }];
+/** The thinking at the beginning of the model's reply to this call. */
+export function thinkingFor(
+  call: Call,
+  { blocks, stopReason, narration = '' }: Turn,
+): readonly Messages.ThinkingBlock[] {
+  const thinking = showsNarration(call) ? narration : '';
+  if (blocks.length > 0) return [{ type: 'thinking', thinking, signature: signatureFor(call) }];
   // The limit was reached before the signature.
   return stopReason === 'max_tokens' ? [{ type: 'thinking', thinking: '', signature: '' }] : [];
+}
+
+export function showsNarration({ body, headers }: Call): boolean {
+  const display = (body as { thinking?: { display?: string } }).thinking?.display;
+  const hasBeta = headers['anthropic-beta']?.includes('thinking-display-updates-2026-08-18') === true;
+  return display === 'summarized' || (display === 'updates' && hasBeta);
 }
 
 function signatureFor(call: Call): string {

@@ -7,9 +7,9 @@
  */
 import { readFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { Anthropic } from '@anthropic-ai/sdk';
-import { EnvHttpProxyAgent, fetch } from 'undici';
+import { createClient } from './client.ts';
 import { Conversation } from './conversation.ts';
+import { RepositoryInstructions } from './instructions.ts';
 import { AgentLoop } from './loop.ts';
 import { buildSystemPrompt } from './system-prompt.ts';
 import { createToolset } from './tools.ts';
@@ -26,31 +26,10 @@ const stdoutFd = 1;
 
 const send = (line: WireMessage): void => void writeSync(stdoutFd, `${JSON.stringify(line)}\n`);
 
-/**
- * Disables the HTTP timeouts, because a self-hosted server may take many minutes to send its first token. The parent
- * process enforces an idle timeout instead.
- */
-const noTimeouts = { headersTimeout: 0, bodyTimeout: 0 };
-const maxTimeoutMs = 2 ** 31 - 1;
-
-/** Creates the API client. Inside a sandbox, all traffic must use the proxy from the environment, even to 127.0.0.1. */
-function createClient({ baseUrl, pass: sessionToken }: AgentRequest): Anthropic {
-  return new Anthropic({
-    apiKey: sessionToken,
-    authToken: null,
-    baseURL: baseUrl,
-    // `AgentLoop` retries failed calls itself, so that it can report the reason for each wait.
-    maxRetries: 0,
-    timeout: maxTimeoutMs,
-    // Use `fetch` from the same undici as the dispatcher: Node's built-in `fetch` uses another version.
-    fetch: fetch as unknown as typeof globalThis.fetch,
-    fetchOptions: { dispatcher: new EnvHttpProxyAgent({ noProxy: '', ...noTimeouts }) as never },
-  });
-}
-
 async function runAgent(request: AgentRequest): Promise<AgentLoopOutcome> {
-  const toolset = createToolset(request.cwd, request, request.commandMs);
-  const system = await buildSystemPrompt(request.specialist, request.cwd);
+  const instructions = await RepositoryInstructions.open(request.cwd);
+  const toolset = createToolset(request, instructions);
+  const system = await buildSystemPrompt(request.specialist, instructions);
   const conversation = await Conversation.open(request.sessionDir, { ...request, system, tools: toolset.tools });
   const verb = conversation.isResumed ? 'goes on' : 'begins';
   send({ type: 'progress', text: `session ${conversation.id} ${verb} (${request.model})` });

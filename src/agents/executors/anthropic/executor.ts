@@ -20,6 +20,7 @@ import { PriceList } from '../api-proxy/prices.ts';
 import { runMeteredAnthropic } from '../api-proxy/run-metered.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import {
+  attachmentsFolderName,
   commandTimeoutFraction,
   type Executor,
   type ExecutorContext,
@@ -133,6 +134,7 @@ export class AnthropicExecutor implements Executor {
       prompt,
       followUp,
       cwd: sandboxCwd,
+      attachmentsDir: join(context.folder, attachmentsFolderName),
       sessionDir,
       turns: limits.turns,
       commandMs: Math.floor(limits.idleMs * commandTimeoutFraction),

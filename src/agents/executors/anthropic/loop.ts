@@ -6,6 +6,7 @@ import { clip } from '../../../base/lines.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Conversation } from './conversation.ts';
 import { classifyFailure } from './failures.ts';
+import { narratesInThinking, narrationParams, rejectsNarration } from './narration.ts';
 import { describeToolUse, summarizeToolInput, type Toolset } from './tools.ts';
 import {
   type AgentLoopOutcome,
@@ -40,6 +41,7 @@ export interface AgentLoopDeps {
 export class AgentLoop {
   readonly #deps: AgentLoopDeps;
   #remainingTurns: number;
+  #asksForNarration: boolean;
   #consecutiveFailures = 0;
   #lastHeartbeatMs = 0;
   /** The texts with which the model finished its work. There are several if a user's note made the model continue. */
@@ -48,6 +50,7 @@ export class AgentLoop {
   constructor(deps: AgentLoopDeps) {
     this.#deps = deps;
     this.#remainingTurns = deps.request.turns;
+    this.#asksForNarration = narratesInThinking(deps.request.model);
   }
 
   async run(): Promise<AgentLoopOutcome> {
@@ -76,6 +79,7 @@ export class AgentLoop {
     const runner = client.beta.messages.toolRunner({
       model: request.model,
       max_tokens: maxTokens,
+      ...(this.#asksForNarration && narrationParams),
       // Two prompt cache breakpoints. The first follows the system prompt, which never changes. The API places the
       // second at the end of the conversation.
       system: [{ type: 'text', text: conversation.systemPrompt, cache_control: { type: 'ephemeral' } }],
@@ -151,10 +155,10 @@ export class AgentLoop {
         return (await conversation.compact())
           ? null
           : this.#restartConversation('the conversation is too long for the model');
-      case 'refusal':
-        return this.#restartConversation(
-          `the model refused: ${stop_details?.explanation ?? (text || 'it gave no reason')}`,
-        );
+      case 'refusal': {
+        const explanation = stop_details?.type === 'refusal' ? stop_details.explanation : null;
+        return this.#restartConversation(`the model refused: ${explanation ?? (text || 'it gave no reason')}`);
+      }
       default:
         return toFailedOutcome(`the model stopped, for the reason \`${stop_reason}\``);
     }
@@ -168,6 +172,10 @@ export class AgentLoop {
       case 'final':
         return toFailedOutcome(failure.reason);
       case 'refused':
+        if (this.#asksForNarration && rejectsNarration(failure.reason)) {
+          this.#asksForNarration = false;
+          return null;
+        }
         return this.#restartConversation(failure.reason);
       case 'quota':
         return failure;
@@ -210,6 +218,7 @@ export class AgentLoop {
   #reportReply({ content }: BetaMessage): void {
     for (const block of content) {
       if (block.type === 'text') this.#reportText(block.text.trim());
+      if (block.type === 'thinking') this.#reportText(block.thinking.trim());
       if (block.type === 'tool_use') this.#reportToolUse(block);
     }
   }

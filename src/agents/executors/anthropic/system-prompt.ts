@@ -1,4 +1,4 @@
-import { readRepositoryGuidance } from '../guidance.ts';
+import type { RepositoryInstructions } from './instructions.ts';
 
 const generalInstructions = [
   'You are a software engineer who works alone on one task in a repository, with the tools that you are given. Nobody can',
@@ -10,10 +10,10 @@ const generalInstructions = [
  * Builds the system prompt from the specialist's prompt, the general instructions and the repository's guidance files,
  * such as CLAUDE.md.
  */
-export async function buildSystemPrompt(specialistPrompt: string, cwd: string): Promise<string> {
-  const guidance = await readRepositoryGuidance(cwd, ['CLAUDE.md']);
-  const guidanceSections = guidance.map(
-    ({ path, text }) => `## The repository's own guidance for whoever works on it (${path})\n\n${text}`,
-  );
+export async function buildSystemPrompt(
+  specialistPrompt: string,
+  instructions: RepositoryInstructions,
+): Promise<string> {
+  const guidanceSections = await instructions.takeInitial();
   return [specialistPrompt.trim(), generalInstructions, ...guidanceSections].filter((part) => part !== '').join('\n\n');
 }

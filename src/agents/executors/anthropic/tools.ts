@@ -1,11 +1,13 @@
+import { tmpdir } from 'node:os';
 import type { BetaRunnableTool } from '@anthropic-ai/sdk/lib/tools/BetaRunnableTool';
-import { ToolError } from '@anthropic-ai/sdk/lib/tools/ToolError';
 import { betaAgentToolset20260401 } from '@anthropic-ai/sdk/tools/agent-toolset/node';
 import { oneLine } from '../../../base/lines.ts';
-import type { Specialist } from '../../specialists/specialist.ts';
+import { defaultCommandTimeoutMs } from '../executor.ts';
+import type { RepositoryInstructions } from './instructions.ts';
+import type { AgentRequest } from './wire-protocol.ts';
 
-/** Number of characters to keep at each end of a tool result that is too long. */
-const headTailLength = 32 * 1024;
+/** The SDK's shell allows no more. */
+const maxCommandTimeoutMs = 295_000;
 const maxDetailLength = 200;
 
 export interface Toolset {
@@ -14,25 +16,23 @@ export interface Toolset {
   close(): Promise<void>;
 }
 
-type ToolRules = Pick<Specialist, 'tools' | 'disallowedTools'>;
-
 /**
  * Creates the SDK's agent tools that the rules allow. Rules use Claude Code's tool names, and are case-insensitive.
  * This executor cannot restrict a tool's arguments. An allow rule like `Bash(git:*)` therefore allows nothing, and a
  * deny rule like `Bash(rm:*)` removes the whole tool.
  */
 export function createToolset(
-  cwd: string,
-  { tools: allowedTools, disallowedTools }: ToolRules,
-  commandTimeoutMs: number,
+  { cwd, attachmentsDir, tools: allowedTools, disallowedTools, commandMs }: AgentRequest,
+  instructions: RepositoryInstructions,
 ): Toolset {
   const allowedNames = allowedTools === null ? null : new Set(allowedTools.map((name) => name.toLowerCase()));
   const deniedNames = new Set(disallowedTools.map((rule) => rule.replace(/\(.*/s, '').toLowerCase()));
-  const tools = betaAgentToolset20260401({ workdir: cwd })
+  const tools = betaAgentToolset20260401({ workdir: cwd, allowedRoots: [attachmentsDir, tmpdir()] })
     .filter((tool) => (allowedNames === null || allowedNames.has(nameOf(tool))) && !deniedNames.has(nameOf(tool)))
-    .map((tool) => withLimits(tool, commandTimeoutMs));
+    .map((tool) => (nameOf(tool) === 'bash' ? withRestart(withTimeout(tool, commandMs)) : tool))
+    .map((tool) => (nameOf(tool) === 'read' ? withInstructions(tool, instructions) : tool));
   return {
-    tools,
+    tools: inSequence(tools),
     isAllowed: (name) => tools.some((tool) => nameOf(tool) === name),
     close: async () => {
       for (const tool of tools) await tool.close?.();
@@ -42,32 +42,59 @@ export function createToolset(
 
 const nameOf = (tool: BetaRunnableTool): string => ('name' in tool ? tool.name : '');
 
-/**
- * Wraps a tool to limit its run time and the length of its result. A hanging command fails with a timeout, and the
- * agent continues.
- */
-function withLimits(tool: BetaRunnableTool, commandTimeoutMs: number): BetaRunnableTool {
-  const run: BetaRunnableTool['run'] = async (input, context) => {
-    try {
-      return truncateMiddle(
-        await tool.run(nameOf(tool) === 'bash' ? capTimeout(input, commandTimeoutMs) : input, context),
-      );
-    } catch (error) {
-      throw error instanceof ToolError ? new ToolError(truncateMiddle(error.content)) : error;
-    }
-  };
-  return { ...tool, run };
+type Run = BetaRunnableTool['run'];
+
+/** The SDK starts all calls of a reply at once, so two edits of one file would overwrite each other. */
+function inSequence(tools: readonly BetaRunnableTool[]): BetaRunnableTool[] {
+  let previous: Promise<unknown> = Promise.resolve();
+  return tools.map((tool) => {
+    const run: Run = (input, context) => {
+      const result = previous.then(() => tool.run(input, context));
+      previous = result.catch(() => {});
+      return result;
+    };
+    return { ...tool, run };
+  });
 }
 
-const capTimeout = (input: { readonly timeout_ms?: unknown }, commandTimeoutMs: number) =>
-  typeof input.timeout_ms === 'number' && input.timeout_ms > commandTimeoutMs
-    ? { ...input, timeout_ms: commandTimeoutMs }
-    : input;
+/** A hanging command fails with a timeout before the whole run does. */
+function withTimeout(bash: BetaRunnableTool, commandMs: number) {
+  const maxMs = Math.min(commandMs, maxCommandTimeoutMs);
+  const description = [
+    'Runs a bash command. The shell keeps its folder, variables and background jobs between calls.',
+    `A command has ${Math.min(defaultCommandTimeoutMs, maxMs)} ms, or up to ${maxMs} ms with timeout_ms.`,
+    'Run longer work in the background, with its output in a file.',
+  ].join(' ');
+  const run: Run = (input, context) => {
+    const requestedMs = input.timeout_ms > 0 ? input.timeout_ms : defaultCommandTimeoutMs;
+    return bash.run({ ...input, timeout_ms: Math.min(requestedMs, maxMs) }, context);
+  };
+  return { ...bash, description, run };
+}
 
-function truncateMiddle<Content>(content: Content): Content | string {
-  if (typeof content !== 'string' || content.length <= 2 * headTailLength) return content;
-  const omittedCount = content.length - 2 * headTailLength;
-  return `${content.slice(0, headTailLength)}\n[… ${omittedCount} characters are left out …]\n${content.slice(-headTailLength)}`;
+/** A timeout, `exit` or a failure under `set -e` ends the shell. The SDK then refuses all commands until a restart. */
+function withRestart(bash: BetaRunnableTool): BetaRunnableTool {
+  const run: Run = async (input, context) => {
+    try {
+      await bash.run({ command: ':' }, context);
+    } catch {
+      await bash.run({ restart: true }, context);
+    }
+    return bash.run(input, context);
+  };
+  return { ...bash, run };
+}
+
+/** Adds the instructions that apply to a file, such as the CLAUDE.md of its folder, to the file's content. */
+function withInstructions(read: BetaRunnableTool, instructions: RepositoryInstructions): BetaRunnableTool {
+  const run: Run = async (input, context) => {
+    const content = await read.run(input, context);
+    const sections = await instructions.takeFor(input.file_path);
+    if (sections.length === 0) return content;
+    const text = ['[The file ends here.]', ...sections].join('\n\n');
+    return typeof content === 'string' ? `${content}\n${text}` : [...content, { type: 'text', text }];
+  };
+  return { ...read, run };
 }
 
 /** Formats a tool call for users, for example `Bash: npm test`. */

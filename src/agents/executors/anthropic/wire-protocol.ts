@@ -18,6 +18,7 @@ export const agentRequestSchema = z.object({
   /** The message that continues the session in `sessionDir`. Null starts a new session. */
   followUp: z.string().nullable(),
   cwd: z.string(),
+  attachmentsDir: z.string(),
   sessionDir: z.string(),
   /** Maximum number of model calls. */
   turns: z.number(),

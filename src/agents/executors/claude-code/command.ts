@@ -9,7 +9,13 @@ import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts
 import { copySkills, emptyPersonalConfig } from '../../specialists/personal.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import { readConversationModel } from '../cli/session-files.ts';
-import { commandTimeoutFraction, costLimitOf, type ExecutorContext, type RunLimits } from '../executor.ts';
+import {
+  commandTimeoutFraction,
+  costLimitOf,
+  defaultCommandTimeoutMs,
+  type ExecutorContext,
+  type RunLimits,
+} from '../executor.ts';
 import { findRepositoryRoot } from '../guidance.ts';
 import { type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
 import { type ClaudeModelAccess, setUpProxyAccess, setUpSubscriptionAccess } from './access.ts';
@@ -45,7 +51,6 @@ const defaultTools = [
 ];
 const defaultModel = 'sonnet';
 const maxCommandTimeoutMs = 10 * 60_000;
-const defaultCommandTimeoutMs = 2 * 60_000;
 
 /** With these options, the CLI accepts messages while it works, and echoes each one when the model receives it. */
 const streamingInputOptions = ['--input-format', '--replay-user-messages'] as const;

@@ -9,6 +9,8 @@ import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
 const contentBlockSchema = z.object({
   type: z.string(),
   text: z.string().optional(),
+  /** Newer models say here what they do between tool calls. Empty for hidden reasoning. */
+  thinking: z.string().optional(),
   id: z.string().optional(),
   name: z.string().optional(),
   input: z.record(z.string(), z.unknown()).optional(),

@@ -19,8 +19,12 @@ export function formatClaudeEvent(event: ClaudeEvent, cwd: string): readonly str
   }
 }
 
-function formatAssistantBlock({ type, text = '', name, input = {} }: ContentBlock, cwd: string): readonly string[] {
+function formatAssistantBlock(
+  { type, text = '', thinking, name, input = {} }: ContentBlock,
+  cwd: string,
+): readonly string[] {
   if (type === 'text') return text.split('\n');
+  if (thinking) return thinking.trim().split('\n');
   return type === 'tool_use' && name !== undefined
     ? [`> ${name} ${describeInput(input, cwd)}`.trimEnd(), ...formatInputDetails(input)]
     : [];

@@ -92,8 +92,9 @@ export class ClaudeTranscript {
     }
   }
 
-  #onAssistantBlock({ type, text = '', id, name, input = {} }: ContentBlock): readonly ExecutorEvent[] {
+  #onAssistantBlock({ type, text = '', thinking, id, name, input = {} }: ContentBlock): readonly ExecutorEvent[] {
     if (type === 'text') return progressEvents(firstLine(text, maxProgressLength));
+    if (thinking) return progressEvents(firstLine(thinking, maxProgressLength));
     if (type !== 'tool_use' || name === undefined) return [];
     const detail = describeInput(input, this.#cwd);
     if (id !== undefined) setBounded(this.#toolUseDescriptions, id, detail, maxTrackedToolUses);

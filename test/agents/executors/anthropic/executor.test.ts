@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, test } from 'vitest';
 import { AnthropicExecutor, findCodePaths } from '../../../../src/agents/executors/anthropic/executor.ts';
@@ -19,8 +20,10 @@ import {
   uses,
 } from '../../../support/messages-api/script.ts';
 import { MessagesApi } from '../../../support/messages-api/server.ts';
+import { showsNarration } from '../../../support/messages-api/thinking.ts';
 import { inVirtualTime } from '../../../support/virtual-time.ts';
 import { waitFor } from '../../../support/wait.ts';
+import { writeFiles } from '../../specialists/files.ts';
 
 const backoffMs = [100, 200, 300];
 
@@ -35,6 +38,76 @@ async function executorOf(script: Script): Promise<AnthropicExecutor> {
 }
 const bash = (command: string) => turn([uses('bash', { command })]);
 const done = turn([says('all done')]);
+const read = (file_path: string) => uses('read', { file_path });
+const resultsOf = (call = api.calls.at(-1)): unknown[] =>
+  (call?.messages ?? []).flatMap(blocksOf).flatMap(({ type, content }) => (type === 'tool_result' ? [content] : []));
+
+describe('the tools', () => {
+  test('of one reply run in order, also after one has failed', async () => {
+    const edit = (word: string) =>
+      uses('edit', { file_path: 'a.txt', old_string: word, new_string: word.toUpperCase() });
+    const calls = [
+      uses('bash', { command: 'echo one two three > a.txt' }),
+      ...['one', 'missing', 'two', 'three'].map(edit),
+      uses('bash', { command: 'cp a.txt b.txt' }),
+    ];
+    await bench.run(await executorOf(conversation([turn(calls), done])));
+    expect(bench.read('b.txt')).toBe('ONE TWO THREE\n');
+  });
+
+  test('read an issue’s pictures and files, and nothing else beside the clone', async () => {
+    const folder = join(bench.cwd, '../agent/attachments');
+    const data = 'R0lGODlhAQABAAAAACwAAAAAAQABAAACAkQBADs=';
+    writeFiles(folder, { 'file-1.log': 'It broke.', '../other.txt': 'Not attached.' });
+    writeFileSync(join(folder, 'picture-1.gif'), data, 'base64');
+    const calls = ['picture-1.gif', 'file-1.log', '../other.txt'].map((name) => read(join(folder, name)));
+    await bench.run(await executorOf(conversation([turn(calls), done])));
+    expect(resultsOf()).toEqual([
+      [{ type: 'image', source: { type: 'base64', media_type: 'image/gif', data } }],
+      'It broke.',
+      expect.stringContaining('outside'),
+    ]);
+  });
+
+  test('bring the instructions of a folder with its first file', async () => {
+    writeFiles(bench.cwd, { 'AGENTS.md': 'Use tabs.', 'web/AGENTS.md': 'Use hooks.', 'web/a': 'A', 'web/b': 'B' });
+    await bench.run(await executorOf(conversation([turn([read('web/a'), read('web/b')]), done])));
+    expect(api.calls[0]?.system).toMatch(/Use tabs\.$/);
+    expect(resultsOf()).toEqual([expect.stringMatching(/^A\n.*Use hooks\.$/s), 'B']);
+  });
+
+  test('go on after a failure under `set -e`, while a server runs in the background', async () => {
+    const commands = ['sleep 300 & word=before', 'set -e; echo $word; false', 'echo after'];
+    await bench.run(await executorOf(conversation([...commands.map(bash), done])));
+    expect(resultsOf().slice(1)).toEqual([expect.stringMatching(/^before\n\[The shell is gone/), 'after']);
+  });
+});
+
+describe('narration in thinking blocks', () => {
+  const narrated = conversation([turn([uses('bash', { command: 'true' })], { narration: 'Now the tests.' }), done]);
+
+  test('is logged', async () => {
+    await bench.run(await executorOf(narrated));
+    expect(bench.events).toContainEqual({ type: 'output', line: 'Now the tests.' });
+    expect(api.objections).toEqual([]);
+  });
+
+  test('is not asked of an older model', async () => {
+    await bench.run(await executorOf(narrated), { specialist: { model: 'claude-sonnet-4-6' } });
+    expect(api.calls.map(showsNarration)).toEqual([false, false]);
+  });
+
+  test('is given up if a gateway rejects it', async () => {
+    const rejected = refusal(
+      400,
+      'invalid_request_error',
+      "thinking.display: Input should be 'summarized' or 'omitted'",
+    );
+    const executor = await executorOf((call) => (showsNarration(call) ? rejected : narrated(call)));
+    expect(await bench.run(executor)).toMatchObject({ type: 'finished' });
+    expect(api.calls.map(showsNarration)).toEqual([true, false, false]);
+  });
+});
 
 describe('the session', () => {
   const idIn = (lines: readonly string[]): readonly string[] =>
@@ -88,13 +161,15 @@ describe('a conversation that is too long', () => {
     expect(api.calls).toHaveLength(1);
   });
 
-  test('is avoided by cutting the middle out of a long tool result', async () => {
-    const executor = await executorOf(conversation([bash('seq 1 15000; echo the end'), done]));
+  test('is avoided by moving the rest of a long output to a file', async () => {
+    const executor = await executorOf((call) => {
+      const [, file] = /saved to: (\S+)/.exec(String(resultsOf(call)[0])) ?? [];
+      return [bash('seq 1 15000; echo the end'), bash(`tail -1 ${file}`)][call.turnsSoFar] ?? done;
+    });
     await bench.run(executor);
-    const [result] = (api.calls.at(-1)?.messages ?? []).flatMap(blocksOf).filter(({ type }) => type === 'tool_result');
-    expect(String(result?.content)).toMatch(/characters are left out/);
-    expect(String(result?.content)).toMatch(/the end$/);
-    expect(String(result?.content).length).toBeLessThan(66_000);
+    const [start, end] = resultsOf();
+    expect(String(start).length).toBeLessThan(31_000);
+    expect(end).toBe('the end');
   });
 });
 
@@ -159,13 +234,13 @@ test('a specialist gets only those tools of its file that the executor supports'
   expect(api.calls[0]?.tools).toEqual(['read', 'grep']);
 });
 
-test('a command that hangs is stopped, and the run continues', async () => {
-  const hangs = turn([uses('bash', { command: 'sleep 300', timeout_ms: 600_000 })]);
-  const executor = await executorOf(conversation([hangs, done]));
+test('a command that hangs is stopped, and the model gets its output and a new shell', async () => {
+  const hangs = turn([uses('bash', { command: 'echo so far; sleep 300', timeout_ms: 600_000 })]);
+  const executor = await executorOf(conversation([hangs, bash('echo after'), done]));
   // A command may take 80 % of this limit. The rest is for reporting its timeout.
   const limits = { idleMs: 1_000 };
   expect(await inVirtualTime(() => bench.run(executor, { limits }))).toMatchObject({ type: 'finished' });
-  expect(JSON.stringify(api.calls.at(-1)?.messages)).toContain('timed out after 800ms');
+  expect(resultsOf()).toEqual([expect.stringMatching(/timed out after 0\.8s.*so far/s), 'after']);
 });
 
 test('the API key is not in the memory of the agent’s processes', async () => {

@@ -129,3 +129,14 @@ describe('a line that the CLI prints in pieces', () => {
     expect(hear([...endless, 'y', ...recorded('finished')]).transcript.result?.is_error).toBe(false);
   });
 });
+
+test('narration in a thinking block is logged and shown, and hidden reasoning is not', () => {
+  const content = ['', 'Found it.\nNow the test.'].map((thinking) => ({ type: 'thinking', thinking, signature: 'x' }));
+  expect(
+    new ClaudeTranscript('/clone').push(JSON.stringify({ type: 'assistant', message: { content } }), 'stdout'),
+  ).toEqual([
+    { type: 'output', line: 'Found it.' },
+    { type: 'output', line: 'Now the test.' },
+    { type: 'progress', text: 'Found it.' },
+  ]);
+});
