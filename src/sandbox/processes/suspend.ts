@@ -70,7 +70,8 @@ async function stopAll(tree: ProcessTree, signaled: Signaled): Promise<void> {
  * Two kinds of parent watch whether their children stop:
  * - A shell with job control gives up waiting for a job that it finds stopped. So jobs resume before their shells.
  * - `script` reads the queued SIGCHLD and stops itself, even if its child runs again. So it needs a second SIGCONT. It
- *   must read that signal before the child ends, because the kernel queues only one SIGCHLD.
+ *   must read each SIGCHLD before the child ends, because the kernel queues only one. So the child's own children resume
+ *   later. Nothing helps if the child ends by itself in the instant that it resumes.
  */
 async function resumeAll(signaled: Signaled): Promise<void> {
   const isJob = ({ ppid, groupId, sessionId }: ProcessInfo): boolean => {
@@ -81,18 +82,27 @@ async function resumeAll(signaled: Signaled): Promise<void> {
   for (const { pid } of [...processes.filter(isJob).reverse(), ...processes.filter((info) => !isJob(info))]) {
     const hasQueuedSignal = hasChildSignal(pid, 'SigBlk') && hasChildSignal(pid, 'ShdPnd');
     sendSignal(pid, 'SIGCONT');
-    if (hasQueuedSignal) await resumeUntilIdle(pid);
+    const hasStoppedItself = hasQueuedSignal && (await resumeUntilIdle(pid));
+    if (!hasStoppedItself) continue;
+    // A child sends another SIGCHLD when it wakes up.
+    for (const child of processes.filter(({ ppid }) => ppid === pid)) await resumeUntilIdle(child.pid);
+    await resumeUntilIdle(pid);
   }
 }
 
-async function resumeUntilIdle(pid: number): Promise<void> {
+/** Waits until the process sleeps. Returns whether it needed a SIGCONT on the way. */
+async function resumeUntilIdle(pid: number): Promise<boolean> {
   const deadline = performance.now() + settleTimeoutMs;
-  while (performance.now() < deadline) {
+  let wasStopped = false;
+  for (let state = readStatus(pid, 'State'); /[RDT]/.test(state ?? ''); state = readStatus(pid, 'State')) {
+    if (state === 'T') {
+      wasStopped = true;
+      sendSignal(pid, 'SIGCONT');
+    }
+    if (performance.now() > deadline) break;
     await sleep(pollIntervalMs);
-    const state = readStatus(pid, 'State');
-    if (state === 'T') sendSignal(pid, 'SIGCONT');
-    else if (state !== 'R' && state !== 'D') return;
   }
+  return wasStopped;
 }
 
 /** Whether SIGCHLD is among the blocked or the pending signals of the process. */

@@ -109,9 +109,9 @@ test.skipIf(noVforks)('such a process stops as soon as it no longer waits for it
 );
 
 test.skipIf(process.platform !== 'linux').each([
-  ['under `script`', 'script -qec "sh work.sh" /dev/null'],
+  ['under `script`', `script -qec 'sh work.sh; exit $?' /dev/null`],
   ['in a shell with job control', 'set -m; sh work.sh; exit $?'],
-  ['under both', `script -qec 'set -m; sh work.sh; exit $?' /dev/null`],
+  ['under both', `script -qec '(set -m; sh work.sh; exit $?); exit $?' /dev/null`],
 ])('a command %s goes on after it was suspended', async (_, command) => {
   const mark = `still.${randomUUID()}`;
   writeFileSync(join(folder.path, 'work.sh'), 'touch begun; until [ -e go ]; do sleep 0.02; done; exit 7');
