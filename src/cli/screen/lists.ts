@@ -125,11 +125,12 @@ const highlightSelected = (
     return id !== null && id === selectedId ? highlightLine(line, width) : line;
   });
 
-/**
- * Fraction of a task line that the title takes. An 80-column terminal then has room for a status such as `PR #101 ·
- * approved, CI passed`.
- */
+/** The fraction of a task line that the title takes, if its state leaves that much. */
 const titleWidthRatio = 0.55;
+/** Enough to recognize a task. */
+const minTitleWidth = 12;
+/** For a title next to a question or an error, which may be too long for any line. */
+const readableTitleWidth = 24;
 
 function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   if (row.id === null)
@@ -137,8 +138,14 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
       span(` ${groupHeadings[row.group]}`, 'bold', ...(row.group === 'person' ? (['red'] as const) : [])),
       span(` ${row.count}`, 'dim'),
     ];
-  const titleWidth = Math.floor((width - 4) * titleWidthRatio);
   const statusLabel = workLabel(row.work, row.group, state.nameOf, state.nowMs);
+  const sharedWidth = width - 4;
+  const leftByState = sharedWidth - widthOf(statusSpan(statusLabel).text);
+  const hasFreeText = row.work.current.question !== null || row.work.waitsFor === 'retry';
+  const titleWidth = Math.min(
+    Math.floor(sharedWidth * titleWidthRatio),
+    Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
+  );
   return [span('   '), fitSpan(span(state.titleOf(row.work.origin)), titleWidth), span(' '), statusSpan(statusLabel)];
 }
 

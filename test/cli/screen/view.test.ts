@@ -9,7 +9,7 @@ import { encodeLine, plainText, span, toAsciiLine } from '../../../src/cli/scree
 import { renderScreen } from '../../../src/cli/screen/view.ts';
 import { type StatusJson, statusJson, taskJson } from '../../../src/peer/control/json.ts';
 import { assign } from '../../../src/protocol/state.ts';
-import { type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { withStatus } from '../../../src/view/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
@@ -332,4 +332,22 @@ it('says that a person is needed while no PC watches a repository, and until whe
   const lines = renderScreen(stateOf(status, 80, 24)).map(plainText);
   expect(lines.slice(1, 3).join('').trim()).toBe(`Needs you: ${text}`);
   expect(lines.join()).toContain('Fix it');
+});
+
+it.each([80, 160])('at %i columns the title gives way to the state', (columns) => {
+  const result = {
+    branch: 'peer/task-3f9a1b2c',
+    commit: 'a'.repeat(40) as CommitId,
+    pullRequest: null,
+    verified: false,
+  };
+  const view = makeView(`Fix the greeting ${'and more '.repeat(20)}`);
+  const task = withStatus({
+    ...taskJson(view),
+    state: 'done',
+    createdAt: new Date(nowMs).toISOString(),
+    result,
+  } as TaskJson);
+  const lines = renderScreen(stateOf({ ...statusJson(new FakeService()), tasks: [task] }, columns, 24)).map(plainText);
+  expect(lines.join('\n')).toMatch(/Fix the greeting.*… branch peer\/task-3f9a1b2c · its checks fail/);
 });
