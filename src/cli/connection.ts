@@ -2,7 +2,7 @@ import { CliError, ExitCodes } from '../base/exit.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import { locateHome } from '../peer/home/home.ts';
 import { type Context, clientOf } from './context.ts';
-import { withProgress } from './output/progress.ts';
+import { joinAsGuest } from './run/guests.ts';
 
 export interface MeshConnection extends AsyncDisposable {
   readonly client: ControlClient;
@@ -27,9 +27,21 @@ export async function connectToMesh(
     const fix = 'start one with `peer start`, or join a mesh with `peer join CODE`';
     throw new CliError(ExitCodes.noPeer, `no peer is running here, and this PC is not in a mesh: ${fix}`);
   }
-  const { joinAsClient } = await import('./client-mode.ts');
-  const progressText = 'no peer is running on this PC: looking for the others of the mesh';
-  // Joining can take 15 s. Show progress even if the output is piped, so that the command does not appear to hang.
-  const joining = joinAsClient(context, mesh, needsTasks);
-  return { ...(await withProgress({ ...context, isTerminal: true }, progressText, joining)), isTemporaryClient: true };
+  const { joinAsClient } = await import('./client/client-mode.ts');
+  return { ...(await joinAsClient(context, mesh, needsTasks)), isTemporaryClient: true };
+}
+
+export interface ReadingConnection extends MeshConnection {
+  /** True if no peer has answered. The tasks are those that this PC has stored, and cannot change. */
+  readonly isOffline?: boolean;
+}
+
+/** Like `connectToMesh`, for a command that only reads. It needs no peer at all if this PC has stored tasks. */
+export async function connectToRead(context: Context, taskArgument?: string): Promise<ReadingConnection> {
+  const client = clientOf(context);
+  const guest = await joinAsGuest(client, context.env);
+  if (guest !== null) return { ...guest, client, isTemporaryClient: false };
+  const { openReader } = await import('./client/reader.ts');
+  const reader = await openReader(context, taskArgument);
+  return reader === null ? connectToMesh(context, { needsTasks: true }) : { ...reader, isTemporaryClient: true };
 }

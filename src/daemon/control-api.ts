@@ -6,9 +6,10 @@ import { serveControl } from '../peer/control/server.ts';
 import { socketPath } from '../peer/home/socket.ts';
 import { pageHandlers } from './http-api.ts';
 import { memberHandlers } from './mesh/routes.ts';
-import { forgeHandlers } from './requests/forge.ts';
+import { askForge, forgeHandlers } from './requests/forge.ts';
 import { createPauseSaver } from './requests/pause.ts';
 import { createDraftBuilder } from './requests/tasks.ts';
+import { findWaitingWork } from './requests/waiting-work.ts';
 import type { RunningPeer } from './running-peer.ts';
 import { updateHandlers } from './updater/routes.ts';
 import type { RunningWatcher } from './watching/start-watching.ts';
@@ -33,6 +34,7 @@ export async function serveControlApi(
     readCosts: readCosts,
     handlers: {
       ...forgeHandlers(context.env),
+      forgeWaiting: ({ body }) => askForge(() => findWaitingWork(peer, body)),
       ...(!isAlone && memberHandlers(service, meshFile, rollout)),
       ...(rollout && updateHandlers(service, rollout)),
       ...pageHandlers(httpApi, home),

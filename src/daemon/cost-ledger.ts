@@ -4,6 +4,7 @@ import { messageOf } from '../base/exit.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { every } from '../base/supervisor.ts';
 import { tasksJson } from '../peer/control/json.ts';
+import type { View } from '../peer/core/view.ts';
 import type { Log } from '../peer/driver.ts';
 import { tryReadFile, writeAtomically } from '../peer/home/files.ts';
 import type { PeerService } from '../peer/service.ts';
@@ -56,15 +57,12 @@ export async function openCostLedger(
 ): Promise<CostLedger> {
   let savedText = (await tryReadFile(path)) ?? '';
   let ledger = parseLedger(savedText);
-  const updateLedgerAndGetRunningCosts = (): readonly CostRow[] => {
-    const tasks = tasksJson(service.view());
-    const nowMs = now();
-    ledger = updateLedger(ledger, endedAttemptCosts(tasks), nowMs);
-    return runningAttemptCosts(tasks, nowMs);
+  const update = (): Ledger => {
+    ledger = updateLedger(ledger, service.view(), now());
+    return ledger;
   };
   const save = async (): Promise<void> => {
-    updateLedgerAndGetRunningCosts();
-    const text = serializeLedger(ledger);
+    const text = serializeLedger(update());
     if (text === savedText) return;
     await writeAtomically(path, text);
     savedText = text;
@@ -73,14 +71,7 @@ export async function openCostLedger(
   const stopSaving = every('saving the costs', saveIntervalMs, save);
   await trySave();
   return {
-    rows: () => {
-      const runningRows = updateLedgerAndGetRunningCosts();
-      return sumRows([
-        ...ledger.rows,
-        ...recoverMissedCosts(ledger, service.view().tombstones(), now()),
-        ...runningRows,
-      ]);
-    },
+    rows: () => listCosts(update(), service.view(), now()),
     [Symbol.asyncDispose]: async () => {
       stopSaving();
       await trySave();
@@ -88,7 +79,21 @@ export async function openCostLedger(
   };
 }
 
-function updateLedger({ seenAt, gaps, rows }: Ledger, endedRows: readonly CostRow[], nowMs: number): Ledger {
+/** Like `openCostLedger`, but never writes the file. For commands that run while the peer is off. */
+export async function readCostLedger(service: Pick<PeerService, 'view'>, path: string): Promise<CostLedger['rows']> {
+  const text = (await tryReadFile(path)) ?? '';
+  return () => listCosts(updateLedger(parseLedger(text), service.view(), Date.now()), service.view(), Date.now());
+}
+
+const listCosts = (ledger: Ledger, view: View, nowMs: number): readonly CostRow[] =>
+  sumRows([
+    ...ledger.rows,
+    ...recoverMissedCosts(ledger, view.tombstones(), nowMs),
+    ...runningAttemptCosts(tasksJson(view), nowMs),
+  ]);
+
+function updateLedger({ seenAt, gaps, rows }: Ledger, view: View, nowMs: number): Ledger {
+  const endedRows = endedAttemptCosts(tasksJson(view));
   const tasksRetainedFrom = nowMs - defaultTiming.endedTaskRetentionMs;
   const firstDay = dayText(nowMs - retentionMs);
   return {

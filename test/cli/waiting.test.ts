@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { formatLocalTime } from '../../src/base/console-text.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';
-import { findBlockingCause } from '../../src/cli/run.ts';
+import { findBlockingCause } from '../../src/cli/run/run.ts';
 import { decline, groupDeclines } from '../../src/election/placement.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';

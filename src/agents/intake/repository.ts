@@ -186,7 +186,7 @@ export interface IssueReference {
 }
 
 /** Parses an issue number, `owner/name#7`, or an issue URL on the configured GitHub server. Throws RepositoryError. */
-export function parseIssue(text: string, env: Environment): IssueReference {
+export function parseIssue(text: string, env: Environment, allowsPull = false): IssueReference {
   const {
     host = null,
     owner = null,
@@ -200,7 +200,7 @@ export function parseIssue(text: string, env: Environment): IssueReference {
     throw new RepositoryError('not-an-issue', `${host} is not the ${forge.name} in use: ${fix}`);
   }
   if (number === null || (name !== null && owner === null)) return throwNotAnIssue(text.trim());
-  if (isPull) {
+  if (isPull && !allowsPull) {
     throw new RepositoryError('not-an-issue', `${cleanPastedText(text)} is a pull request: give the URL of an issue`);
   }
   return { number, repository: owner === null || name === null ? null : { type: 'github', owner, name } };

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
 import type { LogChunkJson } from '../../peer/control/schemas.ts';
-import { connectToMesh } from '../connection.ts';
+import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
@@ -24,10 +24,14 @@ export function addLogsCommand(program: Command, context: Context): void {
     .option('--json', 'as JSON, one object a line')
     .addHelpText('after', '\nExamples:\n  peer logs 3f9a --follow\n  peer logs 3f9a --attempt 1')
     .action(async (id: string, flags: Flags) => {
-      await using connection = await connectToMesh(context, { needsTasks: true });
+      await using connection = await connectToRead(context, id);
       const { client } = connection;
       const { attempt = null, follow = false, json } = flags;
-      const request = { id: await resolveTaskArgument(context, client, id), attempt, follow };
+      const request = {
+        id: await resolveTaskArgument(context, client, id),
+        attempt,
+        follow: follow && !connection.isOffline,
+      };
       const printer = new LogLinePrinter(context);
       try {
         for await (const chunk of new LogStream(context, client, request).chunks()) {

@@ -4,7 +4,7 @@ import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
 import { joinWords } from '../../view/cause-text.ts';
 import { Statuses } from '../../view/statuses.ts';
 import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/task-text.ts';
-import { connectToMesh } from '../connection.ts';
+import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
@@ -26,7 +26,7 @@ export function addTasksCommand(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer tasks\n  peer tasks --status needs-answer,failed --json')
     .action(async ({ json, status: wanted }: { json?: boolean; status?: readonly string[] }) => {
-      await using connection = await connectToMesh(context, { needsTasks: true });
+      await using connection = await connectToRead(context);
       const status = await connection.client.status();
       const tasks = status.tasks.filter(
         (task) => wanted?.some((word) => [task.status, statusWord(task)].includes(word)) ?? true,
@@ -46,7 +46,7 @@ export function addTaskCommand(program: Command, context: Context): void {
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 3f9a\n  peer task 3f9a --json')
     .action(async (id: string, { json, verbose = false }: { json?: boolean; verbose?: boolean }) => {
-      await using connection = await connectToMesh(context, { needsTasks: true });
+      await using connection = await connectToRead(context, id);
       const { client } = connection;
       const [task, peers] = await Promise.all([
         client.task(await resolveTaskArgument(context, client, id)),
@@ -68,7 +68,7 @@ export function addOpenCommand(program: Command, context: Context): void {
     .option('--json', 'print the address as JSON')
     .addHelpText('after', '\nExamples:\n  peer open 7\n  peer open 7 --print')
     .action(async (id: string, { print: shouldOnlyPrint, json }: { print?: boolean; json?: boolean }) => {
-      await using connection = await connectToMesh(context, { needsTasks: true });
+      await using connection = await connectToRead(context, id);
       const { client } = connection;
       const task = await client.task(await resolveTaskArgument(context, client, id));
       const url = latestWebUrlOf(task, await client.tasks());

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { connectToMesh } from '../connection.ts';
+import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { parseDayCount, parseMonth } from '../option-parsers.ts';
 
@@ -31,7 +31,7 @@ Examples:
       const { dayRangeOf, describeCosts } = await import('./describe-costs.ts');
       const { createNameLookup } = await import('../../view/task-text.ts');
       const [from, to] = dayRangeOf(flags, Date.now());
-      await using connection = await connectToMesh(context, { needsTasks: true });
+      await using connection = await connectToRead(context);
       const costs = await connection.client.call('costs', { query: { from, to } });
       const nameOf = createNameLookup({ peers: [], names: costs.names });
       context.out(

@@ -1,5 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
+import { checkResultText, foldChecks, proofTexts } from '../../view/check-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
   answerHint,
@@ -104,8 +105,10 @@ export function createTextPrinter(context: Context): TaskPrinter {
       const time = new Date(lastPrintedMs).toTimeString().slice(0, 8);
       print(context, `${time}  ${text}`, time.length + 2);
     }
-    if (isFinal(task) && task.plan !== undefined) context.out(planLines(task.plan, context.columns).join('\n'));
-    if (isFinal(task)) for (const line of formatResultLines(task, nameOf)) print(context, line, 2);
+    if (!isFinal(task)) return;
+    const agentText = task.plan ?? task.summary;
+    if (agentText !== undefined) context.out(planLines(agentText, context.columns).join('\n'));
+    for (const line of formatResultLines(task, nameOf)) print(context, line, 2);
   };
 }
 
@@ -115,10 +118,20 @@ function formatResultLines(task: TaskJson, nameOf: PeerNameLookup): readonly str
   const { introLines: agentMessageLines } = splitQuestion(task.question ?? '');
   return [
     ...agentMessageLines.map((line) => `said: ${line}`),
+    ...formatEvidence(task),
     // The next line of progress often replaces the verdict before it is sent.
     ...(task.result?.verified === true ? ['verified: its checks pass'] : []),
     `${statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
     ...(nextStepHint === null ? [] : [nextStepHint]),
+  ];
+}
+
+function formatEvidence({ result }: TaskJson): readonly string[] {
+  const { shown, summary } = foldChecks(result?.checks ?? [], result?.omittedChecks);
+  return [
+    ...shown.map((check) => `check: ${check.command}: ${checkResultText(check.result, check.reason, check.tests)}`),
+    ...(summary === null ? [] : [`checks: ${summary}`]),
+    ...(result?.proof ? [`proof: ${proofTexts[result.proof]}`] : []),
   ];
 }
 

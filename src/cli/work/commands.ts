@@ -3,7 +3,7 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/task-name.ts';
-import { connectToMesh } from '../connection.ts';
+import { connectToMesh, connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
@@ -67,7 +67,7 @@ const formatHeading = (task: TaskJson, ageText: string, isEmpty: boolean): strin
  * while the pager runs.
  */
 async function fetchWork<T>(context: Context, id: string, read: (client: ControlClient, task: TaskJson) => Promise<T>) {
-  await using connection = await connectToMesh(context, { needsTasks: true });
+  await using connection = await connectToRead(context, id);
   const { client } = connection;
   const task = await client.task(await resolveTaskArgument(context, client, id));
   return { task, ...(await withProgress(context, 'fetching the saved work', read(client, task))) };
@@ -91,7 +91,9 @@ Examples:
   peer checkout 3f9a --take`,
     )
     .action(async (id: string, flags: CheckoutFlags) => {
-      await using connection = await connectToMesh(context, { needsTasks: true });
+      await using connection = await (flags.take === true
+        ? connectToMesh(context, { needsTasks: true })
+        : connectToRead(context, id));
       const { client } = connection;
       const task = await client.task(await resolveTaskArgument(context, client, id));
       const { checkout } = await import('./checkout.ts');

@@ -51,6 +51,8 @@ export interface TaskOptions {
   readonly timeout?: number;
   /** Whether to submit an issue even if it is closed or its task has ended. */
   readonly again?: boolean;
+  /** Whether the command also takes the address of a pull request. */
+  readonly allowsPull?: boolean;
 }
 
 /** The environment and working directory of a request. Relative paths resolve against `cwd`. */
@@ -102,7 +104,7 @@ export async function createIssueRequest(
   text: string,
   flags: TaskOptions,
 ): Promise<SubmitRequest> {
-  const { number, repository: issueRepository } = parseIssue(text, context.env);
+  const { number, repository: issueRepository } = parseIssue(text, context.env, flags.allowsPull);
   if (issueRepository !== null && flags.repo === undefined)
     return { type: 'issue', number, repository: issueRepository };
   const { url: serverUrl } = forgeAddress(context.env);

@@ -31,7 +31,7 @@ const formatError = (error: Error): string =>
     ? `${error.message} where the peer runs, then run \`peer stop\` and \`peer start\``
     : error.message;
 
-async function askForge<T>(ask: () => Promise<T>): Promise<T> {
+export async function askForge<T>(ask: () => Promise<T>): Promise<T> {
   try {
     return await ask();
   } catch (error) {

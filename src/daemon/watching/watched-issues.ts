@@ -271,6 +271,7 @@ export class WatchedIssues implements WatcherMesh {
     return this.#tasksOnPull(prefix).map(({ task: { body }, state }) => ({
       key: body.key,
       hasEnded: isTerminal(state),
+      isDone: state.phase.name === 'done',
       threadIds: body.source.type === 'pull' ? body.source.threads : [],
       messages: [
         ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
@@ -304,8 +305,27 @@ export class WatchedIssues implements WatcherMesh {
     draft: FollowUpDraft,
     repository: FollowedRepository,
   ): ReturnType<WatcherMesh['submitFollowUp']> {
+    if (originalTaskId !== null && this.#lookup().task(originalTaskId) === null) return 'done';
+    const completed = await this.completeFollowUp(originalTaskId, draft, repository);
+    if (completed.limits.budgetUsd === 0) {
+      this.warnFollowUpProblem(repository, draft.source.number, 'its budget is spent');
+      return 'budget-spent';
+    }
+    const reply = await this.#service.sendCommand({
+      type: 'submit',
+      draft: draftSchema.parse(completed),
+      again: false,
+    });
+    return reply.type === 'refused' ? 'later' : 'done';
+  }
+
+  /** Gives a follow-up the options of the original task, and what is left of its budget. That may be 0. */
+  async completeFollowUp(
+    originalTaskId: TaskId | null,
+    draft: FollowUpDraft,
+    repository: FollowedRepository,
+  ): Promise<Draft> {
     const originalTask = originalTaskId === null ? null : this.#lookup().task(originalTaskId);
-    if (originalTaskId !== null && originalTask === null) return 'done';
     const baseDraft =
       originalTask === null ? await this.#draftForExternalPull(draft, repository) : draftOfTask(originalTask.task);
     const { budgetUsd } = baseDraft.limits;
@@ -316,20 +336,16 @@ export class WatchedIssues implements WatcherMesh {
     ];
     const spentUsd = tasks.reduce((sum, { state }) => addUsd(sum, state.spentUsd), 0);
     const unspentUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
-    if (unspentUsd === 0) {
-      this.warnFollowUpProblem(repository, draft.source.number, 'its budget is spent');
-      return 'budget-spent';
-    }
     const limits = { ...baseDraft.limits, budgetUsd: unspentUsd };
     const source = originalTask === null ? draft.source : { ...draft.source, origin: formatOriginalTask(baseDraft) };
     // The plan is carried out.
     const answers = baseDraft.answers?.filter(({ plan }) => plan === undefined);
-    const reply = await this.#service.sendCommand({
-      type: 'submit',
-      draft: draftSchema.parse({ ...baseDraft, ...draft, source, limits, answers }),
-      again: false,
-    });
-    return reply.type === 'refused' ? 'later' : 'done';
+    return { ...baseDraft, ...draft, source, limits, answers };
+  }
+
+  /** Returns the drafts of the unfinished tasks on a pull request. Submitting one again returns its task. */
+  listOpenDrafts(prefix: string): Draft[] {
+    return this.#tasksOnPull(prefix).flatMap(({ task, state }) => (isTerminal(state) ? [] : [draftOfTask(task)]));
   }
 
   /** Builds the default task draft for a follow-up on a pull request that the mesh did not open. */

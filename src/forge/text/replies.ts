@@ -157,3 +157,7 @@ export function toConversationReply({ threadId, marker, body }: ReviewReply): Re
 /** Returns the thread id in a reply made by `toConversationReply`, or null for any other comment. */
 export const parseAnsweredThread = (body: string): number | null =>
   Number(/<!-- issue-mesh: event \S+ thread (\d+) -->/.exec(body)?.[1]) || null;
+
+/** Returns the id of the review or top-level comment that a reply of `buildReplies` answers, or null. */
+export const parseAnsweredRequest = (body: string): number | null =>
+  Number(/<!-- issue-mesh: event \S+ (?:review|comment) (\d+) -->/.exec(body)?.[1]) || null;

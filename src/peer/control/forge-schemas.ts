@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { knownRepositorySchema } from '../../protocol/record.ts';
+import { knownRepositorySchema, localDraftSchema } from '../../protocol/record.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 
 export const issueRequestSchema = z.strictObject({
@@ -73,4 +73,14 @@ export const branchPullSchema = z
     isInFork: z.boolean(),
     isIntegrationBranch: z.boolean(),
   })
+  .nullable();
+
+/** `budgetUsd` replaces what is left of the pull request's budget. */
+export const waitingRequestSchema = repositoryNameSchema.extend({
+  number: z.int().positive(),
+  budgetUsd: z.number().nonnegative().nullable(),
+});
+/** The tasks that a pull request needs, most urgent first. `notes` say what no agent can fix. Null for an issue. */
+export const waitingWorkSchema = z
+  .object({ head: z.string(), drafts: z.array(localDraftSchema), notes: z.array(z.string()) })
   .nullable();

@@ -208,6 +208,10 @@ export const routes = {
     body: { PullQuery: forge.pullRequestSchema },
     response: { Pull: forge.branchPullSchema },
   }),
+  forgeWaiting: post('/api/github/waiting', {
+    body: { WaitingQuery: forge.waitingRequestSchema },
+    response: { WaitingWork: forge.waitingWorkSchema },
+  }),
   forgeRights: post('/api/github/rights', {
     body: { Repository: forge.repositoryNameSchema },
     response: { Permissions: forge.permissionReportSchema },

@@ -7,8 +7,9 @@ import { findHolds, holdPull } from '../../forge/hold.ts';
 import type { LineComment, MergeRules, Pull, PullFingerprint } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { onceMarker } from '../../forge/text/marker.ts';
+import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
-import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import { type CommitId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
@@ -27,6 +28,7 @@ import {
 } from './plan/state.ts';
 import {
   type FollowedRepository,
+  type FollowUpDraft,
   type FollowUpMesh,
   type FollowUpTask,
   stopResumeIssueOf,
@@ -105,6 +107,49 @@ export class Follower {
     for (const number of this.#states.keys())
       if (!pulls.some((pull) => pull.number === number)) this.#states.delete(number);
     await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
+  }
+
+  /**
+   * Returns the follow-ups that an open pull request needs now, most urgent first, and the comments that a poll would
+   * post. Changes nothing. What a failed or cancelled task has left unanswered still waits.
+   */
+  async listWaiting(tracked: TrackedPull, read: Pull): Promise<{ followUps: FollowUpDraft[]; notes: string[] }> {
+    const { forge, mesh } = this.#deps;
+    const tasks = mesh.listFollowUps(pullKeyPrefix(forge.name, read.number)).filter(({ isDone }) => isDone);
+    const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
+    const acknowledgedCommentIds = [
+      ...(tracked.acknowledgedCommentIds ?? []),
+      ...(await this.#listAnswered(snapshot.pull)),
+    ];
+    const trackedPull = { ...tracked, acknowledgedCommentIds };
+    const followUps: FollowUpDraft[] = [];
+    const notes: string[] = [];
+    // A person asks now, so nothing waits for reviewers to be quiet.
+    const afterAllDelays = wallMs(Number.MAX_SAFE_INTEGER);
+    await runPlan(
+      { ...snapshot, trackedPull, canAutoMerge: false, isMeshFull: false },
+      { cache: emptyPullCache },
+      afterAllDelays,
+      {
+        runQuery: (query) => this.#runQuery(snapshot.pull, query),
+        perform: async (action) => {
+          if (action.type === 'submit') followUps.push(action.draft);
+          if (action.type === 'say') notes.push(action.text);
+          return 'done';
+        },
+      },
+    );
+    return { followUps, notes };
+  }
+
+  /** Lists the requests that have a reply on the forge. A PC that works alone does not know the tasks of the others. */
+  async #listAnswered({ conversation }: OpenPull): Promise<readonly number[]> {
+    const ids: number[] = [];
+    for (const { by, body } of conversation) {
+      const id = parseAnsweredRequest(body);
+      if (id !== null && by !== null && (by.isBot || (await this.#deps.canRequestWork(by.login)))) ids.push(id);
+    }
+    return ids;
   }
 
   #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {

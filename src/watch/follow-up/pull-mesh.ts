@@ -24,6 +24,8 @@ export interface TrackedPull {
 export interface FollowUpTask {
   readonly key: TaskKey;
   readonly hasEnded: boolean;
+  /** Whether it has ended with a result. */
+  readonly isDone?: boolean;
   readonly cancelledAt: WallMs | null;
   /** The commit that the task pushed. */
   readonly commit: CommitId | null;

@@ -3,8 +3,7 @@ import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfFailed, nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { answerMarker, isMeshComment } from '../../forge/text/marker.ts';
-import { isMeshPullComment } from '../../forge/text/replies.ts';
+import { answerMarker } from '../../forge/text/marker.ts';
 import { type Comment, type IssueEvent, toCommentEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
@@ -12,20 +11,13 @@ import { hasLabel, serverHashOf, type Watch, watchKeyOf } from '../../protocol/w
 import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
+import { createRequestRules } from '../follow-up/request-rules.ts';
 import { requireWriteAccess, Writers } from '../writers.ts';
 import { Feed } from './feed.ts';
 import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
 import type { WatcherMesh } from './mesh.ts';
-import { type PeerCommand, parsePeerCommand } from './peer-command.ts';
-import {
-  findLabelling,
-  findPullFor,
-  hasInstructions,
-  relevantSince,
-  type TriggerEvent,
-  toTrigger,
-} from './triggers.ts';
+import { findLabelling, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
 
 const maxRejectedTriggers = 20;
 
@@ -72,32 +64,14 @@ export class RepositoryWatcher {
     this.#mesh = mesh;
     this.#now = now;
     this.#onTrigger = onTrigger;
-    const isAuthorized = async (login: string): Promise<boolean> =>
-      !login.endsWith('[bot]') && this.#writers.has(login);
-    const parseUnambiguousCommand = (body: string): PeerCommand | null => {
-      const command =
-        isMeshComment(body) || isMeshPullComment(body)
-          ? null
-          : parsePeerCommand(body, (word) => mesh.isSpecialty(word));
-      return command?.isVague ? null : command;
-    };
     this.#pullRequestFollower = new Follower({
       forge,
       mesh,
       now,
-      canRequestWork: isAuthorized,
-      isWorkRequest: ({ issue, at, body }, pull) => {
-        const command = parseUnambiguousCommand(body);
-        if (command === null || !hasInstructions(command, body)) return false;
-        return issue === pull || findPullFor({ at, text: body }, mesh.rounds(issueKey(this.watch, issue))) === pull;
-      },
-      handleCommand: async (issue, { by, body, at }, isReply) => {
-        const command = parseUnambiguousCommand(body);
-        if (command === null) return false;
-        const isRecent = at >= relevantSince(this.watch, this.#now());
-        if (isRecent && (await isAuthorized(by))) this.#history.add({ issue, type: command.type, at });
-        return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
-      },
+      ...createRequestRules(watch, mesh, this.#writers, {
+        history: this.#history,
+        since: () => relevantSince(this.watch, now()),
+      }),
       listAdoptedPulls: () => this.#pullCommands.listAdoptedPulls(),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
       lastAskedAt: (issue) => this.#history.startedAt(issue),

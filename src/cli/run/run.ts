@@ -1,27 +1,33 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
-import type { SubmitRequest } from '../daemon/requests/draft.ts';
-import { runPeer } from '../daemon/run-peer.ts';
-import type { StartFlags } from '../daemon/startup/start-options.ts';
-import { forgeAddress } from '../forge/address.ts';
-import { checkToken } from '../forge/open.ts';
-import type { ControlClient } from '../peer/control/client.ts';
-import { locateHome } from '../peer/home/home.ts';
-import { loadMesh } from '../peer/home/mesh.ts';
-import type { Cause } from '../protocol/causes.ts';
-import { formatRepository } from '../protocol/record.ts';
-import { parseTaskKey } from '../protocol/values/task-key.ts';
-import { localCauseText } from '../view/cause-text.ts';
-import type { TaskJson } from '../view/task-json.ts';
-import { isEnded } from '../view/task-text.ts';
-import { needsUserAction } from '../view/wait-reason.ts';
-import { type Context, clientOf } from './context.ts';
-import { rejectOnInterrupt } from './follow/interrupt.ts';
-import { withProgress } from './output/progress.ts';
-import { submitRequests } from './submit.ts';
-import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
+import { CliError, type ExitCode, ExitCodes, usageError } from '../../base/exit.ts';
+import type { SubmitRequest } from '../../daemon/requests/draft.ts';
+import { runPeer } from '../../daemon/run-peer.ts';
+import type { StartFlags } from '../../daemon/startup/start-options.ts';
+import { forgeAddress } from '../../forge/address.ts';
+import { checkToken } from '../../forge/open.ts';
+import type { ControlClient } from '../../peer/control/client.ts';
+import { locateHome } from '../../peer/home/home.ts';
+import { loadMesh } from '../../peer/home/mesh.ts';
+import { StoreError } from '../../peer/store/store.ts';
+import type { Cause } from '../../protocol/causes.ts';
+import { formatRepository } from '../../protocol/record.ts';
+import { parseTaskKey } from '../../protocol/values/task-key.ts';
+import { localCauseText } from '../../view/cause-text.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isEnded } from '../../view/task-text.ts';
+import { needsUserAction } from '../../view/wait-reason.ts';
+import { type Context, clientOf } from '../context.ts';
+import type { FollowGuard } from '../follow/follow.ts';
+import { rejectOnInterrupt } from '../follow/interrupt.ts';
+import { withProgress } from '../output/progress.ts';
+import { submitRequests } from '../submit.ts';
+import { parseSubmitFlags, type SubmitFlags } from '../submit-flags.ts';
+import { answerPull, fetchWaitingWork, type NumberedRequest } from './answer-pull.ts';
+import { hasGuests, joinAsGuest } from './guests.ts';
 
 const pollIntervalMs = 500;
+/** A peer that stops hands over its work within 10 s. One that starts on a busy PC may take longer. */
+const lockTimeoutMs = 60_000;
 
 export type RunFlags = SubmitFlags & Pick<StartFlags, 'executor' | 'command' | 'sandbox'>;
 
@@ -30,15 +36,55 @@ export type RunFlags = SubmitFlags & Pick<StartFlags, 'executor' | 'command' | '
  * duration of the command. `loadStartFlags` returns this command's options merged with those of the last `peer start`.
  */
 export async function run(context: Context, flags: RunFlags, loadStartFlags: () => Promise<StartFlags>): Promise<void> {
-  const submitFlags = { ...flags, follow: true };
+  const submitFlags = { ...flags, follow: true, allowsPull: true };
   const requests = await parseSubmitFlags(context, submitFlags);
-  const client = clientOf(context);
-  if (await client.isPeerRunning()) {
-    const ignoredFlags = (['executor', 'command', 'sandbox'] as const).filter((name) => flags[name] !== undefined);
-    const explanation = 'a peer is running here, and uses its own agent: `peer stop` first, or leave the option out';
-    for (const name of ignoredFlags) context.err(`note: --${name} has no effect: ${explanation}`);
-    return submitRequests(context, submitFlags, requests);
+  const deadline = performance.now() + lockTimeoutMs;
+  for (;;) {
+    await using guest = await joinAsGuest(clientOf(context), context.env);
+    if (guest !== null) {
+      const ignoredFlags = (['executor', 'command', 'sandbox'] as const).filter((name) => flags[name] !== undefined);
+      const explanation = 'a peer is running here, and uses its own agent: `peer stop` first, or leave the option out';
+      for (const name of ignoredFlags) context.err(`note: --${name} has no effect: ${explanation}`);
+      return await carryOut(context, submitFlags, requests);
+    }
+    try {
+      return await runAlone(context, submitFlags, requests, loadStartFlags);
+    } catch (error) {
+      // Another peer is starting or stopping here. Soon this command can use it, or start its own.
+      if (!(error instanceof StoreError && error.code === 'locked') || performance.now() > deadline) throw error;
+      await delay(pollIntervalMs);
+    }
   }
+}
+
+/** Does the new work, and then answers the pull requests. The first task that does not succeed sets the exit code. */
+async function carryOut(
+  context: Context,
+  flags: SubmitFlags,
+  requests: readonly SubmitRequest[],
+  guard?: FollowGuard,
+  followedIds: string[] = [],
+): Promise<void> {
+  const pulls: NumberedRequest[] = [];
+  const newWork: SubmitRequest[] = [];
+  for (const request of requests) {
+    if (request.type === 'issue' && (await fetchWaitingWork(context, flags, request)) !== null) pulls.push(request);
+    else newWork.push(request);
+  }
+  const exitCodes: ExitCode[] = [];
+  const taskContext: Context = { ...context, setExitCode: (code) => void exitCodes.push(code) };
+  if (newWork.length > 0) await submitRequests(taskContext, flags, newWork, guard, followedIds);
+  for (const pull of pulls) await answerPull(taskContext, flags, pull, guard, followedIds);
+  context.setExitCode(exitCodes.find((code) => code !== ExitCodes.done) ?? ExitCodes.done);
+}
+
+async function runAlone(
+  context: Context,
+  submitFlags: SubmitFlags,
+  requests: readonly SubmitRequest[],
+  loadStartFlags: () => Promise<StartFlags>,
+): Promise<void> {
+  const client = clientOf(context);
   await withProgress(context, `checking the ${forgeAddress(context.env).name} login`, checkLogin(context, requests));
   const peerReady = Promise.withResolvers<void>();
   const quietContext: Context = {
@@ -56,7 +102,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
   );
   await withProgress(context, 'starting', Promise.race([peerReady.promise, peerExit]));
   let finalExitCode: ExitCode = ExitCodes.done;
-  let hasQuestion = false;
+  const followedTasks = new Map<string, TaskJson>();
   // Track which tasks this command submitted. The PC may also store older tasks, and other commands may use the same
   // peer.
   let preexistingIds: ReadonlySet<string> = new Set();
@@ -72,16 +118,10 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
     await clearStaleUnavailability(client);
     preexistingIds = new Set((await client.tasks()).map(({ id }) => id));
     const onTaskUpdate = (task: TaskJson): Promise<void> => {
-      hasQuestion ||= task.question !== null;
+      followedTasks.set(task.id, task);
       return assertNotBlocked(client, task);
     };
-    await submitRequests(
-      { ...context, setExitCode: recordExitCode },
-      submitFlags,
-      requests,
-      onTaskUpdate,
-      submittedTaskIds,
-    );
+    await carryOut({ ...context, setExitCode: recordExitCode }, submitFlags, requests, onTaskUpdate, submittedTaskIds);
   } catch (error) {
     if (!(error instanceof CliError) || error.exitCode === ExitCodes.noPeer) throw error;
     const wasAnyCancelled = await cancelPromptTasks(
@@ -97,16 +137,30 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
       `interrupted: ${hasOpenIssueTask ? 'the same command continues the work' : cancelText}`,
     );
   } finally {
-    await waitForOtherCommands(context, async () =>
-      (await fetchOpenTasksSinceStart()).some((task) => !isFromThisCommand(task)),
+    await waitForOtherCommands(
+      context,
+      async () =>
+        (await hasGuests(context.env)) || (await fetchOpenTasksSinceStart()).some((task) => !isFromThisCommand(task)),
     );
     await client.call('stop');
     await peerExit;
   }
   const startCommand =
     (await loadMesh(locateHome(context.env), context.env)) === null ? 'peer init`, then `peer start' : 'peer start';
-  if (hasQuestion) context.err(`to answer, first start a peer: \`${startCommand}\``);
+  const tasks = [...followedTasks.values()];
+  if (context.isTerminal) for (const hint of tasks.slice(-1).flatMap(readingHints)) context.err(hint);
+  if (tasks.some(({ question }) => question !== null))
+    context.err(`to answer, first start a peer: \`${startCommand}\``);
   else if (context.isTerminal) context.err(await nextStepHint(context, finalExitCode));
+}
+
+function readingHints({ id, repository, result }: TaskJson): readonly string[] {
+  const shortId = id.slice(0, 8);
+  const pull = result?.pullRequest;
+  return [
+    `to see more: \`peer task ${shortId}\`, \`peer logs ${shortId}\`, \`peer diff ${shortId}\``,
+    ...(pull ? [`after a review, or if CI fails: \`peer run ${repository}#${pull.number}\``] : []),
+  ];
 }
 
 /**
@@ -215,7 +269,7 @@ async function cancelPromptTasks(client: ControlClient, submittedTasks: readonly
 }
 
 /**
- * Waits until the tasks of other commands have ended. A second `peer run` on this PC uses the same temporary peer,
+ * Waits until other commands and their tasks have ended. A second `peer run` on this PC uses the same temporary peer,
  * which must not stop while that work is running.
  */
 async function waitForOtherCommands(context: Context, hasOtherTasks: () => Promise<boolean>): Promise<void> {

@@ -1,0 +1,61 @@
+import { nullIfRefused } from '../../forge/errors.ts';
+import { slugOf } from '../../forge/names.ts';
+import { openForge } from '../../forge/open.ts';
+import { ControlError } from '../../peer/control/errors.ts';
+import type { RouteRequest } from '../../peer/control/routes.ts';
+import type { Draft } from '../../protocol/record.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
+import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { Follower } from '../../watch/follow-up/follower.ts';
+import { findPushObstacle } from '../../watch/follow-up/open-pull.ts';
+import { createRequestRules } from '../../watch/follow-up/request-rules.ts';
+import { Writers } from '../../watch/writers.ts';
+import type { RunningPeer } from '../running-peer.ts';
+import { WatchedIssues } from '../watching/watched-issues.ts';
+
+/**
+ * Drafts a task for each thing that waits on a pull request, by the rules of a watch. Changes nothing. Returns null if
+ * the number names no pull request that this peer can see.
+ * @throws ForgeError or ControlError
+ */
+export async function findWaitingWork(
+  { context, service, offer, log }: RunningPeer,
+  { number, budgetUsd, ...requestedName }: RouteRequest<'forgeWaiting'>['body'],
+): Promise<{ head: string; drafts: Draft[]; notes: string[] } | null> {
+  const server = openForge(context.env);
+  const issue = await nullIfRefused(server.repository(requestedName).tracker.fetchIssue(number));
+  if (!issue?.isPull) return null;
+  const repository = issue.repository ?? requestedName;
+  const forge = server.repository(repository);
+  const mesh = new WatchedIssues(context, service, offer.catalogue, log);
+  const pull = await forge.reviews.fetchPull(number);
+  const name = `${slugOf(repository)}#${number}`;
+  const obstacle =
+    pull.state === 'open' ? findPushObstacle(pull) : `${name} is ${pull.state}: give an open pull request, or an issue`;
+  if (obstacle !== null) throw new ControlError('conflict', obstacle);
+  const unfinished = mesh.listOpenDrafts(pullKeyPrefix(repository, number));
+  if (unfinished.length > 0) return { head: pull.head, drafts: unfinished, notes: [] };
+
+  const now = () => wallMs(Date.now());
+  const ownPull = mesh.listMeshPulls(repository).find((tracked) => tracked.number === number);
+  const tracked = ownPull ?? { number, task: null, issue: null, askedAt: now() };
+  const follower = new Follower({
+    forge,
+    mesh,
+    now,
+    ...createRequestRules(repository, mesh, new Writers(forge)),
+    listAdoptedPulls: () => [],
+    // This request is newer than any stop.
+    isStopped: () => false,
+    lastResumedAt: () => null,
+  });
+  const { followUps, notes } = await follower.listWaiting(tracked, pull);
+  const drafts: Draft[] = [];
+  for (const followUp of followUps) {
+    const draft = await mesh.completeFollowUp(tracked.task, followUp, { ...repository, budgetUsd: null });
+    const limits = { ...draft.limits, budgetUsd: budgetUsd ?? draft.limits.budgetUsd };
+    if (limits.budgetUsd === 0) throw new ControlError('conflict', `the budget of ${name} is spent: add --budget-usd`);
+    drafts.push({ ...draft, limits });
+  }
+  return { head: pull.head, drafts, notes };
+}

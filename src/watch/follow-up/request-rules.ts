@@ -1,0 +1,41 @@
+import type { RepositoryName } from '../../forge/names.ts';
+import { isMeshComment } from '../../forge/text/marker.ts';
+import { isMeshPullComment } from '../../forge/text/replies.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { issueKey } from '../../protocol/values/task-key.ts';
+import type { TriggerHistory } from '../intake/history.ts';
+import type { WatcherMesh } from '../intake/mesh.ts';
+import { type PeerCommand, parsePeerCommand } from '../intake/peer-command.ts';
+import { findPullFor, hasInstructions } from '../intake/triggers.ts';
+import type { Writers } from '../writers.ts';
+import type { FollowerDeps } from './follower.ts';
+
+/** Decides which comments on a pull request ask for work. A watch passes `recent`, to record stops and starts. */
+export function createRequestRules(
+  repository: RepositoryName,
+  mesh: Pick<WatcherMesh, 'isSpecialty' | 'rounds'>,
+  writers: Writers,
+  recent?: { readonly history: TriggerHistory; readonly since: () => WallMs },
+): Pick<FollowerDeps, 'canRequestWork' | 'isWorkRequest' | 'handleCommand'> {
+  const canRequestWork = async (login: string): Promise<boolean> => !login.endsWith('[bot]') && writers.has(login);
+  const parseUnambiguousCommand = (body: string): PeerCommand | null => {
+    if (isMeshComment(body) || isMeshPullComment(body)) return null;
+    const command = parsePeerCommand(body, (word) => mesh.isSpecialty(word));
+    return command?.isVague ? null : command;
+  };
+  return {
+    canRequestWork,
+    isWorkRequest: ({ issue, at, body }, pull) => {
+      const command = parseUnambiguousCommand(body);
+      if (command === null || !hasInstructions(command, body)) return false;
+      return issue === pull || findPullFor({ at, text: body }, mesh.rounds(issueKey(repository, issue))) === pull;
+    },
+    handleCommand: async (issue, { by, body, at }, isReply) => {
+      const command = parseUnambiguousCommand(body);
+      if (command === null) return false;
+      if (recent !== undefined && at >= recent.since() && (await canRequestWork(by)))
+        recent.history.add({ issue, type: command.type, at });
+      return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
+    },
+  };
+}
