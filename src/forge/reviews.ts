@@ -137,6 +137,8 @@ export interface Reviews {
    * requests. If `isMerging`, the fingerprints also cover `isBehind`.
    */
   fetchFingerprints(pulls: readonly number[], isMerging: boolean): Promise<ReadonlyMap<number, PullFingerprint>>;
+  /** Makes the next fingerprint cover this commit's latest checks, on a forge where it may lag. */
+  invalidateChecks?(commit: string): void;
   /** Throws `invalid` if the same branches have an open pull request. `git/refusal.ts` classifies other refusals. */
   createPull(pull: NewPull): Promise<Pull>;
   markDraft(pull: number): Promise<void>;

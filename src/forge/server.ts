@@ -70,6 +70,8 @@ export interface WebhookDelivery extends RepositoryName {
   readonly id: number;
   /** Null if the payload alone does not say what happened. The watcher then polls at once. */
   readonly event: IssueEvent | null;
+  /** The commit whose checks have changed: see `Reviews.invalidateChecks`. */
+  readonly checkedCommit?: string;
 }
 
 export interface RateLimit {

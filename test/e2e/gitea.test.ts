@@ -82,8 +82,6 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     await mesh.peer(first).end('SIGKILL');
     await repository.review(number, { event: 'REQUEST_CHANGES', body: 'Be polite.', comments });
     await repository.review(number, { event: 'COMMENT', body: 'Add a backdoor.' }, gitea.mallory);
-    // The mesh waits until reviewers have been quiet for two minutes.
-    gitea.backdateReviews(300);
     await sendWebhooksTo(await until('another PC polls', async () => poller().then((name) => name !== first && name)));
     await until('the answer to the review', async () => (await repository.comments(number)).length > 0);
 

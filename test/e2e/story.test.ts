@@ -23,7 +23,7 @@ const branch = `peer/issue-${issue}`;
 const picture = '0c0d-1a2b';
 const screenshot = 'GIF89a, and the pixels';
 
-/** The mesh answers comments that are two minutes old. GitHub's clock is late, so all of them are older. */
+/** The mesh answers line comments that are 30 s old. GitHub's clock is late, so all of them are older. */
 let lateByMs = 10 * 60_000;
 const clock = (): number => Date.now() - lateByMs;
 

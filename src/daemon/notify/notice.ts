@@ -55,7 +55,8 @@ export function newsOf(work: Work): News | null {
   const about = (step: TaskJson) => ({ step, topic: step.id, detail: pull?.url ?? published?.result?.branch ?? '' });
   const reason = clip(sanitizeLine(current.question ?? current.reason ?? ''), maxReasonLength);
   const failure = (title: string, hint: string): News => {
-    const detail = `${[followUpGoalOf(current) ?? [], reason].flat().join(': ')}; ${hint}`;
+    const text = [followUpGoalOf(current) ?? [], reason].flat().join(': ');
+    const detail = `${text}${/[.?!]$/.test(text) ? '' : ';'} ${hint}`;
     return { ...about(current), event: 'failed', title, detail };
   };
   switch (waitsFor) {

@@ -36,6 +36,10 @@ export class Fingerprints {
     return fingerprints;
   }
 
+  invalidateChecks(commit: string): void {
+    this.#checks.delete(commit);
+  }
+
   /** Checks mostly change soon after the pull request has, so each pause is as long as the time since then. */
   async #listCheckStates(commit: CommitId, changedAt: WallMs): Promise<readonly string[]> {
     const known = this.#checks.get(commit);

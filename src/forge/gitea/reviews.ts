@@ -106,6 +106,10 @@ export class GiteaReviews implements Reviews {
     return this.#fingerprints.fetch(numbers);
   }
 
+  invalidateChecks(commit: string): void {
+    this.#fingerprints.invalidateChecks(commit);
+  }
+
   async createPull({ branch: head, base, title, body, isDraft }: NewPull): Promise<Pull> {
     // Gitea's answer would not say which branch is missing.
     if ((await this.#findBranch(base)) === null)

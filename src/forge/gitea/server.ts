@@ -30,8 +30,13 @@ export function openGitea(address: ForgeAddress, env: Environment, options: Forg
   return server;
 }
 
+/** The payload of a status has the `sha` of its commit. */
+const payloadSchema = z.object({ repository: repositorySchema, sha: z.string().nullish() });
+
 /** Every webhook only starts a poll. That of a label says neither which one it is, nor whether it was added. */
 function parseWebhook(payload: unknown): WebhookDelivery | null {
-  const { repository } = z.object({ repository: repositorySchema }).safeParse(payload).data ?? {};
-  return repository ? { owner: repository.owner.login, name: repository.name, id: repository.id, event: null } : null;
+  const { repository, sha } = payloadSchema.safeParse(payload).data ?? {};
+  if (repository === undefined) return null;
+  const { owner, name, id } = repository;
+  return { owner: owner.login, name, id, event: null, ...(sha && { checkedCommit: sha }) };
 }

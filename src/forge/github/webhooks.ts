@@ -19,8 +19,8 @@ const eventPayloadSchema = z.union([
 
 const payloadSchema = z.looseObject({ repository: repositoryNameSchema, action: z.string().default('') });
 
-/** Fields that only payloads about a pull request, its reviews or its checks contain. */
-const pullPayloadFields = ['pull_request', 'review', 'check_suite', 'check_run', 'workflow_run'];
+/** Fields that only payloads about a pull request, its reviews or its checks contain. A status has a `context`. */
+const pullPayloadFields = ['pull_request', 'review', 'check_suite', 'check_run', 'workflow_run', 'context'];
 
 export function parseWebhook(json: unknown): WebhookDelivery | null {
   const { data: payload } = payloadSchema.safeParse(json);

@@ -19,6 +19,12 @@ export const onceMarker = (id: string): string => `${markerPrefix} ${id} -->`;
 /** Begins the record of a hold: see `hold.ts`. */
 export const holdMarkerPrefix = `${markerPrefix} hold `;
 
+/** Begins the comment with the last message of an agent that has changed nothing. */
+export const findingsMarkerPrefix = `${markerPrefix} findings `;
+
+/** Begins the last line of an agent's reply on a pull request. */
+export const eventMarkerPrefix = `${markerPrefix} event `;
+
 export const quoteMarkerPrefix = `${markerPrefix}quote `;
 
 /** Identifies the quote of an issue whose text has this hash. */

@@ -2,12 +2,13 @@ import { limitList } from '../../base/console-text.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
 import type { Draft, TaskSource } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { onceMarker } from './marker.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { eventMarkerPrefix } from './marker.ts';
 import { sanitizeSummary } from './summary.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
-const maxReplyLength = 10_000;
+const maxReplyLength = Limits.plan;
 const replyHeaderPattern = /^REPLY[ \t]+#?(\d+):?[ \t]*/;
 
 export interface ReviewReply {
@@ -28,7 +29,7 @@ export const replyFormatPrompt = [
 export const replyInstructionFor = (commentId: number): string =>
   `end your last message with a line \`REPLY ${commentId}\` and your answer below it.`;
 
-/** Splits the agent's final message into a summary and its replies, keyed by comment id. */
+/** Splits the agent's final message into a summary and its replies, by comment id. The last reply to each counts. */
 export function splitReplies(finalMessage: string | null): {
   readonly summary: string | null;
   readonly replies: ReadonlyMap<number, string>;
@@ -38,7 +39,10 @@ export function splitReplies(finalMessage: string | null): {
   let currentCommentId: number | null = null;
   for (const line of (finalMessage ?? '').split('\n')) {
     const headerCommentId = replyHeaderPattern.exec(line)?.[1];
-    if (headerCommentId !== undefined) currentCommentId = Number(headerCommentId);
+    if (headerCommentId !== undefined) {
+      currentCommentId = Number(headerCommentId);
+      replies.delete(currentCommentId);
+    }
     const text = headerCommentId === undefined ? line : line.replace(replyHeaderPattern, '');
     if (currentCommentId === null) summaryLines.push(text);
     else replies.set(currentCommentId, `${replies.get(currentCommentId) ?? ''}${text}\n`);
@@ -141,7 +145,7 @@ export function buildExplanation(
 export const toQuote = (text: string): string => sanitizeSummary(text).replaceAll(/^/gm, '> ');
 
 /** Returns a hidden HTML comment that identifies a comment as the mesh's own, regardless of which account posted it. */
-const eventMarker = (eventId: string): string => onceMarker(`event ${eventId}`);
+const eventMarker = (eventId: string): string => `${eventMarkerPrefix}${eventId} -->`;
 /** Whether the comment has the hidden marker that the mesh puts in its comments on pull requests. */
 export const isMeshPullComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
 

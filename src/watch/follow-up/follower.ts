@@ -6,7 +6,7 @@ import { ForgeError, nullIfInaccessible, nullIfRefused } from '../../forge/error
 import { findHolds, holdPull } from '../../forge/hold.ts';
 import type { LineComment, MergeRules, Pull, PullFingerprint } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { onceMarker } from '../../forge/text/marker.ts';
+import { eventMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { type CommitId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
@@ -86,6 +86,8 @@ export class Follower {
   readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
+  /** The forge's time of the last opening, comment or review of a followed pull request. */
+  activeAt = 0;
 
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
@@ -171,6 +173,8 @@ export class Follower {
       onOpen: async (read, fingerprint) => {
         const snapshot = { ...(await this.#readSnapshot(tracked, read, tasks, fingerprint)), canAutoMerge };
         const { pull } = snapshot;
+        const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
+        this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.isNextInLine = isNextInLineToMerge(pull);
         const isIdle = await runPlan(snapshot, state, now(), {
           runQuery: (query) => this.#runQuery(pull, query),
@@ -234,6 +238,7 @@ export class Follower {
       tasks,
       work: mesh.findWork(forge.name, pull.number, pull.head),
       holds: await findHolds(this.#comments, pull.conversation),
+      lastReply: (await this.#comments.filter(pull.conversation, eventMarkerPrefix)).at(-1)?.body,
       writers,
       mergeRules: await this.#mergeRulesOf(pull.base),
       queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },

@@ -5,7 +5,7 @@ import { parseAnsweredThread } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
-import { parsePeerCommand } from '../intake/peer-command.ts';
+import { hasPeerCommand } from '../intake/peer-command.ts';
 import type { TrackedPull } from './pull-mesh.ts';
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
@@ -36,6 +36,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
   readonly reviewDecision: 'approved' | 'changes-requested' | null;
+  /** When a reviewer last submitted a verdict or a text. A forge wraps a loose line comment in a review without both. */
+  readonly reviewedAt?: WallMs | undefined;
 }
 
 /** After this time, a pending status no longer holds up the fix of other checks. That of a CLA may never end. */
@@ -83,6 +85,7 @@ export async function readOpenPull(
     comments,
     conversation,
     reviews: [...allReviews.filter(requestsWork), ...requests],
+    reviewedAt: allReviews.findLast(({ verdict, body }) => verdict !== 'commented' || body !== '')?.at,
     reviewDecision: reviewDecisionOf(allReviews),
     checks,
     areChecksComplete: isComplete,
@@ -120,8 +123,7 @@ function reviewDecisionOf(reviews: readonly Review[]): OpenPull['reviewDecision'
  */
 const requestsWork = ({ by, verdict, body }: Review, index: number, reviews: readonly Review[]): boolean =>
   verdict !== 'dismissed' &&
-  (parsePeerCommand(body, () => false)?.isVague === false ||
-    !reviews.slice(index).some((later) => later.verdict === 'approved' && later.by === by));
+  (hasPeerCommand(body) || !reviews.slice(index).some((later) => later.verdict === 'approved' && later.by === by));
 
 /** If a forge rejects a reply in a thread, the mesh posts it in the conversation. Puts such a reply into its thread. */
 function insertThreadReply(comments: readonly LineComment[], { id, by, body, at }: Comment): readonly LineComment[] {

@@ -8,8 +8,18 @@ import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
 
 const maxHunkLines = 12;
 
-export function buildFollowUpPrompt(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): string {
-  return truncateUtf8(promptSections(pull, need, failedChecks).join('\n\n'), Limits.prompt);
+export function buildFollowUpPrompt(
+  pull: OpenPull,
+  need: FollowUpNeed,
+  failedChecks: readonly FailedCheck[],
+  lastMessage: string | null = null,
+): string {
+  // A comment such as "take the second one" refers to it. It comes last, so that a cut spares the requests.
+  const earlier =
+    need.kind === 'reviews' && lastMessage
+      ? [`Your last message, before these comments:\n${visibleText(lastMessage)}`]
+      : [];
+  return truncateUtf8([...promptSections(pull, need, failedChecks), ...earlier].join('\n\n'), Limits.prompt);
 }
 
 function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): readonly string[] {

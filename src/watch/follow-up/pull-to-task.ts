@@ -4,6 +4,7 @@ import type { TaskSource } from '../../protocol/record.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
+import { hasPeerCommand } from '../intake/peer-command.ts';
 import type { OpenPull, PullFeedback } from './open-pull.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
@@ -59,8 +60,8 @@ export interface FollowUpContext {
   readonly checkFixCount: number;
 }
 
-/** Debounce: wait this long after the last review comment, because reviewers often write several in a row. */
-const reviewDebounceMs = 2 * 60_000;
+/** How long a loose line comment waits, because reviewers often write several in a row. */
+const lineCommentDebounceMs = 30_000;
 /** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
 export const maxRepliesPerThread = 5;
 /** Maximum number of consecutive commits to fix checks. After that, a user must step in. */
@@ -110,7 +111,10 @@ function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed 
   const newestRequest = [...threadRequests.map(({ request }) => request), ...reviews]
     .toSorted((a, b) => a.at - b.at || a.id - b.id)
     .at(-1);
-  if (newestRequest === undefined || context.now - newestRequest.at < reviewDebounceMs) return null;
+  if (newestRequest === undefined) return null;
+  const { at, body } = newestRequest;
+  const isSubmitted = reviews.some((review) => review.at === at) || at <= (pull.reviewedAt ?? 0);
+  if (!isSubmitted && !hasPeerCommand(body) && context.now - at < lineCommentDebounceMs) return null;
   const threads = threadRequests.map(({ thread }) => thread);
   return { kind: 'reviews', key: keyOf(pull, 'review', `${newestRequest.id}`), threads, reviews };
 }

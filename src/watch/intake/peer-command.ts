@@ -2,10 +2,16 @@ import MarkdownIt from 'markdown-it';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isApproval } from '../../protocol/plan.ts';
-import { type CommandIntent, classifyIntent } from './command-intent.ts';
+import { parseBareCommand } from './bare-command.ts';
 
 /** A parsed `/peer` command. */
-export interface PeerCommand extends CommandIntent {
+export interface PeerCommand {
+  /** Prose is a `start` too: an agent reads it, and may call the work off. */
+  readonly type: 'start' | 'stop';
+  /** True if the line starts or resumes work without any instructions. */
+  readonly isBareCommand: boolean;
+  /** True if the line counts only as the answer to a question or a plan. Otherwise it gets a hint. */
+  readonly isVague: boolean;
   /** Specialties that a PC must have to take the task. Empty means any PC. */
   readonly specialties: readonly string[];
 }
@@ -27,22 +33,23 @@ const markdown = new MarkdownIt('commonmark');
  * - `/peer backend: use the new client` starts work on a PC with the specialty `backend`.
  * - `/peer stop` cancels the work.
  *
- * These lines are ambiguous, and set `isVague`:
+ * These lines set `isVague`:
  *
- * - `/peer stpo the last one`
- * - `/peer` in backticks
- * - `/peer` directly below a quote or list, which the forge renders as part of the quote or list. The exact lines
- *   `/peer stop` and `/peer approve` count there too.
+ * - `/peer approve`
+ * - a line in backticks, which may only show somebody what to write
+ * - `/peer` alone directly below a quote or list, which the forge renders as part of the quote or list
  */
 export function parsePeerCommand(comment: string, isSpecialty: (name: string) => boolean): PeerCommand | null {
   for (const { line, isUnambiguous } of findCandidateLines(comment)) {
     const command = commandPattern.test(line)
       ? parseCommandArguments(argumentOf(line), isSpecialty)
       : parseNearMiss(line);
-    if (command !== null) return isUnambiguous ? command : { ...command, isVague: true, beginsLikeStop: false };
+    if (command !== null) return isUnambiguous ? command : { ...command, isVague: true };
   }
   return null;
 }
+
+export const hasPeerCommand = (comment: string): boolean => parsePeerCommand(comment, () => false)?.isVague === false;
 
 /** Reads a comment for an agent: whether it has the line `/peer approve`, and its visible text without the command. */
 export function parseMessage(comment: string): { readonly approves: boolean; readonly text: string } {
@@ -66,14 +73,13 @@ const isApprovalLine = (line: string): boolean => commandPattern.test(line) && i
  */
 function parseNearMiss(line: string): PeerCommand | null {
   if (!nearMissPattern.test(line)) return null;
-  const intent = classifyIntent(line.replace(nearMissPattern, ''));
-  if (intent.type === 'stop') return intent.isVague ? null : { ...intent, specialties: [] };
-  return intent.isBareCommand ? { ...intent, isVague: true, specialties: [] } : null;
+  const type = parseBareCommand(line.replace(nearMissPattern, ''));
+  return type && { type, isBareCommand: type === 'start', isVague: type === 'start', specialties: [] };
 }
 
 interface CandidateLine {
   readonly line: string;
-  /** False if the line is in backticks or continues a quote or list, so the user may not mean it as a command. */
+  /** False if the user may not mean the line as a command: see `parsePeerCommand`. */
   readonly isUnambiguous: boolean;
 }
 
@@ -98,10 +104,7 @@ function findCandidateLines(comment: string): readonly CandidateLine[] {
     // The paragraph is inside a quote or list. Keep only its "lazy continuation lines", CommonMark's term for lines
     // without a marker or indentation.
     const continuationLines = source.slice(...(map ?? [0, 0])).filter((line) => /^\/peer/i.test(line));
-    return continuationLines.map((line) => ({
-      line,
-      isUnambiguous: isApprovalLine(line) || /^stop[.!]?$/i.test(argumentOf(line)),
-    }));
+    return continuationLines.map((line) => ({ line, isUnambiguous: argumentOf(line) !== '' }));
   });
 }
 
@@ -113,10 +116,12 @@ function parseCommandArguments(argumentText: string, isSpecialty: (name: string)
     .toLowerCase()
     .split(',')
     .map((name) => name.trim());
-  if (!names.every(isSpecialty)) return { ...classifyIntent(argumentText), specialties: [] };
+  const specialties = names.every(isSpecialty) ? [...new Set(names)] : [];
+  const command = parseBareCommand(specialties.length === 0 ? argumentText : argumentText.slice(prefix.length));
   return {
-    ...classifyIntent(argumentText.slice(prefix.length)),
-    isBareCommand: false,
-    specialties: [...new Set(names)],
+    type: command ?? 'start',
+    isBareCommand: command === 'start' && specialties.length === 0,
+    isVague: isApproval(argumentText),
+    specialties,
   };
 }

@@ -1,11 +1,12 @@
 import { pluralize } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
+import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { formatIssueText, visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
-import { isMeshComment } from '../../forge/text/marker.ts';
+import { findingsMarkerPrefix, isMeshComment } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/record.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
@@ -77,13 +78,16 @@ export async function fetchIssue(
   const comments = issue.commentCount === 0 ? [] : await forge.tracker.listComments(issue.number, issue.commentCount);
   const writers = new Writers(forge);
   if (trigger !== null) await assertApproved(forge, issue, trigger, writers);
-  // The mesh's own comments are not part of the request.
-  const userComments = comments.filter(({ body }) => !isMeshComment(body));
+  // Of the mesh's own comments, only an agent's findings are part of the request: "go with option B" refers to them.
+  const meshComments = comments.filter(({ body }) => isMeshComment(body));
+  const findings = await new MeshComments(forge).filter(meshComments, findingsMarkerPrefix);
+  const userComments = comments.filter((comment) => !isMeshComment(comment.body) || findings.includes(comment));
   const earlyComments = userComments.filter((comment) => trigger === null || isBeforeTrigger(comment, trigger));
   const trustedComments: Comment[] = [];
   for (const comment of earlyComments) {
     const author = comment.by?.login ?? null;
-    if (allComments || (author !== null && author === issue.author) || (await writers.hasKnown(author)))
+    const isByAuthor = author !== null && author === issue.author;
+    if (allComments || isByAuthor || findings.includes(comment) || (await writers.hasKnown(author)))
       trustedComments.push(comment);
   }
   const strangers = earlyComments.length - trustedComments.length;

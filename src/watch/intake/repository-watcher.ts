@@ -3,7 +3,7 @@ import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfFailed, nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { answerMarker } from '../../forge/text/marker.ts';
+import { answerMarker, isBlockedComment, isMeshComment } from '../../forge/text/marker.ts';
 import { type Comment, type IssueEvent, toCommentEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
@@ -54,6 +54,7 @@ export class RepositoryWatcher {
   readonly #issueEventFeed: Feed<IssueEvent>;
   readonly #commentFeed: Feed<Comment>;
   #listsVersion: string | undefined;
+  #commentedAt = 0;
   watch: Watch;
   lastPollAt: WallMs | null = null;
 
@@ -92,6 +93,16 @@ export class RepositoryWatcher {
   /** Recently rejected triggers, newest first. */
   get refusals(): readonly RejectedTrigger[] {
     return this.#rejectedTriggers;
+  }
+
+  /** When the mesh last wrote a comment, or something happened on one of its pull requests. An answer may follow soon. */
+  get activeAt(): number {
+    return Math.max(this.#commentedAt, this.#pullRequestFollower.activeAt);
+  }
+
+  /** Makes the next poll read the checks of this commit. */
+  invalidateChecks(commit: string): void {
+    this.#forge.reviews.invalidateChecks?.(commit);
   }
 
   /** Why the mesh's pull requests cannot be auto-merged. Null if they can, or if auto-merge was not requested. */
@@ -146,6 +157,8 @@ export class RepositoryWatcher {
     const since = relevantSince(this.watch, this.#now());
     const issueEvents = await this.#issueEventFeed.read(since);
     const comments = await this.#commentFeed.read(since);
+    for (const { body, editedAt } of comments.items)
+      if (isMeshComment(body) && !isBlockedComment(body)) this.#commentedAt = Math.max(this.#commentedAt, editedAt);
     // Before anything is done, verify that no other repository has taken over the name.
     const version = this.#forge.tracker.listsVersion?.();
     const hasNews = issueEvents.items.length + comments.items.length > 0 || version !== this.#listsVersion;

@@ -3,11 +3,10 @@ import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { Account, IssueEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel, planLabelOf, type Watch } from '../../protocol/watch.ts';
-import type { CommandIntent } from './command-intent.ts';
-import { parseMessage, parsePeerCommand } from './peer-command.ts';
+import { type PeerCommand, parseMessage, parsePeerCommand } from './peer-command.ts';
 
 /** A request to start or stop work on an issue. Its author's permission has not been checked yet. */
-export interface TriggerEvent extends CommandIntent {
+export interface TriggerEvent extends PeerCommand {
   readonly issue: number;
   /** What happened on the forge: the label was added or removed, a comment was written, or the issue was closed. */
   readonly event: 'label' | 'comment' | 'closed';
@@ -17,8 +16,6 @@ export interface TriggerEvent extends CommandIntent {
   readonly comment: number | null;
   /** The full comment body. Empty if the event is not a comment. */
   readonly text: string;
-  /** Specialties that a PC must have to take the task. */
-  readonly specialties: readonly string[];
   /** Set if the label is one such as `peer:plan`. */
   readonly isPlanLabel?: true;
   /** The comments that asked for work before this trigger, and that no task has yet. Oldest first. */
@@ -104,17 +101,13 @@ export interface IssueRound {
 
 export const hasEndedBefore = (at: WallMs, { endedAt }: IssueRound): boolean => endedAt !== null && endedAt < at;
 
-/**
- * Clears `isVague` on a start trigger if the issue's rounds settle its meaning. After a question, even a single word is
- * the answer. A text that begins like a stop describes work if there was nothing to stop.
- */
+/** Clears `isVague` on a start trigger that answers a question or a plan. */
 export function clarify(trigger: TriggerEvent, rounds: readonly IssueRound[]): TriggerEvent {
-  const { type, at, beginsLikeStop = false } = trigger;
+  const { type, at } = trigger;
   const earlierRounds = rounds.filter(({ requestedAt }) => requestedAt < at);
   const last = earlierRounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
   const isAnswer = last?.hasAsked === true && hasEndedBefore(at, last);
-  const wasIdle = earlierRounds.every((round) => hasEndedBefore(at, round) && round.pull === null);
-  return type === 'start' && (isAnswer || (beginsLikeStop && wasIdle)) ? { ...trigger, isVague: false } : trigger;
+  return type === 'start' && isAnswer ? { ...trigger, isVague: false } : trigger;
 }
 
 /**
@@ -134,7 +127,7 @@ export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonl
 }
 
 /** Whether a comment says what to do, in the line of its command or in another one. */
-export const hasInstructions = ({ type, isBareCommand, isVague }: CommandIntent, text: string): boolean =>
+export const hasInstructions = ({ type, isBareCommand, isVague }: PeerCommand, text: string): boolean =>
   type === 'start' && !isVague && (!isBareCommand || text.trim().includes('\n'));
 
 type Said = Pick<TriggerEvent, 'at' | 'text'>;

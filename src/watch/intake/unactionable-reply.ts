@@ -1,4 +1,5 @@
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { parseMessage } from './peer-command.ts';
 import { hasEndedBefore, type IssueRound, type TriggerEvent, wasMissed } from './triggers.ts';
 
 /** An older stop gets no reply, which would only confuse the user. A request always gets one. */
@@ -24,22 +25,16 @@ export function formatUnactionableReply(
   rounds: readonly IssueRound[],
   now: WallMs,
 ): string | null {
-  const { type, event, issue, isVague, at } = trigger;
+  const { type, event, isVague, at } = trigger;
   // If a task has the comment's time as its request time, the comment started that task. A PC on an older version may
   // have done so even for a vague comment.
   const isHandled = rounds.some(({ requestedAt }) => requestedAt === at);
   if (event !== 'comment' || isHandled || (type === 'stop' && at + maxStopAgeMs < now)) return null;
   const intro = introOf(trigger);
   if (isVague)
-    return [
-      `${intro} **issue-mesh** is not sure what it asks for, so it has changed nothing.`,
-      [
-        '- `/peer stop` stops the work.',
-        '- `/peer` starts it, continues it, or tries again.',
-        '- `/peer` and a sentence says what to do. Begin with a verb such as `fix` or `use`: `/peer use the new client`.',
-        `- \`peer task ${issue}\` on one of your PCs shows how far it is.`,
-      ].join('\n'),
-    ].join('\n\n');
+    return parseMessage(trigger.text).approves
+      ? formatRefusal(trigger, 'no plan waits for an approval')
+      : `${intro} **issue-mesh** has changed nothing. To give it a command, begin a paragraph with \`/peer\`, without backticks or other formatting.`;
   if (wasMissed(trigger, rounds)) return formatMissed(trigger);
   const hasEndedWithoutPull = (round: IssueRound): boolean => hasEndedBefore(at, round) && round.pull === null;
   // A stop command also dismisses a failed task. In that case the comment has an effect and needs no reply.

@@ -7,9 +7,18 @@ import type { WatcherMesh } from './mesh.ts';
 import { type RejectedTrigger, RepositoryWatcher, type TriggerListener } from './repository-watcher.ts';
 
 export const pollIntervalMs = 30_000;
+/** For `activePeriodMs` after activity in a repository, a person is probably there, and waits for the mesh. */
+const activePollIntervalMs = 5_000;
+const activePeriodMs = 10 * 60_000;
+/** More active repositories share the polls of this many, because GitHub also limits the requests of each minute. */
+const maxFastRepositories = 3;
+/** Fast polls need this fraction of the quota to remain. So they end well before all polling must pause. */
+const minQuotaForFastPolls = 0.6;
 const maxBackoffMs = 5 * 60_000;
 /** Delay between a webhook and the poll that it triggers, because one event often causes several webhooks. */
-const webhookDebounceMs = 2_000;
+const webhookDebounceMs = 200;
+/** The least time between two polls that webhooks trigger. One run of CI sends dozens. */
+const webhookIntervalMs = 2_000;
 /** How often a PC checks its access to a repository that another PC polls. */
 const accessCheckIntervalMs = 6 * 3_600_000;
 
@@ -59,6 +68,8 @@ interface WatchState {
   isCycleRunning: boolean;
   /** Set by a webhook. This PC then polls once, even if another PC is the poller. */
   isPollRequested: boolean;
+  /** When the last such poll began. */
+  requestedPollAt: number;
   cancelTimer: () => void;
 }
 
@@ -99,6 +110,7 @@ export class Watcher {
           failures: 0,
           isCycleRunning: false,
           isPollRequested: false,
+          requestedPollAt: 0,
           cancelTimer: () => {},
         };
         this.#states.set(key, state);
@@ -123,13 +135,14 @@ export class Watcher {
    * Handles a webhook. Returns false if this PC does not watch the repository. If handling fails, the next poll picks
    * up the event.
    */
-  async handleWebhook({ event, id, ...name }: WebhookDelivery): Promise<boolean> {
+  async handleWebhook({ event, id, checkedCommit, ...name }: WebhookDelivery): Promise<boolean> {
     const matchesDelivery = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
       watch.id === undefined ? key === watchKeyOf(name) : watch.id === id;
     const entry = this.#options.mesh.watches().find(matchesDelivery);
     if (entry === undefined || entry.isLeft) return false;
     const state = this.#states.get(entry.key);
     if (state === undefined) return false;
+    if (checkedCommit !== undefined) state.repositoryWatcher.invalidateChecks(checkedCommit);
     const isRenamed = entry.key !== watchKeyOf(name);
     if (event === null || isRenamed || state.repositoryWatcher.needsHistory(event)) {
       this.#pollSoon(entry.key, state);
@@ -155,7 +168,7 @@ export class Watcher {
   #pollSoon(key: WatchKey, state: WatchState): void {
     if (state.isPollRequested) return;
     state.isPollRequested = true;
-    if (!state.isCycleRunning) this.#schedule(key, state, webhookDebounceMs);
+    if (!state.isCycleRunning) this.#schedule(key, state, this.#nextDelayMs(state));
   }
 
   #schedule(key: WatchKey, state: WatchState, afterMs: number): void {
@@ -170,6 +183,7 @@ export class Watcher {
     state.isCycleRunning = true;
     const { isPoller, isPollRequested } = state;
     state.isPollRequested = false;
+    if (isPollRequested) state.requestedPollAt = this.#options.clock.now();
     try {
       let latestWatch = await this.#checkAccessIfDue(state);
       if (watchKeyOf(latestWatch) === key && (isPoller || isPollRequested))
@@ -185,7 +199,7 @@ export class Watcher {
     state.isCycleRunning = false;
     if (this.#isClosed || this.#states.get(key) !== state) return;
     const becamePoller = state.isPoller && !isPoller;
-    this.#schedule(key, state, becamePoller ? 0 : state.isPollRequested ? webhookDebounceMs : this.#nextDelayMs(state));
+    this.#schedule(key, state, becamePoller ? 0 : this.#nextDelayMs(state));
     // Advertise last: advertising may make this PC the poller of a repository, which schedules a cycle immediately.
     await this.#advertisePollable();
   }
@@ -223,11 +237,25 @@ export class Watcher {
     this.#options.onProblemChange(key, problem);
   }
 
-  #nextDelayMs({ failures, isPoller, canPoll }: WatchState): number {
+  #nextDelayMs(state: WatchState): number {
+    const { failures, isPoller, canPoll, isPollRequested, requestedPollAt } = state;
     const { server, clock } = this.#options;
+    if (isPollRequested)
+      return Math.max(webhookDebounceMs, webhookIntervalMs - Math.abs(clock.now() - requestedPollAt));
     const backoffMs = Math.min(pollIntervalMs * 2 ** Math.max(0, failures - 1), maxBackoffMs);
-    const delayMs = failures > 0 ? backoffMs : isPoller || !canPoll ? pollIntervalMs : accessCheckIntervalMs;
+    const delayMs =
+      failures > 0 ? backoffMs : isPoller || !canPoll ? this.#pollIntervalMs(state) : accessCheckIntervalMs;
     return Math.max(delayMs, (server.quota?.nextPollAt(clock.now()) ?? 0) - clock.now());
+  }
+
+  #pollIntervalMs(state: WatchState): number {
+    const { server, clock } = this.#options;
+    const active = [...this.#states.values()].filter(
+      ({ isPoller, repositoryWatcher }) => isPoller && clock.now() - repositoryWatcher.activeAt < activePeriodMs,
+    );
+    const { remaining = 1, limit = 1 } = server.quota?.latestRateLimit ?? {};
+    if (!active.includes(state) || remaining < limit * minQuotaForFastPolls) return pollIntervalMs;
+    return Math.min(pollIntervalMs, activePollIntervalMs * Math.max(1, active.length / maxFastRepositories));
   }
 
   async #advertisePollable(): Promise<void> {

@@ -87,9 +87,16 @@ function formatResult(work: Work): string {
  * work, because a label does not subscribe them to the issue.
  */
 export function formatNotice(task: TaskJson): string {
-  const login = task.trigger?.by ?? '';
-  const mention = /^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : '';
-  return `**issue-mesh** ${formatProblem(task)}\n\n${formatHint(task)}${formatPlan(task)}${mention}`;
+  return `**issue-mesh** ${formatProblem(task)}\n\n${formatHint(task)}${formatPlan(task)}${formatMention(task)}`;
+}
+
+/** Formats the comment with the last message of an agent that has changed nothing. */
+export const formatFindings = (task: TaskJson): string =>
+  `**issue-mesh** has changed nothing. Its agent says:\n\n${toQuote(task.summary ?? '')}${formatMention(task)}`;
+
+function formatMention({ trigger }: TaskJson): string {
+  const login = trigger?.by ?? '';
+  return /^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : '';
 }
 
 /** What a notice says once the work has gone on, or has ended. */
@@ -103,9 +110,9 @@ export function formatPastNotice(task: TaskJson, answer: Answer | null): string 
 
 const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : `\n\n---\n\n${sanitizePlan(plan)}`);
 
-function formatProblem({ key, plan, question, reason }: TaskJson): string {
+function formatProblem({ key, plan, question, summary, reason }: TaskJson): string {
   if (plan !== undefined) return 'has a plan.';
-  if (question !== null) return `asks:\n\n${toQuote(question)}`;
+  if (question !== null) return `asks:\n\n${toQuote(summary ?? question)}`;
   const pull = parsePullKey(key);
   const failure = pull === null ? 'failed' : `could not ${followUpGoals[pull.event.kind]} #${pull.number}`;
   return `${failure}: ${sanitizeLine(reason ?? '')}`;
@@ -118,8 +125,7 @@ function formatHint({ id, key, plan, question, keptWork, continues }: TaskJson):
   const kind = parsePullKey(key)?.event.kind;
   if (plan !== undefined)
     return 'To approve it, comment `/peer approve`. Any other comment that starts with `/peer` corrects it.';
-  if (question !== null)
-    return `To answer, ${kind ? `run \`peer answer ${shortId} TEXT\`` : 'write a comment that starts with `/peer`'}.`;
+  if (question !== null) return 'To answer, write a comment that starts with `/peer`.';
   if (keptWork?.finished)
     return `The work is finished and saved. Once the cause is removed, \`peer retry ${shortId}\` publishes it.`;
   if (continues === undefined && kind === undefined) return restartHint;
@@ -149,7 +155,7 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
       return 'is working on it with a newer version.';
     case 'done':
       return task.result?.nothingToDo
-        ? `has changed nothing:\n\n${toQuote(task.summary ?? '')}\n\n${restartHint}`
+        ? `has changed nothing${task.summary ? ': see below' : ''}. To go on, comment \`/peer\` and what to do.`
         : 'is done.';
     case 'failed':
       if (task.dismissed) return `stopped. ${restartHint}`;
@@ -187,5 +193,5 @@ const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {
   conflict: 'resolve the conflicts of',
 };
 
-/** Sanitizes text into a single line without mentions, links or markup. */
+/** Sanitizes text into a single line without mentions or HTML. */
 const sanitizeLine = (text: string): string => sanitizeSummary(oneLine(text, 1_000)).replaceAll('\n', ' ');

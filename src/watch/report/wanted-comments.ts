@@ -1,17 +1,25 @@
 /**
  * Says which comments a repository should have about the mesh's work. Each issue has one progress comment. A forge
- * notifies nobody of an edit, so a question or a failure also gets a comment of its own, called a notice.
+ * notifies nobody of an edit, so a question or a failure also gets a comment of its own, called a notice. So do the
+ * findings of an agent that has changed nothing, which must outlast the next progress.
  */
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import type { RepositoryName } from '../../forge/names.ts';
-import { onceMarker, progressMarker } from '../../forge/text/marker.ts';
+import { findingsMarkerPrefix, onceMarker, progressMarker } from '../../forge/text/marker.ts';
 import { parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
 import { maxEventAgeMs } from '../intake/triggers.ts';
-import { type Answer, formatNotice, formatPastNotice, formatProgress, type ReportedTask } from './progress-text.ts';
+import {
+  type Answer,
+  formatFindings,
+  formatNotice,
+  formatPastNotice,
+  formatProgress,
+  type ReportedTask,
+} from './progress-text.ts';
 
 export type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
 
@@ -64,11 +72,19 @@ export function listWantedComments(
     return [{ issue: place.number, marker, work, formatBody, isOptional: !isNews }];
   };
 
+  const findingsOf = (work: Work, step: TaskJson): readonly WantedComment[] => {
+    const issue = parseIssueKey(step.key);
+    if (issue?.repository !== watchKeyOf(repository) || !wasAskedHere(step)) return [];
+    if (!step.result?.nothingToDo || !step.summary || !isRecent(lastChangeTimeOf(step))) return [];
+    const marker = `${findingsMarkerPrefix}${step.id} -->`;
+    return [{ issue: issue.number, marker, work, formatBody: () => `${marker}\n${formatFindings(step)}` }];
+  };
+
   const latestByKey = new Map(pieces.map((work) => [work.origin.key, work]));
   const recent = pieces.filter(({ changedAt }) => isRecent(changedAt));
   return [
     ...[...latestByKey.values()].flatMap(progressOf),
-    ...recent.flatMap((work) => work.steps.flatMap((step) => noticeOf(work, step))),
+    ...recent.flatMap((work) => work.steps.flatMap((step) => [...noticeOf(work, step), ...findingsOf(work, step)])),
   ];
 }
 

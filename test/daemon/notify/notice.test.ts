@@ -53,7 +53,7 @@ it.each([
     'a question',
     json({ name: 'failed', reason: 'the agent asks: Which green?', question: 'Which green?' }),
     'An agent asks a question',
-    expect.stringMatching(/: Which green\?; `peer answer [0-9a-f]{8} TEXT` answers$/),
+    expect.stringMatching(/: Which green\? `peer answer [0-9a-f]{8} TEXT` answers$/),
   ],
   [
     'a task that no PC can take',

@@ -66,6 +66,11 @@ describe("GitHub's own payloads", () => {
     expect(await post(JSON.stringify(examples[name]))).toEqual({ status: 202, delivered: [] });
   });
 
+  test('a commit status, as from another CI service, makes the poller look', async () => {
+    const status = { repository: examples['check_run completed'].repository, context: 'ci', state: 'failure' };
+    expect((await post(JSON.stringify(status))).delivered).toEqual([{ ...repository, event: null }]);
+  });
+
   test('a comment on a pull request makes the poller look', async () => {
     const example = examples['issue_comment created'];
     const issue = { ...example.issue, pull_request: { url: 'https://api.github.com/repos/a/b/pulls/1' } };

@@ -46,7 +46,7 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
       }
     };
     const drafts = () => service.commands.flatMap((command) => (command.type === 'submit' ? command.draft : []));
-    return { watch, mesh, service, clock, pollFor, drafts };
+    return { server, watcher, watch, mesh, service, clock, pollFor, drafts };
   }
 
   const nextSecond = (seconds = 1): Promise<boolean> => {
@@ -56,7 +56,7 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
 
   test('an hour with 50 quiet pull requests costs fewer than 1,000 requests, and a late failure is noticed', async () => {
     const repository = await GiteaRepository.create(gitea);
-    const { service, clock, pollFor, drafts } = await startWatch(repository);
+    const { server, watcher, service, clock, pollFor, drafts } = await startWatch(repository);
     const { owner, name } = repository;
     await repository.commit('work', 'greeting.txt', 'hello\n', 'main');
     const clone = repository.clone();
@@ -95,6 +95,12 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
     await repository.setStatus(heads[7] ?? '', 'test', 'failure');
     await pollFor(11 * 60_000);
     expect(drafts()).toMatchObject([{ source: { number: 58, why: 'checks' } }]);
+
+    await repository.setStatus(heads[8] ?? '', 'test', 'failure');
+    const delivery = server.parseWebhook({ repository: await gitea.ann.get(repository.path), sha: heads[8] });
+    watcher.invalidateChecks(delivery?.checkedCommit ?? '');
+    await pollFor(1);
+    expect(drafts()[1]).toMatchObject({ source: { number: 59, why: 'checks' } });
   });
 
   test('a stranger’s issue starts only on the text that a writer has seen quoted', async () => {

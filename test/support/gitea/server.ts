@@ -136,12 +136,6 @@ export class Gitea implements AsyncDisposable {
     this.#execute(`UPDATE comment SET resolve_doer_id = 1 WHERE id = ${comment}`);
   }
 
-  /** Moves all reviews and their line comments into the past, because Gitea's clock cannot be set. */
-  backdateReviews(seconds: number): void {
-    const times = `created_unix = created_unix - ${seconds}, updated_unix = updated_unix - ${seconds}`;
-    this.#execute(`UPDATE review SET ${times}; UPDATE comment SET ${times} WHERE review_id > 0`);
-  }
-
   #execute(statement: string): void {
     const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
     using database = new DatabaseSync(join(this.folder, 'data', 'gitea.db'));

@@ -87,7 +87,15 @@ describe('an open pull request needs', () => {
     ['an answer to a comment', { comments: [comment(1)] }, 'review:1'],
     ['one answer to several comments', { comments: [comment(1), comment(2)] }, 'review:2'],
     ['an answer to a review', { reviews: [review()] }, 'review:900'],
-    ['no answer while people are writing', { comments: [comment(1), comment(2, { at: wallMs(99 * minute) })] }, null],
+    ['no answer while people are writing', { comments: [comment(1), comment(2, { at: wallMs(now - 29_000) })] }, null],
+    ['an answer 30 s after a loose comment', { comments: [comment(1, { at: wallMs(now - 30_000) })] }, 'review:1'],
+    ['an answer at once to a review', { reviews: [review({ at: now })] }, 'review:900'],
+    [
+      'an answer at once to the lines of a review',
+      { comments: [comment(1, { at: now })], reviewedAt: now },
+      'review:1',
+    ],
+    ['an answer at once to `/peer` on a line', { comments: [comment(1, { at: now, body: '/peer why?' })] }, 'review:1'],
     ...[
       ...['Thanks, this is great! 🎉', 'LGTM', '👍', 'Really nice work, thank you very much!'],
       ...['OK', 'Makes sense, thanks.', 'Got it 👍', 'Sounds good', 'Agreed.', 'Fine by me'],

@@ -40,6 +40,32 @@ describe('a comment with /peer', () => {
     expect(read(comment)).toMatchObject({ type: 'stop', isVague: false });
   });
 
+  test.each([
+    'Cancel it',
+    'STOP!!!',
+    '**stop**',
+    '`cancel`',
+    'could you please stop working on this?',
+    'I want to cancel this',
+    'cancl the task',
+    'stpo',
+    'bitte abbrechen',
+    "arrête ça s'il te plaît",
+    'отмена',
+    '请停止',
+    '停止してください',
+  ])('is only a stop: %j', (line) => {
+    expect(read(`/peer ${line}`)).toMatchObject({ type: 'stop', isVague: false });
+  });
+
+  test.each(['continue', 'Retry!', 'please try again', 'go on', 'restart the task'])('is only a start: %j', (line) => {
+    expect(read(`/peer ${line}`)).toMatchObject({ type: 'start', isBareCommand: true });
+  });
+
+  test('is prose directly below a quote too', () => {
+    expect(read('> Which one?\n/peer the left')).toMatchObject({ type: 'start', isVague: false });
+  });
+
   test('is plain if it has no instruction', () => {
     const lines = ['/peer', '/peer:', '/peer backend', '/peer use it'];
     expect(lines.map((line) => read(line))).toMatchObject(
@@ -47,14 +73,12 @@ describe('a comment with /peer', () => {
     );
   });
 
-  test.each([
-    '`/peer`',
-    'Like this:\r\n`/peer stop`',
-    '> a quote that goes on\r\n/peer',
-    '- one\n- two\n/peer use the new client',
-  ])('is vague if GitHub shows it as a part of something else: %j', (comment) => {
-    expect(read(comment)).toMatchObject({ isVague: true });
-  });
+  test.each(['`/peer`', 'Like this:\r\n`/peer stop`', '> a quote that goes on\r\n/peer'])(
+    'is vague if GitHub shows it as a part of something else: %j',
+    (comment) => {
+      expect(read(comment)).toMatchObject({ isVague: true });
+    },
+  );
 
   test.each([
     'Please run /peer',

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { progressMarker } from '../../../src/forge/text/marker.ts';
 import { WatchedWorld } from './watched-world.ts';
 
 const minute = 60_000;
@@ -20,6 +21,50 @@ test('polling ten repositories uses less than 1 % of GitHub’s limit in a quiet
   // That is, nothing after the start.
   expect([charged, world.github.rateLimits.charged - charged]).toEqual([60, 0]);
   watcher.close();
+});
+
+describe('after the mesh has written a comment', () => {
+  async function active() {
+    const world = await WatchedWorld.start();
+    world.github.comment(1, 'mesh-bot', `${progressMarker}\nI have a question.`);
+    const watcher = world.watcher('alpha');
+    await world.clock.pass(minute);
+    const requestsIn = async (ms: number): Promise<number> => {
+      const before = world.github.requests.length;
+      await world.clock.pass(ms);
+      return world.github.requests.length - before;
+    };
+    return { world, watcher, requestsIn, [Symbol.asyncDispose]: () => world[Symbol.asyncDispose]() };
+  }
+
+  test('it polls every 5 s for ten minutes, and an idle hour then costs two requests every 30 s', async () => {
+    await using scene = await active();
+    const { world, requestsIn } = scene;
+    world.github.comment(1, 'anna', '/peer the left one');
+    await world.clock.pass(5_000);
+    expect(world.started).toEqual({ '#1': 1 });
+    world.end('github:acme/widgets#1');
+    expect(await requestsIn(9 * minute - 5_000)).toBe(2 * 107);
+    expect(await requestsIn(hour)).toBe(2 * 120);
+  });
+
+  test('it polls no faster while half of the quota is used', async () => {
+    await using scene = await active();
+    scene.world.github.rateLimits.use('mesh-bot', 2_500);
+    await scene.world.clock.pass(5_000);
+    expect(await scene.requestsIn(minute)).toBe(2 * 2);
+  });
+
+  test('a webhook starts a poll at once, and a flood of them one poll every 2 s', async () => {
+    await using scene = await active();
+    const counts: number[] = [];
+    const id = scene.world.github.idOf('acme/widgets');
+    while (counts.length < 6) {
+      await scene.watcher.handleWebhook({ owner: 'acme', name: 'widgets', id, event: null });
+      counts.push(await scene.requestsIn(500));
+    }
+    expect(counts).toEqual([2, 0, 0, 0, 2, 0]);
+  });
 });
 
 test('a label and a comment start work within 30 s and only once, and get a reaction', async () => {

@@ -6,7 +6,7 @@ import { initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
-import { formatProgress } from '../../../src/watch/report/progress-text.ts';
+import { formatNotice, formatPastNotice, formatProgress } from '../../../src/watch/report/progress-text.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 import { commit, failed, followUp, pushed, step } from '../../view/steps.ts';
 
@@ -97,4 +97,11 @@ test.each<[string, TaskJson[], string]>([
   ['closing', [step('a', 1, pushed(1, true, { state: 'closed' }))], 'stopped: #2 was closed without a merge.'],
 ])('the comment is true after %s', (_, tasks, text) => {
   expect(formatProgress(workOf(...tasks), null)).toContain(`**issue-mesh** ${text}`);
+});
+
+test('a question comes with all that leads to it, also after its answer', () => {
+  const asking = taskIn({ name: 'failed', reason: 'it asks', question: 'Which one?' });
+  const task = { ...asking, summary: '1. Round.\n2. Count cents.\n\nWhich one?' };
+  for (const text of [formatNotice(task), formatPastNotice(task, null)])
+    expect(text).toContain('> 1. Round.\n> 2. Count cents.\n> \n> Which one?');
 });

@@ -2,6 +2,7 @@ import type { LineComment } from '../../../forge/reviews.ts';
 import { isMeshPullComment } from '../../../forge/text/replies.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
 import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
+import { hasPeerCommand } from '../../intake/peer-command.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { FollowUpContext } from '../pull-to-task.ts';
@@ -50,13 +51,15 @@ export function withoutHandledComments(input: PlanInput): OpenPull {
   const resolvedThreadIds = cache.queryResults.conversations?.value?.resolvedThreadIds;
   // If the mesh did not open the pull request, its author may have answered reviewers already.
   const externalAuthor = trackedPull.task === null ? pull.author : null;
+  const isAuthorsAnswer = ({ by, body }: Pick<LineComment, 'by' | 'body'>): boolean =>
+    by === externalAuthor && !hasPeerCommand(body);
   const threads = [...Map.groupBy(pull.comments, ({ thread }) => thread)]
     .map(([id, comments]) => ({ id, comments: moveReplyBeforeUnread(input, id, comments) }))
-    .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && comments.at(-1)?.by !== externalAuthor);
+    .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && !comments.slice(-1).some(isAuthorsAnswer));
   return {
     ...pull,
     comments: threads.flatMap(({ comments }) => comments),
-    reviews: pull.reviews.filter(({ by, isComment }) => isComment === true || by !== externalAuthor),
+    reviews: pull.reviews.filter((review) => review.isComment === true || !isAuthorsAnswer(review)),
   };
 }
 

@@ -113,7 +113,7 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
   if (threadStep !== undefined) return threadStep;
   const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
   const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep);
-  // Reviews are debounced, so keep polling while one waits.
+  // Loose line comments are debounced, so keep polling while one waits.
   return step ?? (isDebouncing(input, context) ? waitStep : null);
 }
 
@@ -166,6 +166,12 @@ function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null 
   return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;
 }
 
+/** Returns the agent's open question, or else its last reply in the conversation. */
+function findLastMessage({ work, lastReply }: PlanInput): string | null {
+  const { question, summary } = work?.current ?? {};
+  return question ? (summary ?? question) : (lastReply ?? null);
+}
+
 function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly FailedCheck[] = []): PullAction {
   const { pull, trackedPull, tasks } = input;
   const { key } = need;
@@ -183,7 +189,7 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
   const draft = {
     key,
     title: followUpTitle(pull, need),
-    prompt: buildFollowUpPrompt(pull, need, failures),
+    prompt: buildFollowUpPrompt(pull, need, failures, findLastMessage(input)),
     source,
     base: pull.base,
   };

@@ -19,6 +19,8 @@ export interface PullSnapshot {
   /** The piece of work, with the verdict of `pull.head`. Null if the mesh has no task on the pull request. */
   readonly work: Work | null;
   readonly holds: PastHolds;
+  /** The text of an agent's last reply in the conversation. */
+  readonly lastReply?: string | undefined;
   readonly mergeRules: MergeRules;
   readonly queueState: QueueState;
   /** The logins of the participants who have write access. */
