@@ -134,11 +134,21 @@ test('only the open follow-ups of a pull request are cancelled', async () => {
   const issues = issuesOf(service);
   expect(issues.listMeshPulls(repository)).toMatchObject([{ number: 12, issue: null }]);
   expect(issues.listFollowUps('github:acme/widgets!12:')).toEqual([
-    { key, hasEnded: true, cancelledAt: null, commit, messages: [], answeredCommentIds: [], threadIds: [] },
+    {
+      key,
+      hasEnded: true,
+      isDone: true,
+      cancelledAt: null,
+      commit,
+      messages: [],
+      answeredCommentIds: [],
+      threadIds: [],
+    },
     {
       messages: [],
       key: running.task.body.key,
       hasEnded: false,
+      isDone: false,
       cancelledAt: null,
       commit: null,
       answeredCommentIds: [],
