@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { machine } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { codeOf } from '../../../base/retry.ts';
 import { isLinux } from '../../../base/systems/linux.ts';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';
@@ -25,6 +25,10 @@ export async function activate(tool: Tool, prefix: string): Promise<Activation> 
   const programLinks = (tool.onlyPrograms ?? []).map((name): Link => [name, join(bin, name)]);
   const links = [...programLinks, ...(tool.callsCompilers ? await findCompilerLinks() : [])];
   await createLinks(linksDir, links);
+  await createLinks(
+    prefix,
+    Object.entries(tool.links ?? {}).map(([name, target]) => [name, join(prefix, target)]),
+  );
   return {
     binFolders: [...(tool.onlyPrograms ? [] : [bin]), ...(links.length === 0 ? [] : [linksDir])],
     variables: { ...homeVariableOf(tool, join(prefix, tool.home?.inPackage ?? '')), ...tool.variables?.(prefix) },
@@ -35,7 +39,7 @@ export async function activate(tool: Tool, prefix: string): Promise<Activation> 
 async function createLinks(folder: string, links: readonly Link[]): Promise<void> {
   for (const [name, target] of links) {
     if (existsSync(join(folder, name)) || !existsSync(target)) continue;
-    await mkdir(folder, { recursive: true });
+    await mkdir(dirname(join(folder, name)), { recursive: true });
     // Another task may be faster.
     await symlink(target, join(folder, name)).catch((error) => codeOf(error) === 'EEXIST' || Promise.reject(error));
   }

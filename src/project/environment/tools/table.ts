@@ -60,6 +60,8 @@ export interface Tool {
   readonly callsCompilers?: true;
   /** The variable that names its installation, and where that lies in its package. */
   readonly home?: { readonly variable: string; readonly inPackage: string };
+  /** Symlinks to add to its package, each with its target there. */
+  readonly links?: Readonly<Record<string, string>>;
   /** What its package needs besides the PATH. */
   readonly variables?: (prefix: string) => Variables;
 }
@@ -104,6 +106,8 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     establishedLine: '22',
     // node-gyp would download the headers.
     variables: (prefix) => ({ npm_config_nodedir: prefix }),
+    // Unlike the official build, it keeps those of libuv, zlib and OpenSSL outside `include/node`.
+    links: { 'deps/uv/include': 'include' },
   },
   python: {
     title: 'Python',

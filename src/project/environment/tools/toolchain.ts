@@ -46,7 +46,7 @@ export async function provideTools(
   return {
     tools: provided,
     binFolders: provisions.toSorted((a, b) => rankOf(a) - rankOf(b)).flatMap(({ binFolders }) => binFolders),
-    variables: Object.assign({}, ...provisions.map(({ variables }) => variables), ...provided.map(uvVariablesFor)),
+    variables: Object.assign({}, ...provisions.map(({ variables }) => variables), ...provided.map(pythonVariablesFor)),
     readablePaths: provisions.flatMap(({ readablePaths }) => readablePaths),
   };
 }
@@ -93,11 +93,14 @@ function rangeToInstall({ name, range }: ToolRequest): string | null {
   return lowest ? intersect(fromEstablished, lineOf(lowest, lineLength)) : range;
 }
 
-/** uv prefers the Pythons that it manages, and would download the exact patch release of `.python-version`. */
-function uvVariablesFor({ request, version, fits }: ProvidedTool): Variables {
+/** uv prefers the Pythons that it manages. It and PDM would download the exact patch release of `.python-version`. */
+function pythonVariablesFor({ request, version, fits }: ProvidedTool): Variables {
   if (request.name !== 'python' || version === null || !fits) return {};
   // A path would make `uv pip install` write there, and not into `.venv`.
-  return { UV_PYTHON_PREFERENCE: 'system', ...(request.pin !== null && { UV_PYTHON: lineOf(version, 2) }) };
+  return {
+    UV_PYTHON_PREFERENCE: 'system',
+    ...(request.pin !== null && { UV_PYTHON: lineOf(version, 2), PDM_USE_PYTHON_VERSION: 'false' }),
+  };
 }
 
 /** Wraps a sandbox so that every command finds the toolchain first. */

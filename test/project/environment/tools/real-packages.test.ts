@@ -20,8 +20,7 @@ const peerHome = join(cliCache, 'state');
 const node = { '.nvmrc': '18', 'package.json': '{"name": "a", "scripts": {"which": "node -v"}}' };
 const python = {
   '.python-version': '3.13.1',
-  'pyproject.toml':
-    '[project]\nname = "a"\nversion = "1"\nrequires-python = ">=3.9"\n[tool.poetry]\npackage-mode = false',
+  'pyproject.toml': '[project]\nname = "a"\nversion = "1"\nrequires-python = ">=3.9"\n[tool.pdm]\ndistribution = false',
 };
 
 const cases: readonly [name: string, files: Files, line: string, expected: RegExp][] = [
