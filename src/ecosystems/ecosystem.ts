@@ -62,6 +62,11 @@ export interface Ecosystem {
    * is a single test, and each other group counts those that did not pass.
    */
   readonly summaryLines?: readonly RegExp[];
+  /**
+   * The lines about skipped tests, for runners whose summary line has no group `skipped`. A line without that group is one
+   * test. A runner that prints a summary, and none of these, has skipped nothing.
+   */
+  readonly skipLines?: readonly RegExp[];
   /** Matches a line that shows that tests have run, but not how many. */
   readonly uncountedLine?: RegExp;
   /** Maps each lock file to the manifest that it is generated from. */

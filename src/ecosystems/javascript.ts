@@ -46,6 +46,11 @@ export const javascript: Ecosystem = {
     /(?:^|\s)(?<tests>\d+) (?:passing(?: \(|$)|tests? passed$|pass$)/,
     /\bTests:? +(?:\d+ \w+(?:,| \|) )*?(?:(?<tests>\d+) passed|\d+ (?:failed|skipped|todo)(?:, \d+ total| \(\d+\))$)/,
   ],
+  skipLines: [
+    /[#ℹ] skip(?:ped)? +(?<skipped>\d+)$/,
+    /(?:^|: )(?<skipped>\d+) (?:pending|tests? skipped|skip)$/,
+    /\bTests:? +(?:\d+ [a-z ]+(?:,| \|) )*(?<skipped>\d+) skipped/,
+  ],
   installed: ['node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs'],
   isSeparateProject: async (inner, outer) => {
     const { manifest } = await readPackage(inner);

@@ -13,7 +13,7 @@ import { folderOf, type Tree } from './tree.ts';
 
 const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
 const requirementsFilePattern =
-  /^(?:[\w.-]*requirements[\w.-]*|requirements\/(?:base|tests?|testing|dev)|tests?\/requirements)\.txt$/;
+  /^(?:[\w.-]*requirements[\w.-]*|requirements\/(?:base|tests?|testing|dev|development|local|ci)|tests?\/requirements)\.txt$/;
 const manifestNames = ['pyproject.toml', 'setup.py', 'setup.cfg'];
 
 export const python: Ecosystem = {
@@ -22,7 +22,7 @@ export const python: Ecosystem = {
   sources: /\.pyi?$/,
   // Includes the sources of native extensions, because the install compiles them.
   inputs:
-    /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
+    /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry|pdm)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
   testFiles: testFilePattern,
   lockFiles: {
     'poetry.lock': 'pyproject.toml',
@@ -30,7 +30,18 @@ export const python: Ecosystem = {
     'pdm.lock': 'pyproject.toml',
     'Pipfile.lock': 'Pipfile',
   },
-  ignored: ['.venv', '__pycache__', '*.pyc', '*.egg-info', '.tox', '.coverage', '.hypothesis', '.ipynb_checkpoints'],
+  ignored: [
+    '.venv',
+    '__pycache__',
+    '*.pyc',
+    '*.egg-info',
+    '.tox',
+    '.coverage',
+    '.hypothesis',
+    '.ipynb_checkpoints',
+    '.pdm-python',
+    '.pdm-build',
+  ],
   homeCaches: ['.local/share/uv/python'],
   summaryLines: [
     // pytest; unittest, which reports the tests that did not pass on a second line
@@ -38,7 +49,8 @@ export const python: Ecosystem = {
     /^Ran (?<tests>\d+) tests? in /,
     /^(?:OK|FAILED) \((?=\w+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?/,
   ],
-  installed: ['.venv', '*.egg-info'],
+  skipLines: [/^[= ]*(?:\d+ \w+, )*(?<skipped>\d+) skipped.* in [\d.]+s/],
+  installed: ['.pdm-build', '.venv', '*.egg-info'],
   caches: ['.tox', '.nox', '.mypy_cache', '.ruff_cache'],
   isImplicitRootProject: (root) => root.pathsMatching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
   isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
@@ -134,18 +146,48 @@ async function findInstallCommand(project: Tree): Promise<InstallCommand | null>
   const uvProjects = await findUvProjects(project);
   if (uvProjects.length > 0) return createUvInstall(project, uvProjects);
   const pyproject = await readPyproject(project);
-  const extras = await findTestExtras(project, pyproject);
   if (project.has('poetry.lock')) {
     // Poetry leaves out an optional group unless it is named.
     const groups = Object.entries(pyproject.tool.poetry.group).flatMap(([name, { optional }]) =>
       optional ? [name] : [],
     );
     const options = selectTestGroups(groups).map((name) => ` --with ${name}`);
-    const line = `POETRY_VIRTUALENVS_IN_PROJECT=true poetry install --no-interaction --all-extras${options.join('')}`;
+    const line = [
+      'export POETRY_VIRTUALENVS_IN_PROJECT=true',
+      // Without a `python`, as on Debian, Poetry would take the one that it runs on.
+      'command -v python > /dev/null || poetry env use python3',
+      `poetry install --no-interaction --all-extras${options.join('')}`,
+    ].join('; ');
     return { ...createCommand(project, 'poetry install', line), outputPath: '.venv' };
   }
-  // Skip the install if the peer runs in a virtual or conda environment, which probably already has the dependencies.
-  if (process.env.VIRTUAL_ENV !== undefined || process.env.CONDA_PREFIX !== undefined) return null;
+  const pipInstall = await findPipInstall(project, pyproject);
+  if (project.has('pdm.lock')) return createPdmInstall(project, pipInstall);
+  return isInUsersEnvironment() ? null : pipInstall;
+}
+
+/** An environment that the user has activated probably has the dependencies. conda activates `base` in every shell. */
+function isInUsersEnvironment(): boolean {
+  const { VIRTUAL_ENV, CONDA_PREFIX, CONDA_DEFAULT_ENV } = process.env;
+  return VIRTUAL_ENV !== undefined || (CONDA_PREFIX !== undefined && CONDA_DEFAULT_ENV !== 'base');
+}
+
+/** PDM would otherwise choose among all Pythons, including its own. It replaces one that does not fit. */
+const createVenvScript = '[ -d .venv ] || python3 -m venv --without-pip .venv';
+
+/** PDM installs the groups that its lock file has. On a PC without PDM, pip takes over. */
+function createPdmInstall(project: Tree, pipInstall: InstallCommand | null): InstallCommand {
+  const createPdmCommand = (name: string) =>
+    createCommand(project, name, `command -v pdm > /dev/null && { ${createVenvScript}; }; ${name}`);
+  return {
+    ...createPdmCommand('pdm install --check'),
+    substituteCheck: canCreateVenvCheck,
+    outputPath: '.venv',
+    fallbacks: [createPdmCommand('pdm sync'), ...(pipInstall ? [pipInstall, ...(pipInstall.fallbacks ?? [])] : [])],
+  };
+}
+
+async function findPipInstall(project: Tree, pyproject: Pyproject): Promise<InstallCommand | null> {
+  const extras = await findTestExtras(project, pyproject);
   const isPackage =
     project.has('setup.py') || pyproject.project !== undefined || pyproject['build-system'] !== undefined;
   const needsPytest = (await findSuite(project))?.name === 'pytest';
@@ -231,8 +273,19 @@ async function findCustomRunner(project: Tree, testFiles: readonly string[]): Pr
   return createCommand(project, `python3 -m unittest${folder === undefined ? '' : ` discover -s ${folder}`}`);
 }
 
-async function findSuite(project: Tree): Promise<TestSuite | null> {
+/**
+ * Leaves the tests of a uv workspace to its member, if that has all of them. They may need its folder and settings. With
+ * tests in several members, only the root's run shows that a change of one does not break another.
+ */
+async function findOwnTestFiles(project: Tree): Promise<readonly string[]> {
   const testFiles = project.pathsMatching(testFilePattern);
+  const [root, ...members] = await findUvProjects(project);
+  const hasAll = (member: Tree): boolean => member.pathsMatching(testFilePattern).length === testFiles.length;
+  return root?.folder === project.folder && members.some(hasAll) ? [] : testFiles;
+}
+
+async function findSuite(project: Tree): Promise<TestSuite | null> {
+  const testFiles = await findOwnTestFiles(project);
   const isPytest = await usesPytest(project, testFiles);
   if (
     testFiles.length === 0 &&

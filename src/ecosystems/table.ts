@@ -32,6 +32,7 @@ const rust: Ecosystem = {
   lockFiles: { 'Cargo.lock': 'Cargo.toml' },
   homeCaches: ['.cargo/registry', '.cargo/git'],
   summaryLines: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
+  skipLines: [/(?:^test result:|\d+ tests? run:) .* (?<skipped>\d+) (?:ignored|skipped)/],
   caches: ['target'],
   isSeparateProject: async (inner, outer) => {
     const workspace = await readCargoWorkspace(outer);
@@ -49,19 +50,19 @@ const rust: Ecosystem = {
 };
 
 /**
- * Only `go test -v` tells how many tests pass. This filter counts them, and drops what they print. The last line of its
- * input is the exit code.
+ * Only `go test -v` tells how many tests pass or are skipped. This filter counts them, and drops what they print. The
+ * last line of its input is the exit code.
  */
 const goTestLine = String.raw`{ go test -v ./...; echo "exit $?"; } | awk '
   function flush(  name) { for (name in said) printf "%s", said[name]; split("", said); test = "" }
   /^=== / { test = $3; next }
-  /^ *--- (PASS|SKIP): / { passed += $2 == "PASS:"; delete said[$3]; test = ""; next }
+  /^ *--- (PASS|SKIP): / { passed += $2 == "PASS:"; skipped += $2 == "SKIP:"; delete said[$3]; test = ""; next }
   /^ *--- FAIL: / { printf "%s\n%s", $0, said[$3]; delete said[$3]; test = ""; next }
   /^(ok  |\?   )\t/ { split("", said) }
   /^(ok  |\?   |FAIL)\t/ { flush(); print; fflush(); next }
   /^exit [0-9]+$/ { code = $2; next }
   { said[test] = said[test] $0 "\n" }
-  END { flush(); print "go test: " passed + 0 " passed"; exit code == "" ? 1 : code }'`;
+  END { flush(); print "go test: " passed + 0 " passed, " skipped + 0 " skipped"; exit code == "" ? 1 : code }'`;
 
 const go: Ecosystem = {
   name: 'Go',
@@ -70,7 +71,8 @@ const go: Ecosystem = {
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
   testFiles: /_test\.go$|(?:^|\/)testdata\//,
   homeCaches: ['go/pkg/mod'],
-  summaryLines: [/^\s*--- (?:PASS: (?<one>)|SKIP: )/, /^go test: (?<tests>\d+) passed$/],
+  summaryLines: [/^\s*--- (?:PASS: (?<one>)|SKIP: )/, /^go test: (?<tests>\d+) passed, /],
+  skipLines: [/^\s*--- SKIP: /, /^go test: \d+ passed, (?<skipped>\d+) skipped$/],
   uncountedLine: /^(?:ok|FAIL) +\S+ (?:\(cached\)|[\d.]+s)(?!.*\[no tests to run\])/,
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
@@ -171,6 +173,7 @@ const cmake: Ecosystem = {
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
   testFiles: /(?:^|[/_])(?:unit)?tests?\.(?:c|cc|cpp|cxx)$/,
   summaryLines: [/^\d+% tests passed, (?<failed>\d+) tests? failed out of (?<tests>\d+)/],
+  skipLines: [/^\d+ - .* \((?:Skipped|Disabled)\)/],
   findInstallCommand: noInstall,
   findSuites: async (project, _, unbuiltPaths) => {
     const cmakeFiles = ['CMakeLists.txt', ...project.pathsMatching(/\/CMakeLists\.txt$|\.cmake$/)];
@@ -263,6 +266,7 @@ const dotnet: Ecosystem = {
   testFiles: /Tests?(?:\/.*)?\.[cf]s$/,
   homeCaches: ['.nuget/packages'],
   summaryLines: [/! +- Failed: +\d+, Passed: +(?<tests>\d+)/],
+  skipLines: [/! +- Failed: .* Skipped: +(?<skipped>\d+)/],
   testsAllProjects: true,
   findInstallCommand: async (project) =>
     createCommand(project, 'dotnet restore', `dotnet restore ${findDotnetTarget(project)}`),

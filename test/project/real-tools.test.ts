@@ -115,6 +115,13 @@ test.for(Object.entries(samples))(
   },
 );
 
+test("Go's suite counts the tests that pass, and those that skip themselves", async ({ skip }) => {
+  skip((await findSearchPath(samples.Go as Sample)) !== searchPaths[0], 'it needs go');
+  const source = 'package a\nimport "testing"\nfunc TestA(t *testing.T) {}\nfunc TestB(t *testing.T) { t.Skip() }\n';
+  const { runs, printed } = await prepare({ 'go.mod': 'module a\ngo 1.19\n', 'a_test.go': source })();
+  expect(runs.at(-1)?.tests, printed).toMatchObject({ passed: 1, skipped: 1 });
+});
+
 test('the Makefile of a uv project runs through uv', async ({ skip }) => {
   const sample = samples.uv as Sample;
   const path = await findSearchPath(sample);

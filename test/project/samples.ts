@@ -97,6 +97,10 @@ export const samples: Readonly<Record<string, Sample>> = {
     'package = []\n\n[metadata]\nlock-version = "2.1"\npython-versions = ">=3.9"\ncontent-hash = "356ea28cc0a224833d10ed4e84359208ee6800e346fb0b9d2f6e4702658123d1"\n',
     '[tool.poetry]\npackage-mode = false\n',
   ),
+  PDM: lockedPython(
+    'pdm',
+    '[metadata]\ngroups = ["default"]\nstrategy = ["inherit_metadata"]\nlock_version = "4.5.0"\ncontent_hash = "sha256:d3007c65cf6f599df32770f1bb58581b12054c3fa0d167035d674644a49fb97b"\n[[metadata.targets]]\nrequires_python = ">=3.9"\n',
+  ),
   Cargo: {
     needs: ['cargo', 'cc'],
     probe: 'cargo --version',

@@ -56,6 +56,15 @@ describe('the tests of a repository', () => {
     ['pytest', { 'setup.cfg': '[tool:pytest]' }],
     ['pytest', { 'tests/test_a.py': 'def test_a(): pass' }],
     ['uv run pytest', { ...pytest, 'uv.lock': '' }],
+    [
+      'api: uv run pytest',
+      {
+        'pyproject.toml': 'tool.uv.workspace.members = ["api"]',
+        'uv.lock': '',
+        'api/pyproject.toml': '',
+        'api/test_a.py': '',
+      },
+    ],
     ['python3 -m unittest discover -s tests', unittest],
     ['python3 -m unittest', { ...unittest, 'tests/__init__.py': '' }],
     ['make test', { ...unittest, Makefile: 'test:\n' }],
@@ -266,6 +275,7 @@ describe('the install', () => {
     [{ 'yarn.lock': '__metadata:' }, 'yarn install --immutable'],
     [{ 'bun.lock': '' }, 'bun install --frozen-lockfile'],
     [{ 'pyproject.toml': '', 'poetry.lock': '' }, 'poetry install'],
+    [{ 'pyproject.toml': '', 'pdm.lock': '' }, 'pdm install --check'],
     [{ Gemfile: '' }, 'bundle install'],
     [{ 'composer.json': '' }, 'composer install'],
   ])('for %j is `%s`', async (files, name) => {
@@ -306,6 +316,10 @@ describe('the install', () => {
     [{ 'pyproject.toml': pyproject }, `'d>=1; x' 'e' -e '.[tests]'`],
     [{ 'pyproject.toml': pyproject, 'uv.lock': '' }, 'uv sync --locked --compile-bytecode --extra tests --group test'],
     [{ 'pyproject.toml': '[tool.poetry.group.test]\noptional = true', 'poetry.lock': '' }, '--with test'],
+    [
+      { 'manage.py': '', 'requirements/local.txt': '', 'requirements/production.txt': '' },
+      '-r requirements/local.txt;',
+    ],
     [{ 'setup.py': 'setup(extras_require={"dev": [], "test": []})' }, `-e '.[test]'`],
     [
       { 'requirements.txt': '', 'requirements-docs.txt': '', 'tests/requirements.txt': '' },
@@ -317,6 +331,15 @@ describe('the install', () => {
 
   test('of Ruby makes no `vendor` folder, which would break a Go module beside it', async () => {
     expect((await installs({ Gemfile: '' }))[0]?.line).toBe('bundle config set --local path .bundle && bundle install');
+  });
+
+  test.each([
+    ['base', ['pip install']],
+    ['shop', []],
+  ])("in conda's environment %s is %j", async (name, expected) => {
+    vi.stubEnv('CONDA_PREFIX', '/opt/conda');
+    vi.stubEnv('CONDA_DEFAULT_ENV', name);
+    expect((await installs({ 'requirements.txt': '' })).map(named)).toEqual(expected);
   });
 
   test('is the same in each member of a uv workspace, because they share one environment', async () => {

@@ -35,11 +35,38 @@ test.each<[string, string, number | null]>([
   ['Gradle', ':testClasses\n:test\nBUILD SUCCESSFUL', null],
   ['Ruby', '3 examples, 0 failures, 3 pending', 0],
 ])('%s: %j means that %s passed', (ecosystem, output, passed) => {
-  expect(count(output)).toEqual({ ecosystems: [ecosystem], passed });
+  expect(count(output)).toMatchObject({ ecosystems: [ecosystem], passed });
+});
+
+test.each<[string, number | undefined]>([
+  ['ok 1 - a # SKIP\n# pass 1\n# skipped 1', 1],
+  ['﹣ database (0.4ms) # no server\nℹ pass 3\nℹ skipped 0', 1],
+  ['12 passing (8ms)', 0],
+  ['12 passing (8ms)\n2 pending', 2],
+  ['1 test passed\n2 tests skipped', 2],
+  ['2 tests skipped:\n1 pass\n2 skip', 2],
+  ['Test Suites: 1 skipped, 1 total\nTests: 1 failed, 2 skipped, 5 passed, 8 total', 2],
+  ['Test Files 1 skipped (1)\nTests 4 passed | 3 skipped (7)', 3],
+  ['==== 1 failed, 7 passed, 12 skipped, 1 warning in 0.12s ====', 12],
+  ['Ran 5 tests in 0.001s\nOK (skipped=2)', 2],
+  ['test result: ok. 3 passed; 0 failed; 11 ignored; 0 measured', 11],
+  ['Summary [ 0.1s] 3 tests run: 3 passed, 2 skipped', 2],
+  ['--- SKIP: TestA (0.00s)\nok example.org/a 0.002s', 1],
+  ['ok example.org/a 0.002s\ngo test: 3 passed, 2 skipped', 2],
+  ['ok example.org/a 0.002s\nℹ pass 3\nℹ skipped 0', undefined],
+  ['Tests run: 9, Failures: 0, Errors: 0, Skipped: 2', 2],
+  ['> Task :test', undefined],
+  ['100% tests passed, 0 tests failed out of 2\n2 - database (Skipped)', 1],
+  ['3 examples, 0 failures, 2 pending', 2],
+  ['3 runs, 1 assertions, 0 failures, 0 errors, 2 skips', 2],
+  ['Tests: 3, Assertions: 1, Skipped: 2.', 2],
+  ['Passed! - Failed: 0, Passed: 1, Skipped: 2, Total: 3', 2],
+])('%j means that %s were skipped', (output, skipped) => {
+  expect(count(output)).toHaveProperty('skipped', skipped);
 });
 
 test('lines of TAP count if there is no summary, and other output says nothing', () => {
-  expect(count('ok 1\nnot ok 2\nok 3 # SKIP')).toEqual({ ecosystems: [], passed: 1 });
+  expect(count('ok 1\nnot ok 2\nok 3 # SKIP')).toEqual({ ecosystems: [], passed: 1, skipped: 1 });
   expect(count('ok example.org/a 0.002s [no tests to run]')).toBeNull();
   expect(count('All checks passed!\nFound 2 errors')).toBeNull();
 });
