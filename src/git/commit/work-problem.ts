@@ -6,6 +6,7 @@ import { GitError, git } from '../git.ts';
 import { findMergeBase, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { describeLeak, findLeaks, type Leak } from './checks/leaks.ts';
 import { findLargeFiles, findLfsChanges, isAttributesFile } from './checks/lfs.ts';
+import { findLocksWithMirror } from './checks/registry-mirrors.ts';
 import { findConflicts, type TextChange } from './checks/text-changes.ts';
 import { type CommitTip, type GitOperation, type Head, readTips, readUnfinishedOperation } from './clone-refs.ts';
 import { publishGitOptions, type ReadWorkRequest } from './import.ts';
@@ -30,6 +31,8 @@ export type WorkProblem =
   | { readonly code: 'lfs-changes'; readonly files: readonly string[] }
   /** These files exceed GitHub's size limit. */
   | { readonly code: 'large-files'; readonly files: readonly string[] }
+  /** These lock files name a registry that only this PC's settings have. */
+  | { readonly code: 'registry-mirror'; readonly files: readonly string[] }
   /** The work contains secret values. */
   | { readonly code: 'secrets'; readonly leaks: readonly Leak[] };
 
@@ -52,6 +55,9 @@ export async function findWorkProblem(
   const locations = await findMissingWork(request, work, externalWorktrees);
   if (locations.length > 0) return { code: 'work-elsewhere', locations, branch };
   if (tree === baseTree) return null;
+  const textPaths = textChanges.map(({ path }) => path);
+  const lockFiles = await findLocksWithMirror(work, textPaths, publishGitOptions(request));
+  if (lockFiles.length > 0) return { code: 'registry-mirror', files: lockFiles };
   // The agent probably checked out someone else's commit if the files equal HEAD and HEAD is off the task's branch. On
   // the task's branch, the agent may have undone a commit on purpose (`git reset --hard HEAD~1`).
   if (head.branch === branch || tree !== head.tree || head.commit === null) return null;
@@ -195,6 +201,8 @@ export function describeWorkProblem(problem: WorkProblem): string {
       return `the agent changed files that are stored in Git LFS: ${formatPaths(problem.files)}`;
     case 'large-files':
       return `the agent added files of more than 100 MiB, which GitHub refuses: ${formatPaths(problem.files)}`;
+    case 'registry-mirror':
+      return `the agent left the address of this PC's own package registry in ${formatPaths(problem.files)}`;
     case 'secrets':
       return `the agent left secrets in its work: ${formatTruncatedList(problem.leaks.map(describeLeak))}`;
   }
@@ -238,6 +246,11 @@ function adviceFor(problem: WorkProblem): string {
       ].join(' ');
     case 'large-files':
       return 'Remove them. If your change needs one, say in your summary where a person gets it.';
+    case 'registry-mirror':
+      return [
+        "Others may not reach it. Edit these addresses so that they name the project's usual registry, and keep the versions and checksums.",
+        "If a package exists only in this registry, name the registry in the project's own settings, such as `.npmrc`.",
+      ].join(' ');
     case 'secrets':
       return [
         'Everybody who can read the repository would see them. Remove the values, also from your commits.',

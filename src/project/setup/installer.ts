@@ -8,6 +8,7 @@ import { removeFolder } from '../../git/folders.ts';
 import type { Obstacle } from '../../protocol/causes.ts';
 import type { Project } from '../projects.ts';
 import type { CommandFailure, Deadline, Shell } from '../shell/shell.ts';
+import { guardLockFiles, toLockFailure } from './lock-guard.ts';
 import { hasLostFiles, recordOutputs, removeOutputs } from './outputs.ts';
 
 /**
@@ -21,11 +22,16 @@ export type SetupStep = { readonly command: ProjectCommand } & (
 
 /**
  * What a base has installed, by project id. `key` describes everything that the install depended on. `outputs` is what
- * it has made besides the packages.
+ * it has made besides the packages. `outdatedLocks` are the lock files that it would rewrite.
  */
 export const installsSchema = z.record(
   z.string(),
-  z.object({ key: z.string(), fallbackCount: z.int(), outputs: z.array(z.string()).default([]) }),
+  z.object({
+    key: z.string(),
+    fallbackCount: z.int(),
+    outputs: z.array(z.string()).default([]),
+    outdatedLocks: z.array(z.string()).default([]),
+  }),
 );
 export type Installs = z.infer<typeof installsSchema>;
 
@@ -106,7 +112,7 @@ export class Installer {
     deadline: Deadline,
     shouldBuild: boolean,
   ): Promise<SetupStep> {
-    const { shell, canRun, toolFolders, installedTree } = this.#options;
+    const { canRun, toolFolders, installedTree } = this.#options;
     if (!(await canRun(install))) return { type: 'lacks-program', command: install };
     const key = [hashInputs(project), install.line, ...toolFolders].join('\n');
     const outputs = inBase?.outputs ?? [];
@@ -116,8 +122,8 @@ export class Installer {
     if (inBase?.key === key && (outputPath === undefined || hasInstallOutput(project)) && (refresh || !isStale)) {
       const isCurrent = installedTree !== null && project.tree.root.changedSince(installedTree).length === 0;
       const command = isCurrent || (install.isRefreshedByTests && !shouldBuild) ? undefined : refresh;
-      const made = command && (await recordOutputs(project, () => shell.run('install', command, deadline)));
-      const failure = made?.result ?? null;
+      const made = command && (await recordOutputs(project, () => this.#runGuarded(project, command, deadline)));
+      const failure = made?.result.failure ?? null;
       this.#failures.set(project.id, failure);
       this.installs[project.id] = { ...inBase, outputs: [...new Set([...outputs, ...(made?.outputs ?? [])])] };
       return command && failure ? { type: 'failed', command, failure } : { type: 'restored', command: install };
@@ -127,10 +133,15 @@ export class Installer {
       throw new WarmSetupError();
     if (inBase !== undefined) await removeVirtualEnvironment(project);
     const made = await recordOutputs(project, () => this.#install(project, install, inBase, deadline));
-    const { failure, fallbackCount } = made.result;
+    const { failure, fallbackCount, outdatedLocks } = made.result;
     if (failure !== null) await removeOutputs(project, made.outputs);
     if (failure !== null) return { type: 'failed', command: install, failure };
-    this.installs[project.id] = { key, fallbackCount, outputs: [...new Set([...outputs, ...made.outputs])] };
+    this.installs[project.id] = {
+      key,
+      fallbackCount,
+      outdatedLocks,
+      outputs: [...new Set([...outputs, ...made.outputs])],
+    };
     this.freshIds.add(project.id);
     return { type: 'ran', command: install.fallbacks?.[fallbackCount - 1] ?? install };
   }
@@ -151,8 +162,9 @@ export class Installer {
     // fallbacks could mask a failure that the agent caused.
     const isUnchanged =
       baselineTree.subtree(project.tree.folder).hash(project.ecosystem.inputs) === hashInputs(project);
-    const neededCount = (inBase ?? baselineInstalls?.[project.id])?.fallbackCount ?? 0;
-    let failure = await shell.run('install', install, deadline);
+    const before = inBase ?? baselineInstalls?.[project.id];
+    const neededCount = before?.fallbackCount ?? 0;
+    let { failure, outdatedLocks } = await this.#runGuarded(project, install, deadline);
     let fallbackCount = 0;
     for (const [index, fallback] of (install.fallbacks ?? [])
       .slice(0, isUnchanged ? undefined : neededCount)
@@ -163,8 +175,14 @@ export class Installer {
       this.obstacles.set(project.id, failure.obstacle ?? failure.suspectedObstacle);
       [failure, fallbackCount] = [null, index + 1];
     }
+    const outdatedByChange = isUnchanged ? [] : outdatedLocks.filter((path) => !before?.outdatedLocks.includes(path));
+    if (outdatedByChange.length > 0) failure ??= toLockFailure(install, outdatedByChange);
     this.#failures.set(project.id, failure);
-    return { failure, fallbackCount };
+    return { failure, fallbackCount, outdatedLocks };
+  }
+
+  #runGuarded(project: Project, command: ProjectCommand, deadline: Deadline) {
+    return guardLockFiles(project, () => this.#options.shell.run('install', command, deadline));
   }
 
   async rerunCustom(deadline: Deadline): Promise<void> {
