@@ -77,6 +77,7 @@ type ViewRecord = Readonly<Record<Part, FolderRecord>> & { readonly version: str
  *     view-N.json         the record of that copy: see `file-sync.ts`
  *
  * V1. The base is written only by `save`, from a view in which only the trusted branch's code has run since `take`.
+ *     The setup of an agent's commit goes into another folder, which only that commit uses: see `Bases.lease`.
  * V2. `take` hands out a view only after every file in it was compared with the base since other code ran there.
  *
  * Operations run one at a time.

@@ -31,6 +31,8 @@ export interface BaseLease {
   readonly name: string;
   readonly take: (root: string, signal: AbortSignal) => Promise<BaseState | null>;
   readonly save: (root: string, request: Omit<SaveRequest, 'fingerprint'>) => Promise<void>;
+  /** Keeps the view for the next lease of the same change. The base gets nothing of it. */
+  readonly saveChange: BaseLease['save'];
   /** Moves the view back from `root`, before that folder is removed. */
   readonly giveBack: (root: string) => Promise<void>;
   /** Ends the lease, and resets the view in the background. */
@@ -56,17 +58,29 @@ export class Bases {
     return (await this.#folderFor(key, view).readState())?.commit ?? null;
   }
 
-  /** Leases the first view that is free. */
-  lease(key: BaseKey): BaseLease {
+  /**
+   * Leases the first view that is free. `change` is the agent's commit that it will check. Each view keeps the setup of
+   * one change in a folder of its own, until it checks another.
+   */
+  lease(key: BaseKey, change: CommitId | null = null): BaseLease {
     const view = this.#findFreeView(key);
     const folder = this.#folderFor(key, view);
-    folder.leasedViews.add(view);
+    const changeFolder = this.#folderOf(`${idOf(key)}-${view}-change`);
+    for (const one of [folder, changeFolder]) one.leasedViews.add(view);
+    let owner = folder;
     const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${this.#sandboxRemapsClones || root}`);
     let isReleased = false;
     let taken: BaseState | null = null;
     return {
       name: `${idOf(key)}-${view}`,
       take: async (root, signal) => {
+        const isOfChange = async ({ fingerprint, commit, hasClone }: BaseState) =>
+          fingerprint === fingerprintAt(root) && commit === change && hasClone;
+        const ofChange = change && (await changeFolder.take(view, root, isOfChange, signal));
+        if (ofChange) {
+          owner = changeFolder;
+          return ofChange;
+        }
         // A force push may have removed the commit because of what its setup does.
         const isUsable = async ({ fingerprint, commit }: BaseState) =>
           fingerprint === fingerprintAt(root) && (commit === key.tip || (await isOnBranch(commit, key, signal)));
@@ -76,12 +90,16 @@ export class Bases {
       save: async (root, request) => {
         taken = (await folder.save(view, root, taken, { ...request, fingerprint: fingerprintAt(root) })) ?? taken;
       },
+      saveChange: async (root, request) => {
+        const saved = await changeFolder.save(view, root, null, { ...request, fingerprint: fingerprintAt(root) });
+        if (saved?.hasClone) owner = changeFolder;
+      },
       // If the agent has removed or locked its clone, the view is copied again.
-      giveBack: (root) => folder.giveBack(view, root).catch(() => {}),
+      giveBack: (root) => owner.giveBack(view, root).catch(() => {}),
       release: () => {
         if (isReleased) return;
         isReleased = true;
-        folder.leasedViews.delete(view);
+        for (const one of [folder, changeFolder]) one.leasedViews.delete(view);
         this.prepare(key, view);
       },
     };

@@ -63,6 +63,8 @@ export interface View {
    * trusted and at least as new as the base.
    */
   readonly save: ((request: Omit<SaveRequest, 'fingerprint' | 'commit'>) => Promise<void>) | null;
+  /** Keeps the setup for the next view of this commit, and no other. Set in the views that check an agent's commit. */
+  readonly saveChange?: View['save'];
 }
 
 /**
@@ -93,6 +95,7 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
     built: warm?.built ?? null,
     isTrusted,
     save: canSave ? save : null,
+    saveChange: lease && source ? (saveRequest) => lease.saveChange(root, { ...saveRequest, commit }) : null,
     // The agent's `.gitmodules` could name any repository that the peer's token can read.
     submodules: await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit }),
   };
@@ -145,6 +148,7 @@ async function checkOutOverBase(request: ViewRequest, base: BaseState) {
     await rename(options.gitDir, baseGitDir);
     await rename(join(scratch, 'new', '.git'), options.gitDir);
     await rename(viewIndex, join(options.gitDir, 'index'));
+    if (request.source && base.commit === commit) await fetchById(request.source.gitDir, commit, options);
     await git(['update-ref', `refs/heads/${branch}`, base.commit], options);
     await git(['symbolic-ref', 'HEAD', `refs/heads/${branch}`], options);
     const files = await checkOut(request, true);

@@ -182,11 +182,11 @@ export class Workspaces {
   }
 
   /** Creates an empty folder. A view that commands see at its real path gets the same folder each time. */
-  async #openFolder(name: string, trusted: BaseKey | null): Promise<ViewFolder> {
+  async #openFolder(name: string, trusted: BaseKey | null, change: CommitId | null = null): Promise<ViewFolder> {
     const parent = this.#sandboxRemapsClones
       ? this.#workFolder
       : await createVisibleFolder(this.#stateDir, visibleFolderPurpose, this.#workFolder);
-    const lease = trusted && this.bases.lease(trusted);
+    const lease = trusted && this.bases.lease(trusted, change);
     const root = join(parent, this.#sandboxRemapsClones ? name : (lease?.name ?? name));
     const close: ViewFolder['close'] = async (fate) => {
       try {
@@ -226,7 +226,8 @@ export class Workspaces {
     const source = { mirrorDir: mirror.dir, mirrors: this.#mirrors, remote, identity, repositoryName };
     const withView: WorkspaceContext['withView'] = async (at, action) => {
       if (trusted && at.source) await this.#catchUpBase(trusted, withView, request);
-      const { root, lease, close } = await this.#openFolder(`base-${randomUUID()}`, trusted);
+      const change = at.source ? at.commit : null;
+      const { root, lease, close } = await this.#openFolder(`base-${randomUUID()}`, trusted, change);
       const viewRequest = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null };
       return withPristineClone(viewRequest, action).finally(() => close('reuse'));
     };
