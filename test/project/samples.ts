@@ -100,6 +100,7 @@ export const samples: Readonly<Record<string, Sample>> = {
   PDM: lockedPython(
     'pdm',
     '[metadata]\ngroups = ["default"]\nstrategy = ["inherit_metadata"]\nlock_version = "4.5.0"\ncontent_hash = "sha256:d3007c65cf6f599df32770f1bb58581b12054c3fa0d167035d674644a49fb97b"\n[[metadata.targets]]\nrequires_python = ">=3.9"\n',
+    '[tool.pdm]\ndistribution = false\n',
   ),
   Cargo: {
     needs: ['cargo', 'cc'],
