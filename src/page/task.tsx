@@ -132,10 +132,10 @@ const checkTones: Readonly<Record<string, string>> = { passed: 'good', failed: '
 function Checks({ head }: { head: Head }) {
   const { checks = [], omittedChecks, testProblem, proof } = head.checkedBy?.result ?? {};
   const { shown, folded, summary } = foldChecks(checks, omittedChecks);
-  const toRow = ({ command, result, reason, tests }: CheckRow) => (
+  const toRow = ({ command, ...check }: CheckRow) => (
     <p key={command} class="row check">
       <code>{visible(command)}</code>
-      <span class={checkTones[result] ?? 'quiet'}>{checkResultText(result, reason, tests)}</span>
+      <span class={checkTones[check.result] ?? 'quiet'}>{checkResultText(check)}</span>
     </p>
   );
   return (

@@ -12,14 +12,21 @@ import type { View } from '../git/base/view.ts';
 import type { LentFile } from '../git/commit/checks/leaks.ts';
 import type { GitFileEntry } from '../git/commit/staging/index-files.ts';
 import type { PristineClone } from '../git/workspace/baseline.ts';
-import type { Obstacle } from '../protocol/causes.ts';
 import { noSandbox, type Sandbox } from '../sandbox/sandbox.ts';
+import type { Environment } from './environment/environment.ts';
+import type { Programs } from './environment/programs.ts';
+import { Services } from './environment/services/services.ts';
+import { findTestJob } from './environment/test-job.ts';
+import { findToolRequests } from './environment/tools/requests.ts';
+import { type Toolchain, withToolchain } from './environment/tools/toolchain.ts';
+import { ViewEnvironment } from './environment/view-environment.ts';
 import { findProjects, findProjectsForFolder, isInSideFolder, type Project } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
 import { Builder } from './setup/builder.ts';
 import { Installer, type Installs, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { type CommandFailure, canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
+import { withTestJobs } from './testing/ci-tests.ts';
 import {
   type CheckPlan,
   createCheckPlan,
@@ -27,7 +34,6 @@ import {
   findRemovedChecks,
   type PlanRequest,
 } from './testing/plan.ts';
-import { findToolchain, type Toolchain, withToolchain } from './toolchain.ts';
 
 export interface CheckoutOptions extends ShellOptions {
   readonly view: View;
@@ -38,6 +44,9 @@ export interface CheckoutOptions extends ShellOptions {
   /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
+  /** Returns the environment of the starting commit. `tree` has the files of the view. */
+  readonly readEnvironment: (tree: Tree) => Promise<Environment>;
+  readonly programs: Programs;
   /** Aborts the attempt. A save of the warm checkout goes on when only a command is stopped, or it would be lost. */
   readonly signal: AbortSignal;
   /** Receives a line for the log. */
@@ -90,11 +99,12 @@ export function withNewCheckout<T>(
 
 /** Installs and builds one view, and plans its checks. The view is the agent's, or a fresh one in which checks run. */
 export class Checkout {
-  /** The sandbox, with the repository's toolchain on PATH. The agent runs in the same sandbox. */
+  /** The sandbox, with the repository's tools and services. */
   readonly sandbox: Sandbox;
   readonly shell: Shell;
   readonly tree: Tree;
   readonly toolchain: Toolchain;
+  readonly environment: ViewEnvironment;
   readonly #options: CheckoutOptions;
   readonly projects: readonly Project[];
   readonly #installer: Installer;
@@ -110,6 +120,7 @@ export class Checkout {
     options: CheckoutOptions,
     tree: Tree,
     projects: readonly Project[],
+    environment: Environment,
     toolchain: Toolchain,
     customSetup: ProjectCommand | false | null,
   ) {
@@ -118,7 +129,9 @@ export class Checkout {
     this.projects = projects;
     this.toolchain = toolchain;
     this.#customSetup = customSetup;
-    this.sandbox = withToolchain(options.sandbox, toolchain);
+    const services = new Services({ ...options, environment, tree });
+    this.environment = new ViewEnvironment(environment, toolchain.tools, services, this);
+    this.sandbox = withToolchain(services.sandbox, toolchain);
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
     const { files, built } = options.view;
     const { before } = options;
@@ -139,15 +152,27 @@ export class Checkout {
     this.#builder = new Builder(this.shell, canRunHere, this.#baseTree && { tree: this.#baseTree, ids, outputs });
   }
 
-  /** Detects the clone's projects, toolchain and setup command without modifying the clone. */
+  /** Detects the clone's projects and setup command, and provides its tools. Does not modify the clone. */
   static async open(options: CheckoutOptions): Promise<Checkout> {
     const tree = Tree.of(options.paths.clone, options.view.files);
-    const [projects, toolchain, customSetup] = await Promise.all([
+    const [projects, environment, customSetup] = await Promise.all([
       findProjects(tree, options.folder),
-      findToolchain([tree.subtree(options.folder), tree]),
+      options.readEnvironment(tree),
       findCustomSetup(tree, options),
     ]);
-    return new Checkout(options, tree, projects, toolchain, customSetup);
+    // Version files are read from the view, so that a change of one is tested with the new version.
+    const source = { files: tree.paths, readFile: (path: string) => tree.read(path) };
+    const folders = [
+      options.folder,
+      ...findProjectsForFolder(projects, options.folder).map((one) => one.tree.folder),
+      '',
+    ];
+    const requests = await findToolRequests(source, [...new Set(folders)], environment.setupActions);
+    const toolchain = await options.programs.provideTools(requests, {
+      signal: options.signal,
+      onProgress: options.onNotice,
+    });
+    return new Checkout(options, tree, projects, environment, toolchain, customSetup);
   }
 
   /** Whether the clone has, or will get, files that git does not track. */
@@ -176,6 +201,10 @@ export class Checkout {
     return this.sandbox.toSandboxPath(this.tree.clone, this.#options.paths);
   }
 
+  get lentPaths(): readonly string[] {
+    return this.#lentFiles.map(({ path }) => path);
+  }
+
   get canBecomeBase(): boolean {
     return this.#options.view.save !== null;
   }
@@ -197,6 +226,11 @@ export class Checkout {
     this.#lentFiles = lendResult.files;
     // The clock of file times lags by up to 10 ms.
     this.#lentAtMs = Date.now() - 10;
+    const testJobs = this.#relevantProjects.map((project) => findTestJob(this.environment.declared.testJobs, project));
+    await this.environment.services.provide(
+      testJobs.flatMap((one) => one?.job.services ?? []),
+      deadline.signal,
+    );
     const run = () => this.#installAndBuild(deadline, shouldBuild);
     const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
     const { steps, builds } = await (access?.during(run, (host) => onNotice(`the setup downloads from ${host}`)) ??
@@ -282,16 +316,21 @@ export class Checkout {
   }
 
   /** Plans the checks for a change. `tree` has the clone's current files. Returns null if checks are disabled. */
-  async planChecks(request: Pick<PlanRequest, 'changedPaths' | 'lacks'>, tree = this.tree): Promise<CheckPlan | null> {
+  async planChecks(
+    request: Pick<PlanRequest, 'changedPaths' | 'findings'>,
+    tree = this.tree,
+  ): Promise<CheckPlan | null> {
     const { settings, folder, before = this.initialState } = this.#options;
     const { changedPaths } = request;
     if (settings.verify === false) return null;
-    if (settings.verify !== null) return createCustomPlan(settings.verify, folder);
+    const environment = this.environment.declared;
+    if (settings.verify !== null) return createCustomPlan(settings.verify, tree.subtree(folder), environment);
     const isKnown = tree === this.tree && !changedPaths.some(isInSideFolder);
     const projects = isKnown ? this.projects : await findProjects(tree, folder, changedPaths);
     const findUnbuiltPaths = (project: Project) => this.#builder.findUnbuiltPaths(project);
     const plan = await createCheckPlan(projects, { ...request, findUnbuiltPaths });
-    return { ...plan, checks: [...plan.checks, ...findRemovedChecks(before.projects, projects, changedPaths, tree)] };
+    const checks = [...plan.checks, ...findRemovedChecks(before.projects, projects, changedPaths, tree)];
+    return withTestJobs({ ...plan, checks }, { ...request, environment, projects, tree });
   }
 
   ensureInstalled(project: Project, deadline: Deadline): Promise<CommandFailure | null> {
@@ -314,28 +353,15 @@ export class Checkout {
     return result;
   }
 
-  /** An environment problem that may explain a project's test failures even though the output does not mention it. */
-  suspectObstacle(project: Project | null): Obstacle | null {
-    const { missingVersions } = this.toolchain;
-    const { obstacles } = this.#installer;
-    // A Makefile or the user's own command may run any project, in any language.
-    const suspects =
-      project === null || project.ecosystem === make
-        ? [...obstacles.values(), ...missingVersions.values()]
-        : [obstacles.get(null), obstacles.get(project.id), missingVersions.get(project.ecosystem.name)];
-    return suspects.find(Boolean) ?? null;
-  }
-
   canRun(projectCommand: ProjectCommand): Promise<boolean> {
     return canRun(projectCommand, this.tree.clone, this.toolchain.binFolders);
   }
 
   /**
-   * Stops the servers that the setup command started, and removes the user's copied files. Call only after all agent
-   * processes have exited.
+   * Stops all servers, and removes the user's copied files. Call only after all agent processes have exited.
    */
   async close(): Promise<void> {
-    await this.shell.cleanUp();
+    await Promise.all([this.shell.cleanUp(), this.environment.services.stop()]);
     await removeLentFiles(this.tree.clone, this.#lentFiles);
   }
 }

@@ -16,6 +16,9 @@ import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import { type SetupResult, withNewCheckout } from './checkout.ts';
+import { deriveEnvironment } from './environment/environment.ts';
+import type { Programs } from './environment/programs.ts';
+import type { EnvironmentReport } from './environment/view-environment.ts';
 import { isInSideFolder } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
 import { type ShellEvent, testTimeoutMs } from './shell/shell.ts';
@@ -32,6 +35,8 @@ export interface DryRunRequest {
   readonly settings: ProjectSettings;
   readonly openSandbox: () => Sandbox;
   readonly isConfined: boolean;
+  readonly hasPrivateNetwork: boolean;
+  readonly programs: Programs;
   /** An existing folder in which the temporary clone is created. */
   readonly scratchFolder: string;
   readonly limits: TimeLimits;
@@ -43,6 +48,7 @@ export interface DryRunRequest {
 
 export interface DryRunResult {
   readonly setup: SetupResult;
+  readonly environment: EnvironmentReport;
   /** The verdict that a harmless change would get. Null if checks are disabled. */
   readonly verdict: Verdict | null;
   /** Why a change to some other source file would not be verified. */
@@ -69,17 +75,22 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const root = join(tempFolder, 'view');
     const view = { root, commit, files, mirrorDir, mirrors, remote, signal, trustedTip: commit, identity: null };
     const withCheckout: Revision['withCheckout'] = (_, action) =>
-      withNewCheckout({ ...request, folder: '', tagPrefix }, action, async (isCold, use) => {
-        const lease = bases.lease({ mirrorDir, branch, tip: commit, fingerprint: '' });
-        await mkdir(root, { recursive: true });
-        return withPristineClone({ ...view, lease, isCold, repositoryName: cloneFolderName(repository) }, use).finally(
-          async () => {
+      withNewCheckout(
+        { ...request, folder: '', tagPrefix, readEnvironment: async () => environment },
+        action,
+        async (isCold, use) => {
+          const lease = bases.lease({ mirrorDir, branch, tip: commit, fingerprint: '' });
+          await mkdir(root, { recursive: true });
+          return withPristineClone(
+            { ...view, lease, isCold, repositoryName: cloneFolderName(repository) },
+            use,
+          ).finally(async () => {
             await lease.giveBack(root);
             await tryRemoveFolder(root);
             lease.release();
-          },
-        );
-      });
+          });
+        },
+      );
     const tree = Tree.of(root, files);
     const readFile = (path: string) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
     const source = {
@@ -89,9 +100,16 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       baseBranch: branch,
       changedPaths: null,
     };
+    const workflowJobs = await planWorkflows(source);
+    const environment = deriveEnvironment(workflowJobs, request);
     const result = await predict({
-      start: new StartingCommit({ commit, tree, withCheckout }, new CheckMemory(join(tempFolder, 'checks.json')), ''),
-      workflowJobs: settings.verify === null ? await planWorkflows(source) : [],
+      start: new StartingCommit(
+        { commit, tree, withCheckout },
+        environment,
+        new CheckMemory(join(tempFolder, 'checks.json')),
+        '',
+      ),
+      workflowJobs: settings.verify === null ? workflowJobs : [],
       changedPaths: tree.paths.filter((path) => !isInSideFolder(path)),
       isConfined: request.isConfined,
       deadline: { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal },
@@ -113,5 +131,10 @@ async function predict(rehearsal: Rehearsal): Promise<DryRunResult> {
   const baseRuns = new Map([...view.runs, ...jobRuns.flatMap(({ runs }) => runs)].map((run) => [run.check.id, run]));
   const input = { ...view, plan, jobRuns, baseRuns };
   const verdict = computeVerdict({ ...input, plan: { ...plan, sources: [] } });
-  return { setup: view.setup, verdict, gap: verdict.type === 'passed' ? computeVerdict(input).reason : null };
+  return {
+    setup: view.setup,
+    environment: view.environment,
+    verdict,
+    gap: verdict.type === 'passed' ? computeVerdict(input).reason : null,
+  };
 }

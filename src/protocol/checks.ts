@@ -44,6 +44,7 @@ export const CheckReasons = [
   'other-system',
   'unreadable',
   'too-slow',
+  'download',
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 
@@ -78,6 +79,8 @@ export interface CheckRow {
   readonly reason: string | null;
   /** How many tests have passed, if the output says so. */
   readonly tests?: number;
+  /** How many tests were skipped, if any. */
+  readonly skipped?: number;
 }
 
 const unpackCheck = ([command, result, reason]: PackedChecks[number]): CheckRow => ({
@@ -89,8 +92,10 @@ const unpackCheck = ([command, result, reason]: PackedChecks[number]): CheckRow 
 export const unpackChecks = (result: {
   readonly checks?: PackedChecks | undefined;
   readonly testCounts?: readonly number[] | undefined;
+  readonly skips?: readonly number[] | undefined;
 }): CheckRow[] =>
   (result.checks ?? []).map((packed, index) => {
     const tests = result.testCounts?.[index] ?? 0;
-    return { ...unpackCheck(packed), ...(tests > 0 && { tests }) };
+    const skipped = result.skips?.[index] ?? 0;
+    return { ...unpackCheck(packed), ...(tests > 0 && { tests }), ...(skipped > 0 && { skipped }) };
   });

@@ -44,6 +44,8 @@ export const resultSchema = extensible({
   omittedChecks: z.int().positive().optional(),
   /** How many tests have passed in each of the first `checks`. 0 if that is not known. */
   testCounts: z.array(z.int().nonnegative()).max(maxPackedChecks).optional(),
+  /** The same for skipped tests. */
+  skips: z.array(z.int().nonnegative()).max(maxPackedChecks).optional(),
   /** A position in `Proofs`. Absent if unknown. */
   proof: z.int().nonnegative().optional(),
   /**

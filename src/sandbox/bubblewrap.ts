@@ -20,7 +20,7 @@ import {
   innerUserShellPath,
   nestedSandboxFlags,
 } from './inner-shell.ts';
-import { AllowList } from './network/allow-list.ts';
+import { AllowList, isLoopback } from './network/allow-list.ts';
 import { DenialTracker } from './network/denial-tracker.ts';
 import { formatTarget, type Lookup } from './network/dial.ts';
 import { Gateway, type GatewayOptions } from './network/gateway.ts';
@@ -103,7 +103,7 @@ export class Bubblewrap implements Sandbox {
     const { bwrapPath, nsenter, userHome, peerHome } = this.#deps;
     assertExecutableExists(basename(bwrapPath), bwrapPath);
     this.#denials.clearBlockedHosts();
-    const setup = await this.#getOrCreateSetup(paths);
+    const setup = await this.#getOrCreateSetup(paths, needs);
     const gateway = await this.#openGateway(setup.createAllowList);
     const { commandProxyEnv, childProxyEnv } = await configureProxies(needs, gateway);
     const tools = await findTools({ ...process.env, PATH: command.env.PATH }, userHome);
@@ -127,6 +127,7 @@ export class Bubblewrap implements Sandbox {
     ];
     const bwrapArgs = [
       ...isolationFlags,
+      ...(needs.isNobody === true ? ['--uid', '65534', '--gid', '65534'] : []),
       ...(needs.login === undefined ? [] : nestingFlags),
       // Omit `--die-with-parent` if the command may start background servers. The process supervisor kills those
       // servers later.
@@ -180,24 +181,33 @@ export class Bubblewrap implements Sandbox {
     await (await pendingGateway?.catch(() => null))?.close();
   }
 
-  #getOrCreateSetup(paths: AttemptPaths): Promise<AttemptSetup> {
-    const setup = this.#setupsByStateDir.get(paths.stateDir) ?? this.#createSetup(paths);
+  #getOrCreateSetup(paths: AttemptPaths, needs: SandboxNeeds): Promise<AttemptSetup> {
+    const setup = this.#setupsByStateDir.get(paths.stateDir) ?? this.#createSetup(paths, needs);
     this.#setupsByStateDir.set(paths.stateDir, setup);
     return setup;
   }
 
-  async #createSetup(paths: AttemptPaths): Promise<AttemptSetup> {
+  async #createSetup(paths: AttemptPaths, { services = [] }: SandboxNeeds): Promise<AttemptSetup> {
     const { userHome } = this.#deps;
     const tmp = join(paths.stateDir, 'tmp');
     await mkdir(tmp, { recursive: true, mode: 0o700 });
     const settings = await readRegistrySettings(userHome, process.env);
     await populateHome(sandboxHomeOf(paths), userHome, settings);
+    const isService = (entry: string): boolean =>
+      new AllowList([entry])
+        .literalTargets()
+        .some(({ host, port }) => isLoopback(host) && services.some((one) => one.port === port));
+    const allowHosts = this.#deps.allowHosts.filter((entry) => !isService(entry));
     const createAllowList = (hosts: readonly string[]) =>
-      new AllowList([...defaultRegistryHosts, ...this.#deps.allowHosts, ...hosts], settings.hosts);
+      new AllowList([...defaultRegistryHosts, ...allowHosts, ...hosts], settings.hosts);
     const sandboxClonePath = this.toSandboxPath(paths.clone, paths);
     const mounts: readonly Mount[] = [
       ...(await this.#commonMounts),
-      ...(await createDnsMounts(paths.stateDir, createAllowList([]))),
+      ...(await createDnsMounts(
+        paths.stateDir,
+        createAllowList([]),
+        services.map(({ host }) => host),
+      )),
       { type: 'writable', path: '/tmp', source: tmp },
       { type: 'writable', path: sandboxClonePath, source: paths.clone },
       // The peer refers to files by the clone's host path, so make that path a symlink to the clone's sandbox path. Put

@@ -35,6 +35,10 @@ export interface SandboxNeeds {
    * that hides the credentials.
    */
   readonly login?: LoginNeeds;
+  /** The servers of the sandbox's own network. Their names and ports never lead out, even if the user allows them. */
+  readonly services?: readonly { readonly host: string; readonly port: number }[];
+  /** Runs the command as `nobody`. Databases refuse root, and Postgres a user that /etc/passwd does not list. */
+  readonly isNobody?: boolean;
 }
 
 /** Describes where an agent CLI, such as Claude Code, keeps its credentials. */

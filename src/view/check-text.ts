@@ -20,7 +20,7 @@ const reasonTexts: Readonly<Record<string, string>> = {
   'missing-program': 'a program is missing',
   'missing-version': 'a version is missing',
   'no-route': 'the sandbox has no route to an address',
-  'ci-service': 'CI provides a service',
+  'ci-service': 'a service is missing',
   'ci-variable': 'CI provides a variable',
   'ci-step': 'CI runs another step first',
   'fails-on-base': 'it does not work without the change either',
@@ -33,14 +33,16 @@ const reasonTexts: Readonly<Record<string, string>> = {
   'other-system': 'it needs another system',
   unreadable: 'the peer does not understand it',
   'too-slow': 'it takes too long',
+  download: 'a download has failed',
 } satisfies Record<CheckReason, string>;
 
 /** Says how a check ended, in the same words wherever it is shown. */
-export function checkResultText(result: string, reason: string | null, tests?: number): string {
+export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRow, 'command'>): string {
   const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
   if (result === 'passed') {
     const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
-    return reason === null ? passes : `${passes}, and some steps are left to CI`;
+    const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
+    return reason === null ? counts : `${counts}, and some steps are left to CI`;
   }
   const reasonText = reasonTexts[reason ?? ''];
   return reasonText === undefined ? text : `${text}: ${reasonText}`;
@@ -76,14 +78,12 @@ export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0):
   // A pipe ends a cell even inside a code span. A backslash before it would undo its escape.
   const toRow = (...cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll(/\\*\|/g, '\\|')).join(' | ')} |`;
-  const rows = shown.map(({ command, result, reason, tests }) => {
-    const text = checkResultText(result, reason, tests);
-    return toRow(inlineCode(command), result === 'failed' ? `**${text}**` : text);
+  const rows = shown.map((check) => {
+    const text = checkResultText(check);
+    return toRow(inlineCode(check.command), check.result === 'failed' ? `**${text}**` : text);
   });
   const items = [
-    ...folded.map(
-      ({ command, result, reason, tests }) => `- ${inlineCode(command)}: ${checkResultText(result, reason, tests)}`,
-    ),
+    ...folded.map((check) => `- ${inlineCode(check.command)}: ${checkResultText(check)}`),
     ...(omittedCount > 0 ? [`- ${omittedCount} more in the task's log`] : []),
   ];
   return [

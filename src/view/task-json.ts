@@ -182,6 +182,7 @@ export const taskJsonSchema = z.object({
             result: z.string(),
             reason: z.string().nullable(),
             tests: z.int().exactOptional(),
+            skipped: z.int().exactOptional(),
           }),
         )
         .exactOptional(),

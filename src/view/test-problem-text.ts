@@ -1,14 +1,11 @@
 import { inlineCode } from '../base/lines.ts';
+import { mayBeDatabase } from '../base/service-address.ts';
 import type { TestProblem } from '../protocol/causes.ts';
-
-/** A host without a domain, such as `db`, is known only in a network of containers. */
-const isContainerName = (host: string): boolean => /^(?!localhost\b)[\w-]+(?::\d+)?$/.test(host);
 
 /** Returns the config.json line that fixes the problem, or null if no setting does. */
 export function suggestedSettingFor({ code: problemCode, subject }: TestProblem): string | null {
   const list = JSON.stringify([subject]);
-  if (problemCode === 'blocked-host' && isContainerName(subject)) return null;
-  if (problemCode === 'blocked-host' || problemCode === 'local-service') return `"allowHosts": ${list}`;
+  if (problemCode === 'blocked-host' && !mayBeDatabase(subject)) return `"allowHosts": ${list}`;
   return problemCode === 'hidden-path' ? `"allowPaths": ${list}` : null;
 }
 
@@ -21,11 +18,11 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
   const fix = `add ${toInlineCode(suggestedSettingFor(problem) ?? '')} to config.json`;
   switch (problem.code) {
     case 'blocked-host':
-      return isContainerName(problem.subject)
-        ? `the checks ask for the container ${subject}: ${serviceFix}, and point them to localhost`
+      return mayBeDatabase(problem.subject)
+        ? `the checks ask for the service ${subject}: ${serviceFix}`
         : `the sandbox blocks ${subject}: ${fix}`;
     case 'local-service':
-      return `the sandbox hides the service at ${subject}: ${fix}`;
+      return `the checks ask for a service at ${subject}, and never get the PC's own: ${serviceFix}`;
     case 'hidden-path':
       return `the sandbox hides ${subject}: ${fix}`;
     case 'missing-program':
@@ -35,7 +32,13 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
     case 'no-route':
       return `${subject} fails without the change too: it dials an address to which the sandbox has no route, so try \`--sandbox off\``;
     case 'ci-service':
-      return `the repository's CI provides the service ${subject}, and ${pcDescription} does not: ${serviceFix}`;
+      return `the service ${subject} did not run on ${pcDescription}, and tests fail or may have skipped themselves`;
+    case 'test-job':
+      return `the job ${subject} runs tests that the project's own command may leave out, and did not pass on ${pcDescription}`;
+    case 'download':
+      return `a download has failed in ${subject}`;
+    case 'unreadable':
+      return `there is a mistake in ${subject}`;
     case 'ci-variable':
       return `the repository's CI sets ${subject}, and ${pcDescription} does not: set it in \`verify\`, or \`lend\` a file that has it`;
     case 'ci-step':
@@ -53,6 +56,6 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
   }
 }
 
-const serviceFix = 'start it in `setup`, or run it on the PC and add its port to `allowHosts`';
+const serviceFix = 'declare it in `.peer/checks.yml`';
 
 const toInlineCode = (text: string): string => inlineCode(text, 250);

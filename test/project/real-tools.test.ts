@@ -11,7 +11,7 @@ import { type Files, useFolder } from '../agents/support.ts';
 import { isLongRun, leftToLongRun } from '../support/long-run.ts';
 import { patientMs } from '../support/wait.ts';
 import { type Sample, samples } from './samples.ts';
-import { writeTree } from './support.ts';
+import { environmentOptions, writeTree } from './support.ts';
 
 const folder = useFolder();
 /** TOOLCHAINS names more folders with programs. A test gets one of them at most, because two may hold the same tool. */
@@ -44,6 +44,7 @@ function prepare(files: Files) {
     if (edit) rmSync(join(clone, edit.path));
     const edited = edit?.text === undefined ? [] : writeTree(clone, { [edit.path]: edit.text });
     const checkout = await Checkout.open({
+      ...environmentOptions(),
       view: {
         files: [...entries.filter(({ path }) => path !== edit?.path), ...edited],
         built,

@@ -1,6 +1,10 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { GitFileEntry } from '../../src/git/commit/staging/index-files.ts';
+import { deriveEnvironment } from '../../src/project/environment/environment.ts';
+import { Programs } from '../../src/project/environment/programs.ts';
+import { Packages } from '../../src/project/environment/tools/packages.ts';
+import type { WorkflowJob } from '../../src/project/workflows/workflow.ts';
 import type { Files } from '../agents/support.ts';
 
 /** Writes the files, and lists them as git would. All are executable, so that some can stand in for programs. */
@@ -11,6 +15,14 @@ export function writeTree(folder: string, files: Files): readonly GitFileEntry[]
     writeFileSync(join(folder, path), text, { mode: 0o755 });
     return { path, modeAndId: String(text) };
   });
+}
+
+/** The options of a checkout on a PC that installs no tool and starts no service. */
+export function environmentOptions(jobs: readonly WorkflowJob[] = []) {
+  const settings = { setup: null, lend: {} };
+  const environment = deriveEnvironment(jobs, { settings, isConfined: true, hasPrivateNetwork: false });
+  const programs = new Programs(new Packages({ folder: '/nonexistent', isEnabled: false }));
+  return { environment, programs, readEnvironment: async () => environment };
 }
 
 /** A PATH with what the peer itself needs, and no toolchain, whatever this machine has installed. */

@@ -2,12 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { ecosystems } from '../../src/ecosystems/table.ts';
 import { Tree } from '../../src/ecosystems/tree.ts';
 import { findProjects, findProjectsForFolder } from '../../src/project/projects.ts';
 import { createCheckPlan } from '../../src/project/testing/plan.ts';
-import { findToolchain, withToolchain } from '../../src/project/toolchain.ts';
-import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
 import { writeTree } from './support.ts';
 
@@ -358,34 +355,4 @@ describe('the install', () => {
       expect.stringContaining('pip install'),
     ]);
   });
-});
-
-describe('the version that a repository names', () => {
-  const home = (): string => join(folder.path, 'home');
-  const versions = ['v98.9.0', 'v98.10.0', 'v9.0.0'].map((name) => [`.nvm/versions/node/${name}/bin/node`, '']);
-  beforeEach(() => {
-    writeTree(home(), Object.fromEntries(versions));
-  });
-
-  test.each<[Files, string]>([
-    [{ '.nvmrc': 'v98\r\n' }, 'v98.10.0'],
-    [{ '.node-version': '98.9' }, 'v98.9.0'],
-    [{ '.nvmrc': 'lts/*', '.tool-versions': 'golang 1\nnodejs 9.0.0' }, 'v9.0.0'],
-  ])('in %j is %s', async (files, version) => {
-    expect(await findToolchain([treeOf(files)], home())).toEqual({
-      binFolders: [join(home(), '.nvm/versions/node', version, 'bin')],
-      missingVersions: new Map(),
-    });
-  });
-
-  test('is reported if this PC lacks it', async () => {
-    const pins = { '.nvmrc': '97.1', '.python-version': '97.2', '.ruby-version': '97.3' };
-    const { missingVersions } = await findToolchain([treeOf(pins)], home());
-    const subjects = ecosystems.flatMap(({ name }) => missingVersions.get(name)?.subject ?? []);
-    expect(subjects.toSorted()).toEqual(['node 97.1', 'python3 97.2', 'ruby 97.3']);
-  });
-});
-
-test('a pinned toolchain does not change where the sandbox shows the clone', () => {
-  expect(withToolchain(noSandbox, { binFolders: ['/opt/node/bin'], missingVersions: new Map() }).isInPlace).toBe(true);
 });

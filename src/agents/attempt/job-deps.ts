@@ -12,6 +12,7 @@ import type { Executor, ExecutorEvent } from '../executors/executor.ts';
 import { readGitIdentity } from '../publish/identity.ts';
 import type { PreflightResult } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
+import { openPackages } from '../testing/project-settings.ts';
 import { RepositoryAccess } from './access.ts';
 import { AttemptLogs } from './reporting/attempt-log.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
@@ -76,6 +77,7 @@ export function createJobDeps(options: AgentRunnerOptions) {
       freeBytes,
     ),
     access: new RepositoryAccess(host, forgeFor, mirrors),
+    packages: openPackages(home, resolvedOptions.setup),
     logs: new AttemptLogs(home),
     /** Prefix of the tags that mark the child processes of all attempts. Unique to this peer's state folder. */
     processTagPrefix: `${createHash('sha256').update(resolve(home)).digest('hex').slice(0, 16)}.`,

@@ -7,6 +7,7 @@ import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { retryCold } from '../../project/checkout.ts';
+import { Programs } from '../../project/environment/programs.ts';
 import { toVerifiedFlag, verdictFromTrailer } from '../../project/testing/verdict.ts';
 import {
   type AgentReport,
@@ -65,6 +66,7 @@ export class JobRun {
   readonly #abortController = new AbortController();
   readonly #grants = new Grants();
   readonly #reporter: AttemptReporter;
+  readonly #programs: Programs;
   /** The messages that users send to the running agent. */
   readonly notes: Notes;
   /** Prefix of the tags that mark this attempt's child processes, so that they can be found and killed. */
@@ -82,6 +84,7 @@ export class JobRun {
     this.#deps = deps;
     this.#processTagPrefix = `${deps.processTagPrefix}${randomUUID()}.`;
     this.#sendReport = report;
+    this.#programs = new Programs(deps.packages);
     this.#reporter = new AttemptReporter(deps.planReservePercent, report);
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
   }
@@ -282,8 +285,8 @@ export class JobRun {
     const { executor, forge, sandbox, defaultPullTemplate } = resources;
     const deps = { ...this.#viewContext, workspace, sandbox };
     const tests = await AttemptTests.open(deps);
-    if (this.#job.mustTest) await tests.requireExecutables();
     this.#tests = tests;
+    if (this.#job.mustTest) await tests.requireExecutables();
     const specialist = await this.#chooseSpecialist(workspace);
     const task = await downloadAttachments(
       await withPullDescription(this.#job.task, forge),
@@ -301,7 +304,7 @@ export class JobRun {
       checkpointer,
       notes: this.notes,
       tests,
-      sandbox: tests.checkout.sandbox,
+      sandbox: tests.agentSandbox,
       publishingHints: [...resources.preflight.promptNotes, ...forgeRejections],
       isNewWork: resources.publisher.isNewWork,
       defaultTemplate: () => defaultPullTemplate,
@@ -322,6 +325,7 @@ export class JobRun {
     return {
       ...this.#deps,
       task: this.#job.task,
+      programs: this.#programs,
       openSandbox: () => this.#openSandbox(),
       processTagPrefix: this.#processTagPrefix,
       rehearsalTagPrefix: `${this.#deps.processTagPrefix}${randomUUID()}.`,

@@ -155,6 +155,7 @@ export class Runner implements AgentRunner {
     await this.#pruneLogs();
     // Run these in the background: jobs need not wait for them.
     spawnJob('removing old warm checkouts', () => this.#deps.workspaces.bases.prune());
+    spawnJob('removing unused tools', () => this.#deps.packages.prune());
     spawnJob('removing old mirrors', () => this.#deps.mirrors.prune());
   }
 

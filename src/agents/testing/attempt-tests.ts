@@ -6,8 +6,12 @@ import { clip, inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { Tree } from '../../ecosystems/tree.ts';
 import { Checkout } from '../../project/checkout.ts';
+import { describeEnvironment, listEnvironment, nameService } from '../../project/environment/report.ts';
+import { declaresAnything, isSameCommand } from '../../project/environment/test-job.ts';
+import { withToolchain } from '../../project/environment/tools/toolchain.ts';
+import { toActivationScript, withTestShell } from '../../project/environment/variables.ts';
 import type { Deadline } from '../../project/shell/shell.ts';
-import type { Check } from '../../project/testing/check.ts';
+import { type Check, formatWithFolder } from '../../project/testing/check.ts';
 import { commandNotFoundCode } from '../../project/testing/judge.ts';
 import { toCheck } from '../../project/testing/plan.ts';
 import { canRunCi } from '../../project/testing/plan-jobs.ts';
@@ -17,46 +21,61 @@ import { isPlanning } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { composeProjectName, removeComposeProject } from '../../sandbox/processes/containers.ts';
+import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { cannotTestCause } from '../attempt-result.ts';
 import { projectSettingsFor } from './project-settings.ts';
 import { formatSetupLogLines, formatSetupNotes } from './setup-text.ts';
 import { type ChangeUnderTest, type TestContext, Verifier } from './verifier.ts';
 import { toCheckoutOptions, withSetupDeadline } from './views.ts';
+import { WorkflowReader } from './workflow-reader.ts';
 
 const maxPromptLines = 15;
+/** Bounds the wait for the agent in a repository with many applications. */
+const maxPreparedJobs = 4;
 const findHookScript = 'hook=$(git rev-parse --git-path hooks/pre-commit); [ -x "$hook" ] || exit 0';
 
 /** Sets up the project in an attempt's clone before the agent starts, and checks the agent's changes. */
 export class AttemptTests {
   readonly checkout: Checkout;
+  /** After the setup, it has the shell of the tests. */
+  agentSandbox: Sandbox;
   setupNotes: readonly string[] = [];
   readonly #context: TestContext;
   readonly #verifier: Verifier;
+  readonly #workflows: WorkflowReader;
+  /** The script that sets up the shell of the tests, if they have one of their own. */
+  #shellFile: string | null = null;
   /** The checks for the task's folder, as it was before the agent started. */
   #initialChecks: readonly Check[] = [];
   #initialJobs: readonly WorkflowJob[] = [];
   #hasHookFailed = false;
 
-  private constructor(context: TestContext, checkout: Checkout) {
+  private constructor(context: TestContext, checkout: Checkout, workflows: WorkflowReader) {
     this.#context = context;
     this.checkout = checkout;
-    this.#verifier = new Verifier(context, checkout);
+    this.agentSandbox = checkout.sandbox;
+    this.#workflows = workflows;
+    this.#verifier = new Verifier(context, checkout, workflows);
   }
 
   static async open(context: TestContext): Promise<AttemptTests> {
     const { workspace, sandbox } = context;
     const folder = relative(workspace.clone, workspace.cwd);
+    const workflows = new WorkflowReader(context);
     const options = {
-      ...toCheckoutOptions(context, { folder, logPrefix: '' }),
+      ...toCheckoutOptions(context, { folder, logPrefix: '', readEnvironment: workflows.readEnvironment }),
       sandbox,
       paths: workspace.sandboxPaths,
     };
     const baseline = await workspace.getBaseline(context.signal);
     const checkout = await Checkout.open({ ...options, view: workspace.view, baselineFiles: baseline.files });
-    const tests = new AttemptTests(context, checkout);
-    const workflowJobs = await tests.#verifier.planJobs(baseline, null);
+    const tests = new AttemptTests(context, checkout, workflows);
+    const workflowJobs = checkout.detectsChecks ? (await workflows.readStart()).jobs : [];
     const runsCi = canRunCi({ workflowJobs, isConfined: checkout.shell.isConfined });
-    const plan = await checkout.planChecks({ changedPaths: [`${folder}/`] });
+    const plan = await checkout.planChecks({
+      changedPaths: [`${folder}/`],
+      findings: await tests.#verifier.recallFindings(),
+    });
     tests.#initialChecks = plan?.checks.filter(({ kind }) => kind === 'test' || !runsCi) ?? [];
     tests.#initialJobs = workflowJobs;
     return tests;
@@ -67,37 +86,106 @@ export class AttemptTests {
     const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
     const lines = this.#initialChecks.map(({ command: { name, folder, promptLine = name } }) => {
       const [line, path] = [clip(promptLine, 1_000), relative(cwd, folder)];
-      const cd = `cd ${/^[\w./-]+$/.test(path) ? path : shellQuote(path)}`;
-      return path === '' ? line : line.includes('\n') ? `${cd}\n${line}` : `(${cd} && ${line})`;
+      const first = [
+        ...(this.#shellFile === null ? [] : [`. ${quotePath(this.#shellFile)}`]),
+        ...(path === '' ? [] : [`cd ${quotePath(path)}`]),
+      ];
+      if (first.length === 0) return line;
+      return line.includes('\n') ? [...first, line].join('\n') : `(${[...first, line].join(' && ')})`;
     });
     // The project's tests come last.
     return [...new Set(lines)].slice(-maxPromptLines);
   }
 
-  /** Checks that this PC has the executables that the project's tests need. Throws if any is missing. */
+  /** Checks that this PC has the programs and servers that the project's tests need. Throws if any is missing. */
   async requireExecutables(): Promise<void> {
     for (const { command, isRequired } of this.#initialChecks) {
       if (!isRequired || (await this.checkout.canRun(command))) continue;
       const { name } = command;
       throw new HostFaultError(cannotTestCause(name), `this PC lacks a program that \`${name}\` needs`);
     }
+    for (const { testJob, command } of this.#preparedChecks) {
+      const { services } = this.checkout.environment;
+      await services.start(testJob.job.services, this.#context.signal);
+      const failed = services.statusesOf().find((status) => status.type === 'failed');
+      if (failed === undefined) continue;
+      this.#logFaults();
+      const cause = cannotTestCause(`${command.name} with ${nameService(failed)}`);
+      throw new HostFaultError(cause, `this PC cannot run ${nameService(failed)}: ${failed.problem.message}`);
+    }
+  }
+
+  /** One suite for each test job whose environment the agent gets. */
+  get #preparedChecks() {
+    const checks = this.#initialChecks.flatMap(({ testJob, ...check }) =>
+      testJob && (declaresAnything(testJob) || check.ciCommand === 'used') ? [{ ...check, testJob }] : [],
+    );
+    return [...new Map(checks.map((check) => [check.testJob, check])).values()].slice(0, maxPreparedJobs);
   }
 
   /** Runs the project's setup. If a step fails, the agent still starts, and its prompt mentions the failure. */
   async setUp(): Promise<void> {
     const { workspace, signal, reportProgress } = this.#context;
-    for (const { subject } of this.checkout.toolchain.missingVersions.values())
-      reportProgress(`the repository asks for ${subject}, which is not on this PC`);
     const { lendResult, steps, builds } = await withSetupDeadline(this.#context, async (deadline) => {
-      // Checking out a few files again in the next task costs less than saving a large base.
-      const setUp = () => this.checkout.setUp(deadline, { maxUnsavedFiles: 100 });
-      return this.checkout.needsSetup ? workspace.runSetup(setUp, signal) : setUp();
+      const setUp = async () => {
+        // Checking out a few files again in the next task costs less than saving a large base.
+        const result = await this.checkout.setUp(deadline, { maxUnsavedFiles: 100 });
+        await this.#prepare(deadline);
+        return result;
+      };
+      return this.checkout.needsSetup || this.#preparedChecks.length > 0 ? workspace.runSetup(setUp, signal) : setUp();
     });
     for (const line of formatSetupLogLines(lendResult, [...steps, ...builds])) reportProgress(line);
     this.setupNotes = [
       ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
+      ...(await this.#handOverEnvironment()),
       ...(await this.#startRehearsal()),
     ];
+  }
+
+  async #prepare(deadline: Deadline): Promise<void> {
+    const findings = await this.#verifier.recallFindings();
+    for (const { project, testJob, ciCommand } of this.#preparedChecks) {
+      if (project !== null) await this.checkout.ensureInstalled(project, deadline);
+      await this.checkout.environment.prepare(testJob, ciCommand === 'used', findings, deadline);
+    }
+  }
+
+  /** Gives the agent the shell of the tests, and returns notes on it. */
+  async #handOverEnvironment(): Promise<readonly string[]> {
+    const { environment, toolchain } = this.checkout;
+    const shell = environment.toTestShell(this.#initialChecks.map(({ command }) => command.folder));
+    if (toActivationScript(shell) !== '') {
+      this.#shellFile = join(this.#context.workspace.sandboxPaths.stateDir, 'env.sh');
+      this.agentSandbox = withToolchain(
+        await withTestShell(environment.services.sandbox, shell, this.#shellFile),
+        toolchain,
+      );
+    }
+    this.#logFaults();
+    const { report } = environment;
+    const line = describeEnvironment(report);
+    if (line !== null) this.#context.onEvent({ type: 'output', line });
+    const hasServers = report.services.some(({ type }) => type === 'running');
+    const advice = hasServers
+      ? ' The servers are yours alone. The checks get empty ones, so put changes of the schema into a migration.'
+      : '';
+    const spareNotes = this.#preparedChecks
+      .filter(({ ciCommand, testJob, command }) => ciCommand === 'spare' && !isSameCommand(testJob.command, command))
+      .map(
+        ({ testJob: { command } }) =>
+          `CI runs the tests with ${formatWithFolder(inlineCode(command.text, 200), command.folder)}.`,
+      );
+    return [...(line === null ? [] : [line + advice]), ...spareNotes];
+  }
+
+  /** A step's output is in the log already. */
+  #logFaults(): void {
+    for (const { kind, state, text, tail } of listEnvironment(this.checkout.environment.report)) {
+      if (state !== 'broken' || kind === 'step') continue;
+      this.#context.reportProgress(`not available: ${text}`);
+      for (const line of tail?.split('\n').filter(Boolean) ?? []) this.#context.onEvent({ type: 'output', line });
+    }
   }
 
   /** Returns a note for the agent with the names of CI's jobs. It never gets their steps, which may do anything. */
@@ -145,7 +233,7 @@ export class AttemptTests {
     const target = await workspace.toViewTarget(merge, signal);
     const tree = Tree.of(workspace.clone, target.files);
     const changedPaths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
-    const workflowJobs = await this.#verifier.planJobs(target, changedPaths);
+    const workflowJobs = this.checkout.detectsChecks ? await this.#workflows.readJobs(target, changedPaths) : [];
     const { files } = merge === commit ? target : await workspace.toViewTarget(commit, signal);
     const plan = await this.checkout.planChecks({ changedPaths }, Tree.of(workspace.clone, files));
     const hasChecks = (plan?.checks.length ?? 0) + workflowJobs.length > 0;
@@ -173,5 +261,7 @@ export class AttemptTests {
       );
   }
 }
+
+const quotePath = (path: string): string => (/^[\w./-]+$/.test(path) ? path : shellQuote(path));
 
 const toHookCommand = (line: string) => createCommand({ folder: '' }, 'git hook run pre-commit', line);

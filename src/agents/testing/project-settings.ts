@@ -1,6 +1,12 @@
+import { join } from 'node:path';
+import { Packages } from '../../project/environment/tools/packages.ts';
 import type { ProjectSettings, SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { Repository } from '../../protocol/record.ts';
 import { settingFor } from '../intake/repository.ts';
+
+/** The tools and servers that this PC has installed, in its state folder. */
+export const openPackages = (home: string, { installTools }: SetupSettings): Packages =>
+  new Packages({ folder: join(home, 'tools'), isEnabled: installTools });
 
 export const projectSettingsFor = (
   repository: Repository,

@@ -11,6 +11,8 @@ import type { StepDeps } from '../attempt/job-deps.ts';
 /** Maximum number of characters of a failed setup step's output in the agent's prompt. */
 const maxOutputTailLength = 1_000;
 
+const activities: Partial<Record<ShellEvent['stage'], string>> = { install: 'setting up', prepare: 'preparing' };
+
 /**
  * Creates a listener that logs the events of the repository's setup and test commands. `prefix` marks commands that run
  * on the base commit.
@@ -18,7 +20,7 @@ const maxOutputTailLength = 1_000;
 export const createShellLogger =
   ({ reportProgress, onEvent }: Pick<StepDeps, 'reportProgress' | 'onEvent'>, prefix = '') =>
   (event: ShellEvent): void => {
-    const activity = `${prefix}${event.stage === 'install' ? 'setting up' : 'verifying'}`;
+    const activity = `${prefix}${activities[event.stage] ?? 'verifying'}`;
     const name = formatWithFolder(event.command.name, event.command.folder);
     if (event.type === 'started') return reportProgress(`${activity}: ${name}`);
     if (event.type === 'output') {

@@ -1,6 +1,7 @@
 import { inlineCode } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import type { Base } from '../../git/mirror.ts';
+import { describeEnvironment } from '../../project/environment/report.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { type CheckReport, type FailureReport, isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
 import type { CheckRow } from '../../protocol/checks.ts';
@@ -40,10 +41,11 @@ export const describeVerdict = (verdict: Verdict): string =>
     : `not verified: ${unverifiedReasonOf(verdict) ?? 'the reason is unknown'}`;
 
 /** Names the cause, unless the check's own name says it. */
-export function describeResult({ name, result, cause, passedCount }: CheckReport): string {
+export function describeResult(check: CheckReport): string {
+  const { name, result, cause } = check;
   const subject =
     cause?.subject && result !== 'passed' && !name.includes(cause.subject) ? ` (${inlineCode(cause.subject, 80)})` : '';
-  return `${checkResultText(result, cause?.code ?? null, passedCount || undefined)}${subject}`;
+  return `${checkResultText(toCheckRow(check))}${subject}`;
 }
 
 /** Returns the proof, and a line for each check unless the verdict itself names the only one. */
@@ -52,13 +54,15 @@ export const describeChecks = ({ checks, proof }: Verdict): readonly string[] =>
   ...(checks.length < 2 ? [] : checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`)),
 ];
 
-export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] =>
-  checks.map(({ name, folder, result, cause, passedCount = 0 }) => ({
-    command: formatWithFolder(name, folder),
-    result,
-    reason: cause?.code ?? null,
-    ...(passedCount > 0 && { tests: passedCount }),
-  }));
+const toCheckRow = ({ name, folder, result, cause, passedCount = 0, skippedCount = 0 }: CheckReport): CheckRow => ({
+  command: formatWithFolder(name, folder),
+  result,
+  reason: cause?.code ?? null,
+  ...(passedCount > 0 && { tests: passedCount }),
+  ...(skippedCount > 0 && { skipped: skippedCount }),
+});
+
+export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] => checks.map(toCheckRow);
 
 /**
  * Formats the verdict for a pull request. Command output goes into a code block, so that it cannot mention users or
@@ -68,7 +72,11 @@ export function formatVerdictSection(verdict: Verdict): string | null {
   const { base, proof } = verdict;
   const rows = toCheckRows(verdict);
   const against = base && rows.length > 0 ? ` Checked against ${describeBase(base)}.` : '';
-  const table = rows.length > 1 || rows[0]?.tests !== undefined ? [formatCheckTable(rows)] : [];
+  const environment = verdict.environment && describeEnvironment(verdict.environment);
+  const table = [
+    ...(rows.length > 1 || rows[0]?.tests !== undefined ? [formatCheckTable(rows)] : []),
+    ...(environment ? [environment] : []),
+  ];
   if (verdict.type === 'passed')
     return [
       `Verified: ${describePassedChecks(verdict, ['passes', 'pass'])}.${against}`,

@@ -5,9 +5,9 @@ import { messageOf } from '../../base/exit.ts';
 import { isTestFile } from '../../ecosystems/table.ts';
 import { Tree } from '../../ecosystems/tree.ts';
 import { findWeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
-import { readCommitFile } from '../../git/git-queries.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { Checkout } from '../../project/checkout.ts';
+import type { Findings } from '../../project/environment/environment.ts';
 import { fingerprintTools } from '../../project/setup/fingerprint.ts';
 import { type Deadline, testTimeoutMs } from '../../project/shell/shell.ts';
 import type { Check } from '../../project/testing/check.ts';
@@ -18,11 +18,11 @@ import { isRehearsed, planRehearsal, rehearseJobs, rehearseTests } from '../../p
 import { type Revision, StartingCommit } from '../../project/testing/starting-commit.ts';
 import { createVerdict, type Verdict } from '../../project/testing/verdict.ts';
 import { verifyChange } from '../../project/testing/verify-change.ts';
-import { planWorkflows } from '../../project/workflows/plan-workflows.ts';
 import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 import { type ViewContext, withCheckout } from './views.ts';
+import type { WorkflowReader } from './workflow-reader.ts';
 
 export interface TestContext extends ViewContext, StepDeps {}
 
@@ -45,41 +45,21 @@ export interface ChangeUnderTest {
 export class Verifier {
   readonly #context: TestContext;
   readonly #agentCheckout: Checkout;
-  /** By git's id of the content. */
-  readonly #workflowFiles = new Map<string, Promise<string | null>>();
+  readonly #workflows: WorkflowReader;
   readonly #blamedIds = new Set<string>();
   readonly #rehearsalAbort = new AbortController();
   #rehearsal = Promise.resolve();
   #start: StartingCommit | null = null;
   #hasFailed = false;
 
-  constructor(context: TestContext, agentCheckout: Checkout) {
+  constructor(context: TestContext, agentCheckout: Checkout, workflows: WorkflowReader) {
+    this.#workflows = workflows;
     this.#context = context;
     this.#agentCheckout = agentCheckout;
   }
 
-  /** Reads the workflows of a commit as it will be published. Those are the ones that CI runs. */
-  async planJobs(
-    { commit, files, source }: ViewTarget,
-    changedPaths: readonly string[] | null,
-  ): Promise<readonly WorkflowJob[]> {
-    const { task, workspace, signal } = this.#context;
-    if (!this.#agentCheckout.detectsChecks || !files.some(({ path }) => path.includes('/workflows/'))) return [];
-    const readFile = (path: string): Promise<string | null> => {
-      const id = files.find((file) => file.path === path)?.modeAndId ?? '';
-      const text =
-        this.#workflowFiles.get(id) ??
-        readCommitFile(commit, path, { gitDir: source?.gitDir ?? workspace.mirror.dir, signal });
-      this.#workflowFiles.set(id, text);
-      return text;
-    };
-    return planWorkflows({
-      files: files.map(({ path }) => path),
-      readFile,
-      repository: task.body.repository,
-      baseBranch: await workspace.findTargetBranch(signal).catch(() => workspace.base.branch),
-      changedPaths,
-    });
+  async recallFindings(): Promise<Findings> {
+    return (await this.#getStart()).findings;
   }
 
   /**
@@ -167,7 +147,8 @@ export class Verifier {
     const name = createHash('sha256').update(formatRepository(task.body.repository)).digest('hex').slice(0, 16);
     const memory = new CheckMemory(join(home, 'checks', `${name}.json`));
     const tools = `${sandboxes.name} ${await fingerprintTools(join(home, 'config.json'))}`;
-    this.#start = new StartingCommit(this.#toRevision(baseline, 'without the change, '), memory, tools);
+    const environment = await this.#workflows.readEnvironment();
+    this.#start = new StartingCommit(this.#toRevision(baseline, 'without the change, '), environment, memory, tools);
     return this.#start;
   }
 
@@ -181,6 +162,7 @@ export class Verifier {
       ...target,
       folder: this.#folder,
       logPrefix,
+      readEnvironment: this.#workflows.readEnvironment,
       ...(target.source && { before: this.#agentCheckout.initialState }),
     };
     // People watch the agent meanwhile, and its output fills the log. So the rehearsal only logs its commands.

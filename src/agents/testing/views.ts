@@ -1,12 +1,17 @@
+import type { Tree } from '../../ecosystems/tree.ts';
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import { DiskSpaceMonitor } from '../../git/disk-space.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { WorkspaceContext } from '../../git/workspace/workspace-context.ts';
 import type { BasePolicy } from '../../git/workspace/workspaces.ts';
 import { type Checkout, type CheckoutOptions, withNewCheckout } from '../../project/checkout.ts';
+import { deriveEnvironment, type Environment } from '../../project/environment/environment.ts';
+import type { Programs } from '../../project/environment/programs.ts';
 import { hasProjectFiles } from '../../project/projects.ts';
 import { fingerprintSetup } from '../../project/setup/fingerprint.ts';
 import { createSetupDeadline, type Deadline } from '../../project/shell/shell.ts';
+import { planWorkflows } from '../../project/workflows/plan-workflows.ts';
+import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import type { Task } from '../../protocol/record.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
@@ -17,7 +22,8 @@ export interface ViewContext
   extends Omit<StepDeps, 'workspace' | 'sandbox'>,
     Pick<JobDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf'> {
   readonly task: Task;
-  /** A checkpoint suspends the processes with `processTagPrefix`. Some programs, such as `script`, do not survive that. */
+  readonly programs: Programs;
+  /** A checkpoint suspends the processes with `processTagPrefix`. That would falsify the rehearsal's times. */
   readonly rehearsalTagPrefix: string;
 }
 
@@ -35,11 +41,20 @@ export async function createBasePolicy(
 ): Promise<BasePolicy> {
   const { repository, base } = context.task.body;
   const settings = projectSettingsFor(repository, context);
-  const build: BasePolicy['build'] = (withView, at) =>
+  const readEnvironmentOf = (baseBranch: string) => async (tree: Tree) => {
+    const source = { files: tree.paths, readFile: (path: string) => tree.read(path), changedPaths: null };
+    return toEnvironment(context, await planWorkflows({ ...source, repository, baseBranch }));
+  };
+  const build: BasePolicy['build'] = (withView, at, branch) =>
     withSetupDeadline(context, (deadline) =>
-      withCheckout(context, withView, { ...at, folder: '', logPrefix: 'the warm checkout, ' }, async (checkout) => {
-        await checkout.setUp(deadline);
-      }),
+      withCheckout(
+        context,
+        withView,
+        { ...at, folder: '', logPrefix: 'the warm checkout, ', readEnvironment: readEnvironmentOf(branch) },
+        async (checkout) => {
+          await checkout.setUp(deadline);
+        },
+      ),
     );
   return {
     // The base's git config has the identity.
@@ -50,6 +65,12 @@ export async function createBasePolicy(
     canBuildBesideAgent: typeof settings.setup !== 'string',
     build: runsAgent ? build : null,
   };
+}
+
+export function toEnvironment(context: ViewContext, jobs: readonly WorkflowJob[]): Environment {
+  const { name, isInPlace } = context.sandboxes;
+  const settings = projectSettingsFor(context.task.body.repository, context);
+  return deriveEnvironment(jobs, { settings, isConfined: name !== null, hasPrivateNetwork: isInPlace !== true });
 }
 
 /** Runs `action` in a new view at a commit. `action` must call `checkout.setUp`. */
@@ -63,7 +84,7 @@ export function withCheckout<T>(
   return withNewCheckout(options, action, (isCold, use) => withView({ ...at, isCold, signal }, use));
 }
 
-interface CheckoutPlace extends Pick<CheckoutOptions, 'before' | 'hasLowPriority'> {
+interface CheckoutPlace extends Pick<CheckoutOptions, 'before' | 'hasLowPriority' | 'readEnvironment'> {
   /** The subfolder that the task is about. */
   readonly folder: string;
   readonly logPrefix: string;
@@ -71,13 +92,15 @@ interface CheckoutPlace extends Pick<CheckoutOptions, 'before' | 'hasLowPriority
 
 export function toCheckoutOptions(
   context: ViewContext,
-  { folder, logPrefix, before, hasLowPriority }: CheckoutPlace,
+  { folder, logPrefix, before, hasLowPriority, readEnvironment }: CheckoutPlace,
 ): Omit<CheckoutOptions, 'sandbox' | 'paths' | 'view'> {
   const { repository, verify } = context.task.body;
   const settings = projectSettingsFor(repository, context);
   return {
     before,
     hasLowPriority,
+    readEnvironment,
+    programs: context.programs,
     signal: context.signal,
     folder,
     settings: { ...settings, verify: verify ?? settings.verify },

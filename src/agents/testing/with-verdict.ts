@@ -44,8 +44,11 @@ const resultOrder = CheckResults.toSorted(
 function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult | undefined {
   const sorted = checks.toSorted((a, b) => resultOrder.indexOf(a.result) - resultOrder.indexOf(b.result));
   for (let count = Math.min(sorted.length, maxPackedChecks); count > 0; count -= 1) {
-    const counts = sorted.slice(0, count).map(({ passedCount = 0 }) => passedCount);
-    const testCounts = counts.slice(0, counts.findLastIndex((one) => one > 0) + 1);
+    const listCounts = (key: 'passedCount' | 'skippedCount'): number[] => {
+      const counts = sorted.slice(0, count).map((check) => check[key] ?? 0);
+      return counts.slice(0, counts.findLastIndex((one) => one > 0) + 1);
+    };
+    const [testCounts, skips] = [listCounts('passedCount'), listCounts('skippedCount')];
     for (const maxLength of [maxCommandLength, 40, 24]) {
       const packed = sorted
         .slice(0, count)
@@ -56,6 +59,7 @@ function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult |
         ...result,
         checks: packed,
         ...(testCounts.length > 0 && { testCounts }),
+        ...(skips.length > 0 && { skips }),
         ...(count < sorted.length && { omittedChecks: sorted.length - count }),
       };
       if (fits(candidate)) return candidate;

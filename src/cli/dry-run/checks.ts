@@ -2,20 +2,34 @@ import { describeResult, unverifiedReasonOf } from '../../agents/testing/verdict
 import { sanitizeLine } from '../../base/console-text.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
+import { listEnvironment } from '../../project/environment/report.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { suggestedSettingFor } from '../../view/test-problem-text.ts';
+
+/** Puts the environment between the clone and the commands. A command that CI's has replaced is not bad. */
+export function orderChecks(checks: readonly Check[], { environment, verdict }: DryRunResult): readonly Check[] {
+  const rows = listEnvironment(environment).map(({ kind, text, declaredIn, state }): Check => {
+    const detail = sanitizeLine(kind === 'file' ? text : `${text}, from ${declaredIn}`);
+    return { name: kind, ...(state === 'works' ? goodFinding(detail) : warningFinding(detail)) };
+  });
+  return checks
+    .map(
+      (check): Check => (check.state === 'bad' && verdict?.type === 'passed' ? { ...check, state: 'warning' } : check),
+    )
+    .toSpliced(checks.findIndex(({ name }) => name === 'clone') + 1, 0, ...rows);
+}
 
 /**
  * Summarizes a dry run of a repository's setup and checks. Returns the overall checks for `peer doctor`, and the
  * config.json lines that would help.
  */
 export function summarizeDryRun(
-  { setup, verdict, gap }: DryRunResult,
+  { setup, environment, verdict, gap }: DryRunResult,
   repository: string,
   isSandboxed: boolean,
 ): { readonly checks: readonly Check[]; readonly settings: readonly string[] } {
   const warn = (name: string, text: string): Check => ({ name, ...warningFinding(sanitizeLine(text)) });
-  const hasSetupFailed = setup.steps.some(({ type }) => type === 'failed');
+  const hasSetupFailed = setup.steps.some(({ type }) => type === 'failed') && verdict?.type !== 'passed';
   const checks = [
     ...setup.lendResult.missing.map(({ path, why }) => warn('lend', `${path} is not lent: ${why}`)),
     ...setup.steps.flatMap(({ type, command: { name, program } }) =>
@@ -30,8 +44,7 @@ export function summarizeDryRun(
   const commandSetting = (name: string): string => `"${name}": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`;
   const causes = [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
   const settings = [...new Set(causes.flatMap((cause) => (cause && suggestedSettingFor(cause)) ?? []))];
-  const needsSetup = hasSetupFailed || ['ci-service', 'ci-step', 'blocked-host'].includes(verdict?.problem?.code ?? '');
-  if (settings.length === 0 && needsSetup) settings.push(commandSetting('setup'));
+  if (settings.length === 0 && hasSetupFailed) settings.push(commandSetting('setup'));
   if (verdict === null)
     return { checks: [...checks, { name: 'test', ...goodFinding('switched off in config.json') }], settings };
   if (verdict.type === 'passed')
@@ -39,9 +52,16 @@ export function summarizeDryRun(
       checks: [...checks, { name: 'verdict', ...goodFinding('a harmless change would be verified') }],
       settings,
     };
-  if (settings.length === 0) settings.push(commandSetting('verify'));
+  const broken = listEnvironment(environment).find(({ state }) => state === 'broken');
+  if (broken !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(broken.text)) });
+  else if (settings.length === 0 && verdict.problem === null) settings.push(commandSetting('verify'));
   // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
-  if (isSandboxed && ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? ''))
+  if (
+    isSandboxed &&
+    environment.services.length === 0 &&
+    broken === undefined &&
+    ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '')
+  )
     checks.push(
       warn(
         'sandbox',

@@ -1,5 +1,5 @@
 import { mkdir } from 'node:fs/promises';
-import { projectSettingsFor } from '../../agents/testing/project-settings.ts';
+import { openPackages, projectSettingsFor } from '../../agents/testing/project-settings.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
@@ -12,6 +12,8 @@ import { createForgeResolver } from '../../forge/open.ts';
 import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { dryRun } from '../../project/dry-run.ts';
+import { Programs } from '../../project/environment/programs.ts';
+import { listEnvironment } from '../../project/environment/report.ts';
 import type { ShellEvent } from '../../project/shell/shell.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { toFailureReport } from '../../project/testing/judge.ts';
@@ -22,7 +24,7 @@ import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import type { Context } from '../context.ts';
-import { summarizeDryRun } from './checks.ts';
+import { orderChecks, summarizeDryRun } from './checks.ts';
 
 const timeLimits = { wallMs: defaultTaskTimeoutMs, idleMs: defaultIdleTimeoutMs };
 /** How many trailing lines of a failed command's output are shown. */
@@ -72,6 +74,8 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
       settings: projectSettingsFor(repository, options),
       openSandbox: () => sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`)),
       isConfined: isSandboxed,
+      hasPrivateNetwork: sandboxes.isInPlace !== true,
+      programs: new Programs(openPackages(home.folder, options.setup)),
       scratchFolder,
       limits: timeLimits,
       signal: abortController.signal,
@@ -81,7 +85,14 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
       onNotice: (text) => err(`  ${sanitizeLine(text)}`),
     });
     const summary = summarizeDryRun(dryRunResult, formatRepository(repository), isSandboxed);
-    return { checks: [...checks, ...summary.checks], settings: summary.settings, config: home.config };
+    const broken = listEnvironment(dryRunResult.environment).find(({ tail }) => tail);
+    if (broken?.tail)
+      err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
+    return {
+      checks: orderChecks(checks, dryRunResult).concat(summary.checks),
+      settings: summary.settings,
+      config: home.config,
+    };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     if (sandboxes.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
@@ -107,7 +118,8 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
       const durationText = `(${formatElapsed(durationMs)})`;
       const hasNoTests = stage === 'test' && failure?.exitCode === noTestsExitCode;
       // Each job has a setup of its own, and a slow job runs twice.
-      if (listedNames.has(name)) return;
+      // The preparing steps are listed with the environment.
+      if (listedNames.has(name) || stage === 'prepare') return;
       listedNames.add(name);
       if (failure === null || hasNoTests) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
       else {

@@ -129,7 +129,7 @@ function formatResultLines(task: TaskJson, nameOf: PeerNameLookup): readonly str
 function formatEvidence({ result }: TaskJson): readonly string[] {
   const { shown, summary } = foldChecks(result?.checks ?? [], result?.omittedChecks);
   return [
-    ...shown.map((check) => `check: ${check.command}: ${checkResultText(check.result, check.reason, check.tests)}`),
+    ...shown.map((check) => `check: ${check.command}: ${checkResultText(check)}`),
     ...(summary === null ? [] : [`checks: ${summary}`]),
     ...(result?.proof ? [`proof: ${proofTexts[result.proof]}`] : []),
   ];

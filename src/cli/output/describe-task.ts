@@ -149,10 +149,7 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
 
 function checkRows({ id, result }: TaskJson, isVerbose: boolean): readonly (readonly string[])[] {
   const { shown, folded, summary } = foldChecks(result?.checks ?? [], result?.omittedChecks);
-  const rows = (isVerbose ? [...shown, ...folded] : shown).map((check) => [
-    check.command,
-    checkResultText(check.result, check.reason, check.tests),
-  ]);
+  const rows = (isVerbose ? [...shown, ...folded] : shown).map((check) => [check.command, checkResultText(check)]);
   const rest = isVerbose ? result?.omittedChecks && `${result.omittedChecks} more` : summary;
   return rest ? [...rows, [rest, `see \`peer logs ${id.slice(0, 8)}\``]] : rows;
 }

@@ -8,6 +8,9 @@ import { commitWithPureMerge } from './merge.ts';
 import { pathsChangedFromAllParents, withWorkTree } from './staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
 
+/** The workflow that a repository writes for the mesh. It replaces those of its CI. */
+export const checksFile = '.peer/checks.yml';
+
 /**
  * Paths of CI configuration. CI runs these files from every pushed branch, with the repository's secrets and before any
  * review. So changes to these files are published only if the user allows it.
@@ -43,6 +46,8 @@ const workflowPaths: readonly string[] = [
   'appveyor.yml',
   // The mesh's own schedules start paid agents.
   '.peer/schedules',
+  // It decides what verifies a change.
+  checksFile,
 ];
 
 export const isWorkflow = (path: string): boolean =>

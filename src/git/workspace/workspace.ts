@@ -211,6 +211,11 @@ export class Workspace {
     return { isCurrent: await this.#context.refreshMirror(signal) };
   }
 
+  /** Known only on a forge. */
+  get defaultBranch(): string | undefined {
+    return this.#context.remote.defaultBranch;
+  }
+
   /** Returns the name of the branch that the work aims at. */
   async findTargetBranch(signal: AbortSignal): Promise<string> {
     const { task, point, remote } = this.#context;

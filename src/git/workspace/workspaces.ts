@@ -40,7 +40,7 @@ export interface BasePolicy extends Pick<BaseKey, 'fingerprint'> {
   /** False for the user's own setup command, which may need the ports or the database that the agent uses. */
   readonly canBuildBesideAgent: boolean;
   /** Runs the setup in a view of the trusted branch. Null if no agent will run. */
-  readonly build: ((withView: WorkspaceContext['withView'], at: Baseline) => Promise<void>) | null;
+  readonly build: ((withView: WorkspaceContext['withView'], at: Baseline, branch: string) => Promise<void>) | null;
 }
 
 export interface OpenWorkspaceRequest extends Attempt {
@@ -251,7 +251,7 @@ export class Workspaces {
     const options = { gitDir: trusted.mirrorDir, signal };
     const builtCommit = await this.bases.readCommit(trusted);
     if (builtCommit && (await isAncestor(commit, builtCommit, options).catch(() => false))) return;
-    await basePolicy.build(withView, { commit, files: await listTreeFiles(commit, options) });
+    await basePolicy.build(withView, { commit, files: await listTreeFiles(commit, options) }, trusted.branch);
   }
 
   async #populate(

@@ -5,7 +5,6 @@ import { isInsideClone } from '../../base/files/inspect.ts';
 import type { InstallCommand, ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
 import { removeFolder } from '../../git/folders.ts';
-import type { Obstacle } from '../../protocol/causes.ts';
 import type { Project } from '../projects.ts';
 import type { CommandFailure, Deadline, Shell } from '../shell/shell.ts';
 import { guardLockFiles, toLockFailure } from './lock-guard.ts';
@@ -60,11 +59,6 @@ const hashInputs = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem
 
 /** Installs the dependencies of a view's projects, unless the base has them. */
 export class Installer {
-  /**
-   * The environment problem that made an install command fail, by project id, or under null for the user's setup command.
-   * Kept even if a fallback command succeeds, because the fallback may skip something that the tests need.
-   */
-  readonly obstacles = new Map<string | null, Obstacle | null>();
   /** What `setUp` has installed or found installed. */
   readonly installs: Installs = {};
   /** The ids of the projects that `setUp` has installed anew. */
@@ -101,7 +95,6 @@ export class Installer {
   async #setUpCustom(command: ProjectCommand, deadline: Deadline): Promise<SetupStep> {
     if (!(await this.#options.canRun(command))) return { type: 'lacks-program', command };
     const failure = await this.#options.shell.run('install', command, deadline, true);
-    this.obstacles.set(null, failure?.obstacle ?? failure?.suspectedObstacle ?? null);
     return failure === null ? { type: 'ran', command } : { type: 'failed', command, failure };
   }
 
@@ -172,7 +165,6 @@ export class Installer {
       // Stop on success, or if the command was killed: a fallback would hang too.
       if (failure === null || failure.exitCode === null) break;
       if ((await shell.run('install', fallback, deadline)) !== null) continue;
-      this.obstacles.set(project.id, failure.obstacle ?? failure.suspectedObstacle);
       [failure, fallbackCount] = [null, index + 1];
     }
     const outdatedByChange = isUnchanged ? [] : outdatedLocks.filter((path) => !before?.outdatedLocks.includes(path));

@@ -43,6 +43,5 @@ export const toLockFailure = ({ name }: ProjectCommand, paths: readonly string[]
   tail: paths.join('\n'),
   summary: new FailureCollector().end(),
   obstacle: null,
-  suspectedObstacle: null,
   missingRoute: null,
 });

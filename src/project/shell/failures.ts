@@ -8,6 +8,8 @@ export interface FailureSummary {
   readonly digest: string;
   /** Whether the output points to a line of the sources, as that of a compiler or linter does. */
   readonly hasLocation: boolean;
+  /** Whether a connection to another host has broken, or that host was out of order. */
+  readonly hasFailedDownload?: boolean;
 }
 
 /**
@@ -31,6 +33,11 @@ const locationPattern =
 /** A linter that searches the whole checkout also finds the installed packages, which CI keeps elsewhere. */
 const installedFilePattern = /^(?:\.\/)?\.venv\//;
 
+const remoteUrlPattern = /https?:\/\/(?!localhost|127\.|\[::1)|HTTPSConnectionPool|^(?:npm (?:error|ERR!)|curl:) /;
+/** A 404 is not among them: the change may have named a package that does not exist. */
+const brokenConnectionPattern =
+  /\b(?:E(?:CONNRESET|CONNREFUSED|TIMEDOUT|AI_AGAIN|50[234])|EOF|(?:50[234]|429)(?![.:/\d])|dial tcp|connection (?:reset|refused)|timed out|timeout|Could not resolve host|Max retries exceeded|error sending request)\b/i;
+
 const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|duration_ms:? [\d.]+|\d\d:\d\d:\d\d/g;
 const tempPathPattern = /\/tmp\/\S+/g;
 const maxFailureLines = 5_000;
@@ -40,10 +47,16 @@ export class FailureCollector {
   readonly #hash = createHash('sha256');
   #failureLineCount = 0;
   #hasLocation = false;
+  #hasFailedDownload = false;
 
   /** `line` has no control characters, and single spaces. */
   push(line: string): void {
     if (installedFilePattern.test(line)) return;
+    // Go reports it at the line of the import. A warning or a retry is not the end of a download.
+    if (remoteUrlPattern.test(line) && brokenConnectionPattern.test(line) && !/\bwarn|retrying/i.test(line)) {
+      this.#hasFailedDownload = true;
+      if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(line)) return;
+    }
     this.#hasLocation ||= locationPattern.test(line);
     const normalized = line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
     this.#hash.update(`${normalized}\n`);
@@ -57,7 +70,12 @@ export class FailureCollector {
   }
 
   end(): FailureSummary {
-    return { failureLines: this.#lines, digest: this.#hash.digest('hex'), hasLocation: this.#hasLocation };
+    return {
+      failureLines: this.#lines,
+      digest: this.#hash.digest('hex'),
+      hasLocation: this.#hasLocation,
+      hasFailedDownload: this.#hasFailedDownload,
+    };
   }
 }
 

@@ -2,11 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { clip, oneLine, stripControlCharacters } from '../../base/lines.ts';
+import { oneLine, stripControlCharacters } from '../../base/lines.ts';
 import { run } from '../../base/run.ts';
 import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { tryRemoveFolder } from '../../git/folders.ts';
-import { maxSubjectBytes, type Obstacle } from '../../protocol/causes.ts';
+import type { Obstacle } from '../../protocol/causes.ts';
 import {
   formatElapsed,
   runWithTimeLimits,
@@ -20,12 +20,13 @@ import { suspend } from '../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
 import { FailureCollector, type FailureSummary } from './failures.ts';
 import { ObstacleFinder } from './obstacles.ts';
+import { Tail } from './tail.ts';
 import { type TestCount, TestCounter } from './test-count.ts';
 
 /** Characters of output to keep: enough to show the failure, and small enough for an agent's context. */
 const maxTailLength = 8 * 1024;
 
-export type CommandStage = 'install' | 'build' | 'check' | 'test';
+export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
 
 export interface CommandFailure {
   readonly stage: CommandStage;
@@ -39,11 +40,6 @@ export interface CommandFailure {
   readonly summary: FailureSummary;
   /** The host, service or file that the sandbox denied, if the output mentions one. */
   readonly obstacle: Obstacle | null;
-  /**
-   * A host that the sandbox blocked during an install. The host may be unrelated to the failure, such as a telemetry
-   * server.
-   */
-  readonly suspectedObstacle: Obstacle | null;
   /** Set if the command dialled an address by its number. In a sandbox that fails at once, and never times out. */
   readonly missingRoute: Obstacle | null;
 }
@@ -109,7 +105,7 @@ export class Shell {
    * Background processes, such as a database, that a setup or a job has left running. These servers are suspended while no
    * command or agent runs, because they could modify the clone while the peer reads it.
    */
-  #servers: { readonly tree: ProcessTree; resume: () => void }[] = [];
+  #servers: { readonly tree: ProcessTree; resume: () => Promise<void> }[] = [];
   #tempDir: string | null = null;
 
   constructor(options: ShellOptions) {
@@ -204,10 +200,8 @@ export class Shell {
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
-    if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: () => {} });
+    if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: async () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
-    const blockedHost =
-      stage === 'install' ? sandbox.blockedHosts().find((host) => host.length <= maxSubjectBytes) : undefined;
     const exitDescription = describeFailedExit(exit, limits);
     const failure: CommandFailure | null =
       exitDescription === null
@@ -222,7 +216,6 @@ export class Shell {
             obstacle: this.isConfined
               ? await obstacleFinder.find(confinedCommand.visiblePaths ?? [], sandboxHomeOf(paths))
               : null,
-            suspectedObstacle: blockedHost === undefined ? null : { code: 'blocked-host', subject: blockedHost },
             missingRoute:
               unroutableDials === (await sandbox.countUnroutableDials?.())
                 ? null
@@ -234,7 +227,7 @@ export class Shell {
 
   /** Resumes the suspended servers, runs `action`, and suspends the servers again. */
   async withServersResumed<T>(action: () => Promise<T>): Promise<T> {
-    for (const { resume } of this.#servers) resume();
+    for (const { resume } of this.#servers) await resume();
     try {
       return await action();
     } finally {
@@ -279,27 +272,7 @@ export async function canRun(
   if (program === null) return true;
   const folders = [join(clone, folder, '.venv', 'bin'), ...extraPath, ...(process.env.PATH ?? '').split(delimiter)];
   if ((await findExecutable(folders, program)) !== null) return true;
-  return !(await run('/bin/sh', ['-c', `command -v ${program} || ${substituteCheck ?? 'false'}`], { cwd: '/' })).failed;
-}
-
-/** Keeps the last lines of a command's output, up to `maxLength` characters in total. */
-class Tail {
-  readonly #maxLength: number;
-  readonly #lines: string[] = [];
-  #length = 0;
-
-  constructor(maxLength: number) {
-    this.#maxLength = maxLength;
-  }
-
-  push(line: string): void {
-    const text = clip(stripControlCharacters(line), this.#maxLength - 1);
-    this.#lines.push(text);
-    this.#length += text.length + 1;
-    while (this.#length > this.#maxLength) this.#length -= (this.#lines.shift()?.length ?? 0) + 1;
-  }
-
-  get text(): string {
-    return this.#lines.join('\n').trim();
-  }
+  const env = { ...process.env, PATH: folders.slice(1).join(delimiter) };
+  return !(await run('/bin/sh', ['-c', `command -v ${program} || ${substituteCheck ?? 'false'}`], { cwd: '/', env }))
+    .failed;
 }

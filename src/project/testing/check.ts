@@ -1,5 +1,7 @@
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { CheckReason } from '../../protocol/checks.ts';
+import type { ServiceStatus } from '../environment/services/services.ts';
+import type { TestJob } from '../environment/test-job.ts';
 import type { Project } from '../projects.ts';
 import type { CommandFailure } from '../shell/shell.ts';
 import type { TestCount } from '../shell/test-count.ts';
@@ -18,8 +20,10 @@ export interface Check {
   readonly project: Project | null;
   /** Whether it runs the tests of a changed project. Then it counts even if it does not work without the change. */
   readonly isRequired: boolean;
-  /** What the repository's CI gives it, and this PC does not. */
-  readonly lacks?: CheckCause | undefined;
+  /** The job of CI whose environment these tests get. */
+  readonly testJob?: TestJob | undefined;
+  /** `spare`: that job's command may replace this one. `used`: it has. */
+  readonly ciCommand?: 'spare' | 'used';
 }
 
 /** A check that is named, but not run. */
@@ -33,6 +37,8 @@ export interface SkippedCheck {
 export type CheckRun = {
   readonly check: Check;
   readonly tests: TestCount | null;
+  /** A service that CI gives it, and that did not run. */
+  readonly missingService?: ServiceStatus | undefined;
 } & (
   | { readonly type: 'passed' | 'no-tests' | 'lacks-program' }
   | { readonly type: 'failed'; readonly failure: CommandFailure }

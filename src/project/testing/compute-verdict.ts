@@ -1,11 +1,15 @@
-import { inlineCode } from '../../base/lines.ts';
-import type { TestProblem } from '../../protocol/causes.ts';
+import { inlineCode, oneLine } from '../../base/lines.ts';
+import { checksFile } from '../../git/commit/workflows.ts';
+import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
 import { CheckResults } from '../../protocol/checks.ts';
-import type { SourceFile } from '../projects.ts';
+import { nameService } from '../environment/report.ts';
+import type { EnvironmentReport } from '../environment/view-environment.ts';
 import { type CheckRun, formatWithFolder } from './check.ts';
+import { findNeededJob } from './ci-tests.ts';
 import type { JobRun } from './job.ts';
-import { hasLostTests, type JudgeInput, type Judgement, judge } from './judge.ts';
+import { type JudgeInput, type Judgement, judge } from './judge.ts';
 import type { CheckPlan } from './plan.ts';
+import { stepIdOf } from './plan-jobs.ts';
 import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
 
 export interface VerdictInput extends JudgeInput {
@@ -13,14 +17,15 @@ export interface VerdictInput extends JudgeInput {
   /** The runs of the projects' own tests, and of a setup that has failed. */
   readonly runs: readonly CheckRun[];
   readonly jobRuns: readonly JobRun[];
-  /** A change cannot vouch for itself with a job that it has written. */
-  readonly editsWorkflows?: boolean;
+  readonly environment?: EnvironmentReport;
 }
 
 type Row = Judgement & CheckReport;
 
-const countPassed = (runs: readonly CheckRun[]): number =>
-  runs.reduce((sum, { tests }) => sum + (tests?.passed ?? 0), 0);
+const countTests = (runs: readonly CheckRun[]) => ({
+  passedCount: runs.reduce((sum, { tests }) => sum + (tests?.passed ?? 0), 0),
+  skippedCount: runs.reduce((sum, { tests }) => sum + (tests?.skipped ?? 0), 0),
+});
 const hasPassed = ({ check, type }: CheckRun): boolean =>
   check.kind === 'test' && (type === 'passed' || type === 'rewrote');
 
@@ -28,21 +33,24 @@ const hasPassed = ({ check, type }: CheckRun): boolean =>
  * A change is verified if tests have passed for each of its source files, if they are no fewer than before, and if no
  * check has a failure that the starting commit does not have.
  */
-export function computeVerdict(input: VerdictInput): Verdict {
+export const computeVerdict = (input: VerdictInput): Verdict => ({
+  ...decide(input),
+  ...(input.environment && { environment: input.environment }),
+});
+
+function decide(input: VerdictInput): Verdict {
   const { plan, runs, jobRuns } = input;
-  const standIns = findStandIns(input);
-  const testRows = runs.map(
-    (run): Row => ({ ...run.check.command, ...judge(run, input), passedCount: countPassed([run]) }),
-  );
-  const jobRows = jobRuns.map((jobRun) => judgeJob(jobRun, standIns.includes(jobRun), input));
+  const testRows = runs.map((run): Row => ({ ...run.check.command, ...judge(run, input), ...countTests([run]) }));
+  const jobRows = jobRuns.map((jobRun) => judgeJob(jobRun, input));
   const skipped = [...jobRuns.flatMap(({ leftToCi }) => leftToCi), ...plan.skipped];
   const checks: readonly CheckReport[] = [
-    ...[...testRows, ...jobRows].map(({ name, folder, result, cause, passedCount }) => ({
+    ...[...testRows, ...jobRows].map(({ name, folder, result, cause, passedCount, skippedCount }) => ({
       name,
       folder,
       result,
       cause,
       passedCount,
+      skippedCount,
     })),
     // The entries of a matrix leave the same steps to CI.
     ...new Map(skipped.map((one) => [`${one.folder} ${one.name}`, one])).values(),
@@ -53,7 +61,13 @@ export function computeVerdict(input: VerdictInput): Verdict {
   // Checks that share an install or a build share its failure.
   const failures = [...new Map(blamed.map((one) => [`${one.folder} ${one.command}`, one])).values()];
   if (failures.length > 0) return createVerdict('failed', { checks, failures });
-  const rows = [...testRows.filter(({ result }) => standIns.length === 0 || result === 'removed'), ...jobRows];
+  const mistake = input.environment?.mistake;
+  if (mistake) {
+    const subject = oneLine(`${checksFile}, ${mistake}`.replaceAll(/[^ -~]/g, '?'), maxSubjectBytes - 40);
+    const type = testRows.some(({ verdict }) => verdict === 'failed') ? 'failed' : 'not-run';
+    return createVerdict(type, { checks, problem: { code: 'unreadable', subject } });
+  }
+  const rows = [...testRows, ...jobRows];
   const deciding = rows.find(({ verdict }) => verdict === 'failed') ?? rows.find(({ verdict }) => verdict);
   if (deciding?.verdict !== undefined) {
     const { verdict, result, cause, failure, name, folder } = deciding;
@@ -61,7 +75,9 @@ export function computeVerdict(input: VerdictInput): Verdict {
     const subject = result === 'not-run' ? problem.subject : toProblemSubject(problem.subject);
     return createVerdict(verdict, { checks, failures: failure ? [failure] : [], problem: { ...problem, subject } });
   }
-  if (standIns.length > 0) return createVerdict('passed', { checks });
+  const [gap] = runs.flatMap((run) => findGap(run, input) ?? []);
+  if (gap !== undefined)
+    return createVerdict('not-run', { checks, problem: { ...gap, subject: toProblemSubject(gap.subject) } });
   const passedRuns = runs.filter(hasPassed);
   if (passedRuns.length > 0) {
     // Tests of one project do not vouch for another.
@@ -72,10 +88,11 @@ export function computeVerdict(input: VerdictInput): Verdict {
     return reason === undefined ? createVerdict('passed', { checks }) : createVerdict('not-run', { checks, reason });
   }
   const skipping = runs.find(({ tests }) => tests?.passed === 0)?.check;
-  if (skipping !== undefined) {
-    const { code, subject } = skipping.lacks ?? { code: 'no-tests', subject: skipping.command.name };
-    return createVerdict('not-run', { checks, problem: { code, subject: toProblemSubject(subject) } });
-  }
+  if (skipping !== undefined)
+    return createVerdict('not-run', {
+      checks,
+      problem: { code: 'no-tests', subject: toProblemSubject(skipping.command.name) },
+    });
   const hasSuite = runs.some(({ check }) => check.kind === 'test');
   return createVerdict('not-run', { checks, reason: hasSuite ? 'there are no tests' : noCommandReason });
 }
@@ -83,11 +100,7 @@ export function computeVerdict(input: VerdictInput): Verdict {
 const noCommandReason = 'no test command was given, and none was found in the repository';
 
 /** A job has the result of its worst step. It has passed only if a step that checks something has run. */
-function judgeJob(
-  { job, runs, leftToCi, isCutOff, brokenCause }: JobRun,
-  isStandIn: boolean,
-  input: VerdictInput,
-): Row {
+function judgeJob({ job, runs, leftToCi, isCutOff, brokenCause }: JobRun, input: VerdictInput): Row {
   const row = { name: job.name, folder: job.folder };
   const rank = ({ result }: Judgement): number => CheckResults.indexOf(result);
   const [worst] = runs.map((run) => judge(run, input)).toSorted((a, b) => rank(a) - rank(b));
@@ -98,32 +111,26 @@ function judgeJob(
   const cause = leftToCi[0]?.cause;
   if (!runs.some(({ check }) => job.checkIds.includes(check.id)))
     return { ...row, result: cause ? 'ci-only' : 'untouched', cause };
-  if (
-    isStandIn &&
-    runs.some((run) => hasLostTests(run, { ...input, seemsToDropTests: run.tests !== null && input.seemsToDropTests }))
-  )
-    return { ...row, result: 'removed', verdict: 'not-run' };
-  return { ...row, result: 'passed', cause, passedCount: countPassed(runs) };
+  return { ...row, result: 'passed', cause, ...countTests(runs) };
 }
 
-/**
- * Returns the jobs whose tests verify the change, or none. They stand in only where no test command of a project works
- * here, only if they pass more tests than such a command, and only if no part of them was left out.
- */
-export function findStandIns(input: VerdictInput): readonly JobRun[] {
-  const { plan, runs, jobRuns } = input;
-  if (input.editsWorkflows || runs.some(hasPassed) || plan.skipped.some(({ result }) => result === 'untouched'))
-    return [];
-  const groups = jobRuns.filter((one) => one.runs.some(({ tests }) => tests !== null)).map(({ job }) => job.group);
-  const mayHaveTests = (name: string): boolean => /test/i.test(name) || groups.some((group) => name.startsWith(group));
-  const standIns = jobRuns.filter(({ job }) => groups.includes(job.group) || mayHaveTests(job.name));
-  const steps = standIns.flatMap((one) => one.runs);
-  const isWhole =
-    standIns.every((one) => one.leftToCi.length === 0 && judgeJob(one, false, input).result === 'passed') &&
-    !plan.skipped.some(({ name, cause }) => cause?.code !== 'other-system' && mayHaveTests(name));
-  const covers = ({ folder, ecosystem }: SourceFile): boolean =>
-    steps.some(({ check, tests }) => check.command.folder === folder && tests?.ecosystems.includes(ecosystem));
-  const hasMoreTests =
-    countPassed(steps) > countPassed(runs) || (runs.length === 0 && steps.some(({ tests }) => tests?.passed === null));
-  return isWhole && hasMoreTests && plan.sources.every(covers) ? standIns : [];
+/** Skipped is not passed. Returns why a suite without a failure has not tested what CI does. */
+function findGap(run: CheckRun, { jobRuns, plan }: VerdictInput): TestProblem | undefined {
+  const { check, tests, missingService } = run;
+  if (check.kind !== 'test') return undefined;
+  // An unknown number of skipped tests is not zero.
+  const mayHaveSkipped = tests?.skipped === undefined ? missingService?.type === 'failed' : tests.skipped > 0;
+  if (missingService !== undefined && mayHaveSkipped)
+    return { code: 'ci-service', subject: nameService(missingService) };
+  const needed = findNeededJob(run);
+  if (needed === undefined) return undefined;
+  const jobRun = jobRuns.find(({ job }) => job.id === needed.job.id);
+  // Either its filter of paths leaves this change out, or another suite has run its command.
+  if (jobRun === undefined && !plan.skipped.some(({ name }) => [needed.job.name, needed.job.group].includes(name)))
+    return undefined;
+  const id = stepIdOf(needed.job, needed.step);
+  if (jobRun?.job.checkIds.includes(id) === false) return undefined;
+  const step = jobRun?.runs.find((one) => one.check.id === id);
+  if (step?.type === 'passed' && step.missingService?.type !== 'failed') return undefined;
+  return (step?.type === 'failed' && step.failure.obstacle) || { code: 'test-job', subject: needed.job.name };
 }

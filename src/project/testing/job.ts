@@ -4,7 +4,7 @@ import type { StepRunner } from '../workflows/workflow.ts';
 import type { CheckCause, CheckRun, SkippedCheck } from './check.ts';
 
 /** What runs after the tests, in a clean view: a job of the repository's CI, or a check that a project declares. */
-export interface Job {
+export interface CheckJob {
   readonly id: string;
   readonly name: string;
   readonly folder: string;
@@ -24,7 +24,7 @@ export interface JobOptions extends Pick<StepRunner, 'commits'> {
 }
 
 export interface JobRun {
-  readonly job: Job;
+  readonly job: CheckJob;
   readonly runs: readonly CheckRun[];
   readonly leftToCi: readonly SkippedCheck[];
   readonly durationMs: number;

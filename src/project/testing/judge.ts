@@ -1,5 +1,6 @@
 import type { Tree } from '../../ecosystems/tree.ts';
 import type { CheckResult } from '../../protocol/checks.ts';
+import { nameService } from '../environment/report.ts';
 import { compareFailures } from '../shell/failures.ts';
 import type { CommandFailure, CommandStage } from '../shell/shell.ts';
 import type { CheckCause, CheckRun } from './check.ts';
@@ -8,14 +9,17 @@ import { type FailureReport, toProblemSubject } from './verdict.ts';
 
 export const commandNotFoundCode = 127;
 
-const stageOrder: readonly CommandStage[] = ['install', 'build', 'check', 'test'];
+/** `make` ends with an exit code of its own, and prints that of its command. */
+const lacksProgram = ({ exitCode, tail }: CommandFailure): boolean =>
+  exitCode === commandNotFoundCode ||
+  /(?:\] Error 127|: command not found|executable file not found in \$PATH)$/.test(tail);
+
+const stageOrder: readonly CommandStage[] = ['install', 'prepare', 'build', 'check', 'test'];
 
 export interface JudgeInput {
   readonly plan: Pick<CheckPlan, 'sources'>;
   /** The runs on the starting commit, by check id, as far as they are known. */
   readonly baseRuns: ReadonlyMap<string, CheckRun>;
-  /** A problem of this PC that the output does not mention, but that may explain failures, by check id. */
-  readonly suspectedObstacles?: ReadonlyMap<string, CheckCause | null>;
   /** Whether the change deletes test files or adds skip markers. It decides only where the counts cannot. */
   readonly seemsToDropTests?: boolean | undefined;
 }
@@ -52,7 +56,7 @@ export function judge(run: CheckRun, input: JudgeInput): Judgement {
   return { result: run.type === 'no-tests' ? 'no-tests' : 'passed' };
 }
 
-export function hasLostTests({ check, tests }: CheckRun, { baseRuns, seemsToDropTests = false }: JudgeInput): boolean {
+function hasLostTests({ check, tests }: CheckRun, { baseRuns, seemsToDropTests = false }: JudgeInput): boolean {
   const baseRun = baseRuns.get(check.id);
   const [before = null, after = null] = [baseRun?.tests?.passed, tests?.passed];
   if (before === null) return after === null && seemsToDropTests;
@@ -61,6 +65,15 @@ export function hasLostTests({ check, tests }: CheckRun, { baseRuns, seemsToDrop
 }
 
 type FailedRun = Extract<CheckRun, { type: 'failed' }>;
+
+/** Tests may print such lines too, and so may a linter that has found something. */
+const isFailedDownload = ({ failure: { summary, stage }, tests }: FailedRun): boolean =>
+  summary.hasFailedDownload === true && !summary.hasLocation && (stage === 'test' ? tests === null : !tests?.passed);
+
+/** Whether the failure may be gone in the next task, so that it is not worth remembering. */
+export const isTransient = (run: CheckRun): boolean =>
+  run.type === 'failed' &&
+  (run.missingService?.type === 'failed' || (isFailedDownload(run) && run.failure.obstacle === null));
 
 function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: JudgeInput): Judgement {
   const { check, failure } = run;
@@ -74,6 +87,16 @@ function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: Judg
   // The change may legitimately need a dependency from a blocked host.
   if (failure.stage === 'install' && failure.obstacle?.code === 'blocked-host')
     return { ...notRun(failure.obstacle), ...(baseRun?.type !== 'failed' && { verdict: 'not-run' }) };
+  if (isFailedDownload(run))
+    return notRun(failure.obstacle ?? { code: 'download', subject: toProblemSubject(check.command.name) });
+  // Unless the check is known to do without the service, nobody can tell whether the change has a fault.
+  const { missingService } = run;
+  if (missingService?.type === 'failed' && !(baseRun?.type === 'passed' && baseRun.missingService?.type === 'failed')) {
+    const { message, tail } = missingService.problem;
+    const output = [report.output, `${nameService(missingService)}: ${message}`, tail].filter(Boolean).join('\n\n');
+    const cause = { code: 'ci-service', subject: toProblemSubject(nameService(missingService)) } as const;
+    return { ...notRun(cause), failure: { ...report, output }, ...(check.isRequired && { verdict: 'failed' }) };
+  }
   if (baseRun?.type !== 'failed' || stageOrder.indexOf(failure.stage) < stageOrder.indexOf(baseRun.failure.stage))
     return { result: 'failed', failure: report };
   const comparison = compareRuns(run, baseRun);
@@ -86,18 +109,16 @@ function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: Judg
   if (isBrokenTool && namesChangedFile) return { result: 'failed', failure: report };
   if (comparison.type === 'worse' && !(isBrokenTool && baseRun.tests === null))
     return { result: 'failed', failure: { ...report, newFailures: comparison.added } };
-  const isProgramMissing = [failure, baseRun.failure].every(({ exitCode }) => exitCode === commandNotFoundCode);
+  const isProgramMissing = [failure, baseRun.failure].every(lacksProgram);
   const obstacle: CheckCause | null =
     failure.obstacle ??
     baseRun.failure.obstacle ??
-    baseRun.failure.suspectedObstacle ??
-    (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(check.command.name) } : null) ??
-    (check.isRequired ? (input.suspectedObstacles?.get(check.id) ?? null) : null);
+    (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(check.command.name) } : null);
   if (obstacle !== null) return notRun(obstacle);
-  if (isBrokenTool) return notRun(check.lacks ?? { code: 'fails-on-base', subject: check.command.name });
+  if (isBrokenTool) return notRun({ code: 'fails-on-base', subject: check.command.name });
   return {
     result: comparison.type === 'same' ? 'fails-on-base' : 'not-comparable',
-    cause: check.lacks ?? baseRun.failure.missingRoute ?? undefined,
+    cause: baseRun.failure.missingRoute ?? undefined,
     failure: report,
     ...(check.kind === 'test' && { verdict: check.isRequired ? 'failed' : 'not-run' }),
   };
@@ -132,13 +153,14 @@ export function toFailureReport(failure: CommandFailure, folder: string, tail = 
  * fault, which the next commit can fix: it is silent, or it names a test or a file of the repository.
  */
 export function findWhyBroken(run: CheckRun, tree: Tree): CheckCause | null {
-  if (run.type !== 'failed' || run.failure.exitCode === null) return null;
-  const { obstacle, exitCode, summary, tail } = run.failure;
+  if (run.type !== 'failed' || run.failure.exitCode === null || isTransient(run)) return null;
+  const { obstacle, summary, tail } = run.failure;
   const subject = toProblemSubject(run.check.command.name);
-  if (obstacle !== null) return obstacle;
-  if (exitCode === commandNotFoundCode) return { code: 'missing-program', subject };
-  if (run.tests !== null || summary.hasLocation) return run.check.lacks?.code === 'ci-service' ? run.check.lacks : null;
+  // Tests that need a blocked host leave the others working.
+  if (obstacle !== null && !run.tests?.passed) return obstacle;
+  if (lacksProgram(run.failure)) return { code: 'missing-program', subject };
+  if (run.tests !== null || summary.hasLocation) return null;
   const names = new Set(tree.paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));
   const namesFile = tail.match(/[\w-]*\.[\w.-]*\w/g)?.some((word) => names.has(word));
-  return tail === '' || namesFile ? null : (run.check.lacks ?? { code: 'fails-on-base', subject });
+  return tail === '' || namesFile ? null : { code: 'fails-on-base', subject };
 }

@@ -16,7 +16,7 @@ const obstacleSchema = z
   .nullable();
 
 const failureSchema = z.object({
-  stage: z.enum(['install', 'build', 'check', 'test']),
+  stage: z.enum(['install', 'prepare', 'build', 'check', 'test']),
   command: z.string(),
   exitDescription: z.string(),
   exitCode: z.int().nullable(),
@@ -29,7 +29,6 @@ const failureSchema = z.object({
     hasLocation: z.boolean(),
   }),
   obstacle: obstacleSchema,
-  suspectedObstacle: obstacleSchema,
   missingRoute: obstacleSchema,
 });
 
@@ -41,7 +40,9 @@ const checkSchema = z.object({
   /** Hash of the test files and manifests of that commit. */
   testsHash: z.string(),
   hasPassed: z.boolean(),
-  tests: z.object({ ecosystems: z.array(z.string()).readonly(), passed: z.int().nullable() }).nullable(),
+  tests: z
+    .object({ ecosystems: z.array(z.string()).readonly(), passed: z.int().nullable(), skipped: z.int().optional() })
+    .nullable(),
   failure: failureSchema.optional(),
 });
 
@@ -58,7 +59,18 @@ const jobSchema = z.object({
   rehearsedFor: z.string().optional(),
 });
 
-const memorySchema = z.object({ checks: z.record(z.string(), checkSchema), jobs: z.record(z.string(), jobSchema) });
+/** The `Findings` of an environment, by a hash of that environment and of the tools. */
+const findingsSchema = z.object({
+  atMs: z.number(),
+  droppedSteps: z.record(z.string(), z.enum(['fails', 'rewrites'])),
+  ciSuiteIds: z.array(z.string()).readonly(),
+});
+
+const memorySchema = z.object({
+  checks: z.record(z.string(), checkSchema),
+  jobs: z.record(z.string(), jobSchema),
+  findings: z.record(z.string(), findingsSchema).default({}),
+});
 type Entries = z.infer<typeof memorySchema>;
 /** An entry that was read has its `atMs`, and keeps it. So an update does not make old findings last longer. */
 type Entry<Kind extends keyof Entries> = Omit<Entries[Kind][string], 'atMs'> & { readonly atMs?: number };
@@ -96,13 +108,18 @@ export class CheckMemory {
   #read(): Entries {
     const isFresh = ([, { atMs }]: [string, { atMs: number }]): boolean => Date.now() - atMs < maxAgeMs;
     try {
-      const { checks = {}, jobs = {} } = parseJsonAs(memorySchema, readFileSync(this.#file, 'utf8')) ?? {};
+      const {
+        checks = {},
+        jobs = {},
+        findings = {},
+      } = parseJsonAs(memorySchema, readFileSync(this.#file, 'utf8')) ?? {};
       return {
         checks: Object.fromEntries(Object.entries(checks).filter(isFresh)),
         jobs: Object.fromEntries(Object.entries(jobs).filter(isFresh)),
+        findings: Object.fromEntries(Object.entries(findings).filter(isFresh)),
       };
     } catch {
-      return { checks: {}, jobs: {} };
+      return { checks: {}, jobs: {}, findings: {} };
     }
   }
 }

@@ -1,14 +1,27 @@
-import { join, posix } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
-import { isInsideClone } from '../../base/files/inspect.ts';
-import { readRegularFile } from '../../base/files/regular-file.ts';
-import { oneLine } from '../../base/lines.ts';
 import type { Checkout } from '../checkout.ts';
+import { canPrepare, type Environment, wouldReachPc } from '../environment/environment.ts';
+import {
+  nameOf,
+  plainInstallPattern,
+  readCommandFiles,
+  runnerDirsOf,
+  toShellLine,
+} from '../environment/step-runner.ts';
+import {
+  hasVariables,
+  isSameCommand,
+  listCiCommands,
+  listPreparingCommands,
+  runStepsOf,
+} from '../environment/test-job.ts';
 import type { CommandFailure, CommandResult, Deadline } from '../shell/shell.ts';
-import { onlyInstalls } from '../workflows/commands.ts';
-import type { RunStep, StepResult, StepRunner, WorkflowJob, WorkflowStep } from '../workflows/workflow.ts';
+import { findRole, onlyInstalls } from '../workflows/commands.ts';
+import { type ScriptCommand, withoutCommands } from '../workflows/script.ts';
+import type { RunStep, StepRunner, WorkflowJob, WorkflowStep } from '../workflows/workflow.ts';
 import type { Check, CheckCause, CheckRun, SkippedCheck } from './check.ts';
-import type { Job, JobOptions, JobRun } from './job.ts';
+import { repeatsTestJob } from './ci-tests.ts';
+import type { CheckJob, JobOptions, JobRun } from './job.ts';
+import { toCheck } from './plan.ts';
 import { runChecks } from './run-checks.ts';
 
 export interface JobRequest {
@@ -18,25 +31,80 @@ export interface JobRequest {
   readonly isConfined: boolean;
 }
 
-const scriptsOf = (steps: readonly WorkflowStep[]): readonly RunStep[] => steps.filter((step) => step.type === 'run');
-
 /** Whether the jobs of CI run here. If not, the checks that the projects declare, such as `lint`, take their place. */
-export const canRunCi = ({ workflowJobs, isConfined }: Omit<JobRequest, 'changedPaths'>): boolean =>
-  isConfined && workflowJobs.some(({ steps }) => scriptsOf(steps).length > 0);
+export const canRunCi = ({ workflowJobs, isConfined }: Pick<JobRequest, 'workflowJobs' | 'isConfined'>): boolean =>
+  isConfined && workflowJobs.some((job) => runStepsOf(job).length > 0);
 
 /** Returns the jobs to run after the tests, and what is left to CI. `doneTests` have run, so no step repeats them. */
-export function planJobs(request: JobRequest, lints: readonly Check[], doneTests: readonly Check[]) {
+export function planJobs(
+  request: JobRequest,
+  environment: Environment,
+  lints: readonly Check[],
+  doneTests: readonly Check[],
+) {
   const jobs = lints.map((check) => toLintJob(check, request.changedPaths));
   const skipped: SkippedCheck[] = [];
   for (const job of request.workflowJobs) {
-    const checkIds = scriptsOf(job.steps)
-      .filter((step) => !onlyInstalls(step.script) && !repeatsTests(step, doneTests))
-      .map((step) => `${job.id} ${step.id}`);
-    if (checkIds.length > 0 && request.isConfined) jobs.push(toCiJob(job, checkIds, doneTests));
-    else if (checkIds.length === 0) skipped.push(...listLeftToCi(job, job.steps));
-    else skipped.push({ name: job.group, folder: '', result: 'not-run', cause: { code: 'no-sandbox', subject: '' } });
+    const done = findDoneCommands(job, doneTests, environment);
+    const checkIds = runStepsOf(job)
+      .filter(
+        (step) => !onlyInstalls(step.script) && !step.isBackground && !isDone(step, [...done.tests, ...done.preparing]),
+      )
+      .map((step) => stepIdOf(job, step));
+    const cause = findWhyNotHere(job, environment, request.isConfined);
+    if (checkIds.length === 0) skipped.push(...listLeftToCi(job, job.steps));
+    else if (cause === null) jobs.push(toCiJob(job, checkIds, done.tests));
+    else skipped.push({ name: job.group, folder: '', result: 'not-run', cause });
   }
   return { jobs, skipped };
+}
+
+export const stepIdOf = (job: WorkflowJob, step: RunStep): string => `${job.id} ${step.id}`;
+
+function findWhyNotHere(job: WorkflowJob, environment: Environment, isConfined: boolean): CheckCause | null {
+  if (!isConfined) return { code: 'no-sandbox', subject: '' };
+  if (wouldReachPc(environment, job))
+    return { code: 'ci-service', subject: job.services.map(({ name }) => name).join(', ') };
+  const roles = runStepsOf(job).flatMap(({ commands }) => commands.map(findRole));
+  const needsDocker = roles.includes('docker') || job.services.some(({ image }) => image === '');
+  const checksOutside = roles.includes('lint') || roles.includes('test');
+  return needsDocker && !checksOutside ? { code: 'missing-program', subject: 'docker' } : null;
+}
+
+/** Names a command of a job, the same in a plan and in a run. */
+const placeOf = (step: RunStep, command: ScriptCommand): string => `${step.id} ${step.commands.indexOf(command)}`;
+
+function findPlaces(job: WorkflowJob, matches: (command: ScriptCommand, step: RunStep) => boolean): readonly string[] {
+  return runStepsOf(job).flatMap((step) =>
+    step.commands.filter((one) => matches(one, step)).map((one) => placeOf(step, one)),
+  );
+}
+
+/** Returns the places of the job's commands that have run with the projects' tests. */
+function findDoneCommands(job: WorkflowJob, doneTests: readonly Check[], environment: Environment) {
+  const [tests, preparing]: [string[], string[]] = [[], []];
+  for (const check of doneTests) {
+    const { testJob, command: own, ciCommand } = check;
+    const isPrepared = testJob !== undefined && canPrepare(environment, testJob);
+    if (isPrepared && testJob.job.id === job.id && JSON.stringify(testJob.job.steps) === JSON.stringify(job.steps)) {
+      const asCi = ciCommand === 'used';
+      const prepared = listPreparingCommands(testJob, asCi);
+      preparing.push(...findPlaces(testJob.job, (command) => prepared.includes(command)));
+      const repeated = asCi ? listCiCommands(environment.testJobs, testJob) : [testJob];
+      if (repeatsTestJob(check)) tests.push(...repeated.map(({ step, command }) => placeOf(step, command)));
+    } else if (job.services.length === 0 && !(isPrepared && hasVariables(testJob.step, testJob.command))) {
+      const isAlone = ({ commands }: RunStep): boolean => commands.length === 1;
+      tests.push(
+        ...findPlaces(job, (one, step) => isAlone(step) && isSameCommand(one, own) && !hasVariables(step, one)),
+      );
+    }
+  }
+  return { tests, preparing };
+}
+
+function isDone(step: RunStep, places: readonly string[]): boolean {
+  const others = step.commands.filter((command) => !places.includes(placeOf(step, command)));
+  return others.length < step.commands.length && others.every((one) => ['shell', 'install'].includes(findRole(one)));
 }
 
 const listLeftToCi = ({ group }: WorkflowJob, steps: readonly WorkflowStep[]): readonly SkippedCheck[] =>
@@ -49,14 +117,7 @@ const listLeftToCi = ({ group }: WorkflowJob, steps: readonly WorkflowStep[]): r
       cause: { code: reason, subject },
     }));
 
-const withoutRun = (line: string): string => line.trim().replace(' run ', ' ');
-
-/** Any variable but one for colours may change what the tests do. */
-const repeatsTests = ({ script, folder, env }: RunStep, tests: readonly Check[]): boolean =>
-  Object.keys(env).every((name) => /COLOR|^CI$/.test(name)) &&
-  tests.some(({ command }) => command.folder === folder && withoutRun(command.name) === withoutRun(script));
-
-const toLintJob = (check: Check, changedPaths: readonly string[]): Job => ({
+const toLintJob = (check: Check, changedPaths: readonly string[]): CheckJob => ({
   ...check.command,
   id: check.id,
   group: check.id,
@@ -70,60 +131,52 @@ const toLintJob = (check: Check, changedPaths: readonly string[]): Job => ({
   },
 });
 
-const toCiJob = (job: WorkflowJob, checkIds: readonly string[], doneTests: readonly Check[]): Job => ({
+const toCiJob = (job: WorkflowJob, checkIds: readonly string[], doneTests: readonly string[]): CheckJob => ({
   id: job.id,
   name: job.name,
   folder: '',
   group: job.group,
-  definition: JSON.stringify(job.steps),
+  definition: JSON.stringify([job.services, job.steps]),
   checkIds,
-  run: (checkout, options) => runCiJob(job, doneTests, checkout, options),
+  run: (checkout, options) => runCiJob(job, checkIds, doneTests, checkout, options),
 });
 
 /** Goes on after a failure, so that the agent learns of all of them at once, and a broken step hides no later one. */
 async function runCiJob(
   job: WorkflowJob,
-  doneTests: readonly Check[],
+  checkIds: readonly string[],
+  doneTests: readonly string[],
   checkout: Checkout,
   { deadline, commits, brokenIds }: JobOptions,
 ): Promise<Pick<JobRun, 'runs' | 'leftToCi'>> {
-  const cloneDir = checkout.commandsCloneDir;
-  const tempDir = checkout.sandbox.isInPlace ? posix.join(cloneDir, runnerFolder, 'temp') : '/tmp/runner';
+  const { environment, shell } = checkout;
+  const plannedIds = runStepsOf(job).map((step) => stepIdOf(job, step));
+  const needlessIds = plannedIds.slice(plannedIds.indexOf(checkIds.at(-1) ?? '') + 1);
   const runs: CheckRun[] = [];
   let toleratedFailure: CommandFailure | null = null;
   const run: StepRunner['run'] = async (step) => {
-    const id = `${job.id} ${step.id}`;
+    const id = stepIdOf(job, step);
     if (brokenIds.includes(id) || deadline.remainingLimits().wallMs <= 1) return null;
-    if (repeatsTests(step, doneTests)) return { hasPassed: true, env: '', path: '', output: '' };
-    const command = { name: nameOf(step), line: toShellLine(step, cloneDir), folder: '', program: null };
+    const repeated = step.commands.filter((one) => doneTests.includes(placeOf(step, one)));
+    if (needlessIds.includes(id) || repeated.length === step.commands.length)
+      return { hasPassed: true, env: '', path: '', output: '' };
+    const line = toShellLine({ ...step, script: withoutCommands(step.script, repeated) }, checkout);
+    const command = { name: nameOf(step), line, folder: '', program: null };
+    await environment.services.start(job.services, deadline.signal);
     const { failure, tests } =
-      (await reuseInstall(step, checkout, deadline)) ??
-      (await checkout.shell.runCheck('check', command, deadline, true));
-    const lacks = findLack(job, step.id, true);
-    const check: Check = {
-      id,
-      kind: 'step',
-      command: { ...command, folder: step.folder },
-      project: null,
-      isRequired: false,
-      lacks,
-    };
-    if (failure === null) runs.push({ check, tests, type: 'passed' });
+      (await reuseInstall(step, checkout, deadline)) ?? (await shell.runCheck('check', command, deadline, true));
+    const onlyLints = step.commands.every((one) => findRole(one) === 'lint');
+    const [missingService] = onlyLints ? [] : environment.findMissingServices(job);
+    const ended = { check: toCheck('step', { ...command, folder: step.folder }, { id }), tests, missingService };
+    if (failure === null) runs.push({ ...ended, type: 'passed' });
     else if (step.mayFail && failure.exitCode !== null) toleratedFailure = failure;
     // A step that only fails the job for an earlier one has nothing to say itself.
-    else runs.push({ check, tests, type: 'failed', failure: (step.isGate ? toleratedFailure : null) ?? failure });
-    return { hasPassed: failure === null, ...(await readCommandFiles(checkout.tree.clone, step)) };
+    else runs.push({ ...ended, type: 'failed', failure: (step.isGate ? toleratedFailure : null) ?? failure });
+    return { hasPassed: failure === null, ...(await readCommandFiles(checkout, step)) };
   };
-  const steps = await job.run({ cloneDir, tempDir, commits, run });
+  const steps = await job.run({ ...runnerDirsOf(checkout), commits, run });
   return { runs, leftToCi: listLeftToCi(job, steps) };
 }
-
-/** A script of one line is its own name. */
-const nameOf = ({ name, script }: RunStep): string => oneLine(script.trim().includes('\n') ? name : script, 200);
-
-/** An install that does what the warm checkout has done, and would do all of it again. */
-const plainInstallPattern =
-  /^(?:npm (?:ci|i|install|clean-install)|yarn(?: install)?|(?:pnpm|bun) (?:i|install)|(?:bundle|composer) install)(?: +(?!-g|--global|--prefix)-\S+)*$/;
 
 async function reuseInstall(
   { script, folder }: RunStep,
@@ -135,64 +188,4 @@ async function reuseInstall(
   const project = checkout.projects.find(({ tree, install }) => tree.folder === folder && install?.program === program);
   if (!project?.install || !(await checkout.canRun(project.install))) return null;
   return { failure: await checkout.ensureInstalled(project, deadline), tests: null };
-}
-
-/** Returns what CI gives its tests, and this PC does not. It only explains a failure. */
-export function findLackOfTests(jobs: readonly WorkflowJob[], isConfined: boolean): CheckCause | undefined {
-  const lacks = jobs.map((job) => {
-    const step = scriptsOf(job.steps).find(({ script }) => /tests?\b|\b[tn]ox\b/i.test(script));
-    return step && findLack(job, step.id, isConfined);
-  });
-  return lacks.find((lack) => lack !== undefined);
-}
-
-function findLack({ services, steps }: WorkflowJob, stepId: string, isConfined: boolean): CheckCause | undefined {
-  const step = scriptsOf(steps).find(({ id }) => id === stepId);
-  if (services.length > 0) return { code: 'ci-service', subject: services.join(', ') };
-  if (step === undefined) return undefined;
-  if (step.missingEnv.length > 0) return { code: 'ci-variable', subject: step.missingEnv.join(', ') };
-  const notRun = steps
-    .slice(0, steps.indexOf(step))
-    .findLast((other) => other.type === 'ci-only' || !(isConfined || onlyInstalls(other.script)));
-  return notRun && { code: 'ci-step', subject: notRun.type === 'run' ? nameOf(notRun) : notRun.name };
-}
-
-/** Holds each step's script and command files. Every sandbox can write there, and no linter looks there. */
-const runnerFolder = '.git/runner';
-/** Linux's limit for one argument is 128 KiB, and all variables of a step are passed in one. */
-const maxCommandFileBytes = 100 * 1024;
-
-async function readCommandFiles(clone: string, { id }: RunStep): Promise<Omit<StepResult, 'hasPassed'>> {
-  const folder = join(clone, runnerFolder, id);
-  const read = async (name: string) =>
-    (await isInsideClone(clone, folder))
-      ? ((await readRegularFile(join(folder, name), maxCommandFileBytes)) ?? '')
-      : '';
-  return { env: await read('ENV'), path: await read('PATH'), output: await read('OUTPUT') };
-}
-
-/** In CI, `actions/setup-python` gives a job a Python that it can install into. Here, that is the clone's `.venv`. */
-const pythonSetup = `export VIRTUAL_ENV="$PWD/.venv"
-[ -x "$VIRTUAL_ENV/bin/pip" ] || {
-  { [ -d "$VIRTUAL_ENV" ] || python3 -m venv --without-pip "$VIRTUAL_ENV"; } &&
-  { uv pip install pip || "$VIRTUAL_ENV/bin/python" -m ensurepip --default-pip; }
-} > /dev/null 2>&1`;
-
-/** Runs a step from a file, as GitHub's runner does. The line starts at the top of the clone. */
-function toShellLine(step: RunStep, cloneDir: string): string {
-  const folder = posix.join(cloneDir, runnerFolder, step.id);
-  const scriptFile = posix.join(folder, 'script');
-  const files = ['ENV', 'PATH', 'OUTPUT', 'STEP_SUMMARY'].map((name) => [`GITHUB_${name}`, posix.join(folder, name)]);
-  const variables = Object.entries({ ...step.runnerEnv, ...Object.fromEntries(files), ...step.env });
-  const quoteAll = (...words: readonly string[]): string => words.map(shellQuote).join(' ');
-  return [
-    `mkdir -p ${quoteAll(folder, step.runnerEnv.RUNNER_TEMP ?? folder, posix.dirname(step.checkoutDir))}`,
-    `[ -e ${shellQuote(step.checkoutDir)} ] || ln -s "$PWD" ${shellQuote(step.checkoutDir)}`,
-    `touch ${quoteAll(...files.map(([, path = '']) => path))}`,
-    `printf '%s\\n' ${shellQuote(step.script)} > ${shellQuote(scriptFile)}`,
-    ...(step.hasPython ? [pythonSetup] : []),
-    `PATH=${step.pathDirs.map((dir) => `${shellQuote(dir)}:`).join('')}"$PWD/.venv/bin:$HOME/.local/bin:$HOME/go/bin:$PATH:$HOME/.cargo/bin"`,
-    `cd ${shellQuote(step.dir)} || exit`,
-    `exec env -- ${quoteAll(...variables.map(([name, value]) => `${name}=${value}`), ...step.shell.map((word) => word.replace('{0}', () => scriptFile)))}`,
-  ].join('\n');
 }

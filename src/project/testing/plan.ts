@@ -1,8 +1,10 @@
 import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
 import { make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import type { Environment, Findings } from '../environment/environment.ts';
+import { findTestJob } from '../environment/test-job.ts';
 import { findAffectedProjects, type Project, type SourceFile } from '../projects.ts';
-import { type Check, type CheckCause, checkIdOf, type SkippedCheck } from './check.ts';
+import { type Check, checkIdOf, type SkippedCheck } from './check.ts';
 
 export interface CheckPlan {
   /** The tests, and the other checks that the projects declare. */
@@ -15,8 +17,7 @@ export interface CheckPlan {
 export interface PlanRequest {
   /** A path with a trailing slash means a whole folder, and `/` means the repository root. */
   readonly changedPaths: readonly string[];
-  /** What the repository's CI gives its tests, and this PC does not. */
-  readonly lacks?: CheckCause | undefined;
+  readonly findings?: Findings;
   readonly findUnbuiltPaths?: (project: Project) => readonly string[] | null;
 }
 
@@ -30,15 +31,16 @@ export const toCheck = (kind: Check['kind'], command: TestSuite, more: Partial<C
 });
 
 /** Creates a plan that runs only the user's own command. */
-export const createCustomPlan = (commandLine: string, folder: string): CheckPlan => ({
-  checks: [toCheck('test', createCommand({ folder }, commandLine))],
-  skipped: [],
-  sources: [],
-});
+export function createCustomPlan(commandLine: string, tree: Tree, { testJobs }: Environment): CheckPlan {
+  const command = createCommand(tree, commandLine);
+  // Like a Makefile, it may test a project of any ecosystem.
+  const testJob = findTestJob(testJobs, { ecosystem: make, tree, suites: [command] });
+  return { checks: [toCheck('test', command, { testJob })], skipped: [], sources: [] };
+}
 
 /** Selects the checks of the projects that a change affects. */
 export async function createCheckPlan(projects: readonly Project[], request: PlanRequest): Promise<CheckPlan> {
-  const { changedPaths, lacks, findUnbuiltPaths } = request;
+  const { changedPaths, findUnbuiltPaths } = request;
   const { changed, dependents, sources } = await findAffectedProjects(projects, changedPaths);
   const checks = new Map<string, Check>();
   // Two ecosystems may yield the same check, for example if both run their tests through the Makefile.
@@ -54,7 +56,7 @@ export async function createCheckPlan(projects: readonly Project[], request: Pla
       .map((path) => (tree.folder === '' ? path : path.slice(tree.folder.length + 1)));
     const paths = relativePaths.length === 0 ? null : relativePaths;
     for (const suite of await ecosystem.findSuites(tree, paths, findUnbuiltPaths?.(project)))
-      add(toCheck('test', suite, { project, isRequired: changed.includes(project), lacks }));
+      add(toCheck('test', suite, { project, isRequired: changed.includes(project) }));
   }
   // Do not list Makefile suites as untouched: they usually run the same tests as another project.
   const untouched = projects

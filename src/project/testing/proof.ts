@@ -4,6 +4,7 @@ import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts'
 import type { Proof } from '../../protocol/checks.ts';
 import { type Deadline, limitDeadline } from '../shell/shell.ts';
 import type { CheckRun } from './check.ts';
+import { isTransient } from './judge.ts';
 import { runTests, type TestedView } from './run-checks.ts';
 import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
 
@@ -35,7 +36,7 @@ export async function findProof(
   const ids = suites.map(({ check }) => check.id);
   const isStartRed = ids.some((id) => start.hasPassedHere(id) === false);
   if (testPaths.length === changedPaths.length || isStartRed || view.durationMs >= limitMs) return null;
-  const request = { changedPaths, ids, deadline: limitDeadline(deadline, limitMs) };
+  const request = { changedPaths, ids, findings: start.findings, deadline: limitDeadline(deadline, limitMs) };
   const revision = await withOnlyPaths(testPaths);
   const { runs } = await revision.withCheckout(deadline, (checkout) => runTests(checkout, request));
   if (runs.some(isOwnFailure)) {
@@ -61,4 +62,5 @@ const isOwnFailure = (run: CheckRun): boolean =>
   run.check.kind === 'test' &&
   run.failure.stage !== 'install' &&
   run.failure.obstacle === null &&
+  !isTransient(run) &&
   !isTimeout(run);

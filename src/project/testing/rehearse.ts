@@ -1,7 +1,7 @@
 import type { Deadline } from '../shell/shell.ts';
 import type { Check, SkippedCheck } from './check.ts';
-import type { Job, JobRun } from './job.ts';
-import { canRunCi, findLackOfTests, type JobRequest, planJobs } from './plan-jobs.ts';
+import type { CheckJob, JobRun } from './job.ts';
+import { canRunCi, type JobRequest, planJobs } from './plan-jobs.ts';
 import type { TestedView } from './run-checks.ts';
 import type { StartingCommit } from './starting-commit.ts';
 import { allowanceMsFor } from './verify-change.ts';
@@ -15,25 +15,27 @@ export interface Rehearsal extends JobRequest {
 }
 
 /** Runs the tests on the starting commit, to learn their number. The default is all suites. */
-export const rehearseTests = (rehearsal: Rehearsal, ids?: readonly string[]): Promise<TestedView> => {
-  const { start, changedPaths, deadline, workflowJobs, isConfined } = rehearsal;
-  return start.runTests(
-    { changedPaths, deadline, lacks: findLackOfTests(workflowJobs, isConfined), ...(ids && { ids }) },
-    true,
-  );
-};
+export const rehearseTests = (
+  { start, changedPaths, deadline }: Rehearsal,
+  ids?: readonly string[],
+): Promise<TestedView> => start.runTests({ changedPaths, deadline, ...(ids && { ids }) }, true);
 
 /** Returns the jobs that follow these checks of a project, as far as the starting commit tells. */
 export function planRehearsal(rehearsal: Omit<Rehearsal, 'deadline'>, checks: readonly Check[]) {
   const doneTests = checks.filter(({ id, kind }) => kind === 'test' && rehearsal.start.recall(id)?.hasPassed !== false);
-  return planJobs(rehearsal, canRunCi(rehearsal) ? [] : checks.filter(({ kind }) => kind === 'lint'), doneTests);
+  return planJobs(
+    rehearsal,
+    rehearsal.start.environment,
+    canRunCi(rehearsal) ? [] : checks.filter(({ kind }) => kind === 'lint'),
+    doneTests,
+  );
 }
 
-export const isRehearsed = (job: Job, start: StartingCommit): boolean =>
+export const isRehearsed = (job: CheckJob, start: StartingCommit): boolean =>
   ['any', start.revision.commit].includes(start.recallJob(job).rehearsedFor ?? '');
 
 /** Runs jobs on the starting commit, to learn how long they take and which steps cannot work here, and to fill caches. */
-export async function rehearseJobs({ start, deadline }: Rehearsal, jobs: readonly Job[], testsMs: number) {
+export async function rehearseJobs({ start, deadline }: Rehearsal, jobs: readonly CheckJob[], testsMs: number) {
   const allowanceMs = allowanceMsFor(testsMs);
   const endsAt = performance.now() + 2 * coldFactor * allowanceMs;
   const jobRuns: JobRun[] = [];

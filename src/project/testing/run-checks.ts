@@ -3,22 +3,27 @@ import { join } from 'node:path';
 import { hashFile, isInsideClone } from '../../base/files/inspect.ts';
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { Checkout, SetupResult } from '../checkout.ts';
+import { type Findings, noFindings } from '../environment/environment.ts';
+import type { PreparingRun } from '../environment/preparation.ts';
+import { toActivationScript } from '../environment/variables.ts';
+import type { EnvironmentReport } from '../environment/view-environment.ts';
 import { type CommandFailure, type CommandResult, type Deadline, limitDeadline } from '../shell/shell.ts';
 import { type Check, type CheckRun, checkIdOf } from './check.ts';
-import type { Job, JobOptions, JobRun } from './job.ts';
-import type { JudgeInput } from './judge.ts';
+import { hasRunProjectTests } from './ci-tests.ts';
+import type { CheckJob, JobOptions, JobRun } from './job.ts';
 import { type CheckPlan, type PlanRequest, toCheck } from './plan.ts';
 
 /** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
 export const noTestsExitCode = 93;
 
-export interface TestRequest extends Pick<PlanRequest, 'changedPaths' | 'lacks'> {
+export interface TestRequest extends Pick<PlanRequest, 'changedPaths' | 'findings'> {
   readonly deadline: Deadline;
   /** The suites to run. The default is all that the change affects. */
   readonly ids?: readonly string[];
 }
 
-export interface TestedView extends Pick<JudgeInput, 'suspectedObstacles'> {
+export interface TestedView {
+  readonly environment: EnvironmentReport;
   readonly setup: SetupResult;
   readonly plan: CheckPlan;
   readonly runs: readonly CheckRun[];
@@ -43,16 +48,24 @@ export async function runTests(checkout: Checkout, request: TestRequest): Promis
   const plan = (await checkout.planChecks(request)) ?? { checks: [], skipped: [], sources: [] };
   const suites = plan.checks.filter(({ id, kind }) => kind === 'test' && (ids?.includes(id) ?? true));
   const startedAt = performance.now();
-  const runs = await runChecks(checkout, suites, changedPaths, deadline);
+  const runs = await runChecks(checkout, suites, changedPaths, deadline, request.findings);
   const failures = runs.flatMap((run) => (run.type === 'failed' ? [run.failure] : []));
   const ownRuns = setupRuns.filter((run) => run.type !== 'failed' || !failures.includes(run.failure));
   const durationMs = performance.now() - startedAt;
-  const suspectedObstacles = new Map(runs.map(({ check }) => [check.id, checkout.suspectObstacle(check.project)]));
-  return { setup, plan, runs: [...ownRuns, ...runs], durationMs, suspectedObstacles };
+  const environment = checkout.environment.report;
+  const missingService = environment.services.find(({ type }) => type === 'failed');
+  const preparingRuns = environment.steps.flatMap(toCheckRun).map((run) => ({ ...run, missingService }));
+  return { setup, plan, runs: [...ownRuns, ...preparingRuns, ...runs], durationMs, environment };
+}
+
+/** A preparing step that does not pass is judged like a step of a job: the change may have broken a migration. */
+function toCheckRun(run: PreparingRun): readonly CheckRun[] {
+  if (run.type === 'passed' || run.type === 'dropped') return [];
+  return [{ ...run, check: toCheck('step', run.command, { id: run.id }), tests: null }];
 }
 
 /** Sets up a view that nothing has run in, and runs a job for at most `limitMs`. */
-export async function runJob(checkout: Checkout, job: Job, options: JobOptions, limitMs: number): Promise<JobRun> {
+export async function runJob(checkout: Checkout, job: CheckJob, options: JobOptions, limitMs: number): Promise<JobRun> {
   await setUp(checkout, options.deadline);
   const startedAt = performance.now();
   const deadline = limitDeadline(options.deadline, limitMs);
@@ -67,12 +80,15 @@ export async function runChecks(
   checks: readonly Check[],
   changedPaths: readonly string[],
   deadline: Deadline,
+  findings = noFindings,
 ): Promise<readonly CheckRun[]> {
   const findRewrittenPaths = await watchFiles(checkout.tree.clone, changedPaths);
   const runs: CheckRun[] = [];
   const builds = new Map<string, CommandFailure | null>();
   for (const check of checks) {
-    const run = await runCheck(checkout, check, builds, deadline);
+    const ended = await runCheck(checkout, check, builds, findings, deadline);
+    const [missingService] = check.testJob ? checkout.environment.findMissingServices(check.testJob.job) : [];
+    const run = { ...ended, missingService };
     const paths = await findRewrittenPaths();
     runs.push(run.type === 'passed' && paths.length > 0 ? { ...run, type: 'rewrote', paths } : run);
   }
@@ -83,23 +99,34 @@ async function runCheck(
   checkout: Checkout,
   check: Check,
   builds: Map<string, CommandFailure | null>,
+  findings: Findings,
   deadline: Deadline,
 ): Promise<CheckRun> {
-  const { command, project, kind } = check;
+  const { command, project, kind, testJob } = check;
+  const asCi = check.ciCommand === 'used';
   const { build } = command;
   if (!(await checkout.canRun(command))) return { check, type: 'lacks-program', tests: null };
-  let failure = project && (await checkout.ensureInstalled(project, deadline));
+  const installFailure = project && (await checkout.ensureInstalled(project, deadline));
+  // CI's steps may install in a way that works.
+  let failure = asCi ? null : installFailure;
+  const preparation =
+    failure === null && testJob && (await checkout.environment.prepare(testJob, asCi, findings, deadline));
+  const activate = (one: TestSuite): TestSuite =>
+    preparation ? { ...one, line: toActivationScript(preparation) + one.line } : one;
+  const script =
+    asCi && preparation ? { ...command, line: preparation.ciLine, folder: '' } : activate(toScript(command));
   if (failure === null && build !== undefined) {
     const key = checkIdOf({ folder: build.folder, name: build.line });
-    if (!builds.has(key)) builds.set(key, await checkout.shell.run('build', build, deadline));
+    if (!builds.has(key)) builds.set(key, await checkout.shell.run('build', activate(build), deadline));
     failure = builds.get(key) ?? null;
   }
   const result: CommandResult =
     failure !== null
       ? { failure, tests: null }
-      : await checkout.shell.runCheck(kind === 'test' ? 'test' : 'check', toScript(command), deadline);
+      : await checkout.shell.runCheck(kind === 'test' ? 'test' : 'check', script, deadline);
   const { tests } = result;
-  if (result.failure === null) return { check, tests, type: tests?.passed === 0 ? 'no-tests' : 'passed' };
+  const hasRunTests = tests?.passed !== 0 && (!asCi || hasRunProjectTests({ check, tests }));
+  if (result.failure === null) return { check, tests, type: hasRunTests ? 'passed' : 'no-tests' };
   const hasNoTests = result.failure.exitCode === noTestsExitCode && command.noTestsCheck !== undefined;
   return hasNoTests ? { check, tests, type: 'no-tests' } : { check, tests, type: 'failed', failure: result.failure };
 }

@@ -2,6 +2,7 @@ import { oneLine } from '../../base/lines.ts';
 import type { Base } from '../../git/mirror.ts';
 import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
 import type { CheckResult, Proof } from '../../protocol/checks.ts';
+import type { EnvironmentReport } from '../environment/view-environment.ts';
 import type { CheckCause } from './check.ts';
 
 export interface CheckReport {
@@ -11,6 +12,7 @@ export interface CheckReport {
   readonly cause?: CheckCause | undefined;
   /** How many tests have passed, if the output says so. */
   readonly passedCount?: number | undefined;
+  readonly skippedCount?: number | undefined;
 }
 
 /** A failed command, as people and the agent see it. */
@@ -40,6 +42,7 @@ export interface Verdict {
   /** The commit of the base branch that the verdict holds for. Absent if an earlier attempt ran the checks. */
   readonly base?: Base;
   readonly proof?: Proof;
+  readonly environment?: EnvironmentReport;
 }
 
 export const createVerdict = (type: Verdict['type'], details: Partial<Verdict> = {}): Verdict => ({

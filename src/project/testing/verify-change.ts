@@ -2,19 +2,20 @@
  * Checks fail closed. Running a repository's CI on a PC is an approximation, so a misreading may cost time or miss a
  * lint. It must never vouch for a change, and never spoil a good one.
  *
- * 1. The projects' own tests run first, in a view in which nothing else has run. They make a change verified.
+ * 1. The projects' own tests run first, in a fresh view with the environment of CI's test job. They verify a change.
  * 2. Jobs follow, quickest first, each in a clean view, as long as the allowance lasts. They can only add a failure.
  * 3. A failure counts if the starting commit does not have it, and if it comes back in a clean view.
- * 4. Fewer tests than the starting commit has are never verified.
+ * 4. Fewer tests than the starting commit has are never verified, nor are tests that skip for lack of a service.
  * 5. The proof gets what is left of the allowance.
  */
 import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
-import type { Deadline } from '../shell/shell.ts';
+import { type Deadline, testTimeoutMs } from '../shell/shell.ts';
 import type { Check, CheckRun, SkippedCheck } from './check.ts';
-import { computeVerdict, findStandIns, type VerdictInput } from './compute-verdict.ts';
-import type { Job, JobRun } from './job.ts';
+import { findNeededJob } from './ci-tests.ts';
+import { computeVerdict, type VerdictInput } from './compute-verdict.ts';
+import type { CheckJob, JobRun } from './job.ts';
 import { commandNotFoundCode, judge } from './judge.ts';
-import { canRunCi, findLackOfTests, type JobRequest, planJobs } from './plan-jobs.ts';
+import { canRunCi, type JobRequest, planJobs } from './plan-jobs.ts';
 import { findProof, type ProofRequest } from './proof.ts';
 import { runJob, runTests, type TestedView } from './run-checks.ts';
 import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
@@ -35,6 +36,13 @@ export const allowanceMsFor = (testsMs: number): number => Math.max(testsMs, 2 *
 export const verifyChange = (change: Change, start: StartingCommit, deadline: Deadline): Promise<Verdict> =>
   new Verification(change, start, deadline).run();
 
+/** Whether the starting commit has meanwhile shown that the tests must run in another way. */
+const isOutdatedBy = ({ runs }: TestedView, { droppedSteps, ciSuiteIds }: StartingCommit['findings']): boolean =>
+  runs.some(
+    ({ check: { id, ciCommand } }) =>
+      droppedSteps[id] === 'rewrites' || (ciCommand === 'spare' && ciSuiteIds.includes(id)),
+  );
+
 class Verification {
   readonly #change: Change;
   readonly #start: StartingCommit;
@@ -51,15 +59,17 @@ class Verification {
     const view = await this.#runTests();
     const blamed = view.runs.filter((run) => this.#isBlamed(run, view));
     const doneTests = view.runs
-      .filter((run) => run.type === 'passed' || blamed.includes(run))
+      .filter(
+        (run) => run.check.kind === 'test' && (run.type === 'passed' || run.check.testJob || blamed.includes(run)),
+      )
       .map(({ check }) => check);
     const lints = canRunCi(change) ? [] : view.plan.checks.filter(({ kind }) => kind === 'lint');
-    const { jobs, skipped } = planJobs(change, [...lints, ...change.extraLints], doneTests);
+    const { jobs, skipped } = planJobs(change, this.#start.environment, [...lints, ...change.extraLints], doneTests);
     // Every job would fail in the same way.
     const cannotInstall = blamed.some((run) => run.type === 'failed' && run.failure.stage === 'install');
     const allowance = { totalMs: allowanceMsFor(view.durationMs), usedMs: 0 };
     const jobRuns: JobRun[] = [];
-    const durationOf = (job: Job): number => this.#start.recallJob(job).durationMs ?? Number.MAX_VALUE;
+    const durationOf = (job: CheckJob): number => this.#start.recallJob(job).durationMs ?? Number.MAX_VALUE;
     for (const job of cannotInstall ? [] : jobs.toSorted((a, b) => durationOf(a) - durationOf(b))) {
       const result = await this.#runJob(job, view, allowance);
       if ('runs' in result) jobRuns.push(result);
@@ -71,10 +81,7 @@ class Verification {
       jobRuns,
       baseRuns: this.#start.runs,
       seemsToDropTests: change.seemsToDropTests,
-      editsWorkflows: change.changedPaths.some((path) => /^\.\w+\/(?:workflows|actions)\//.test(path)),
     };
-    for (const { job, runs } of findStandIns(input))
-      if (runs.some((run) => this.#needsCount(run))) await this.#start.runJob(job, this.#deadline, allowance.totalMs);
     const verdict = computeVerdict(input);
     if (verdict.type !== 'passed') return verdict;
     const proof = await findProof(
@@ -91,23 +98,31 @@ class Verification {
   }
 
   async #runTests(): Promise<TestedView> {
-    const { changedPaths, workflowJobs, isConfined, withCheckout } = this.#change;
-    const request = { changedPaths, lacks: findLackOfTests(workflowJobs, isConfined), deadline: this.#deadline };
-    const idsOf = (runs: readonly CheckRun[]) => runs.map(({ check }) => check.id);
+    const { changedPaths, withCheckout } = this.#change;
+    const { findings } = this.#start;
+    const request = { changedPaths, findings, deadline: this.#deadline };
     const view = await withCheckout(this.#deadline, (checkout) => runTests(checkout, request));
+    // A preparing step runs only for the sake of a suite.
+    const idsOf = (runs: readonly CheckRun[]) =>
+      (runs.some(({ check }) => check.kind === 'step') ? view.runs : runs).map(({ check }) => check.id);
     const unknown = view.runs.filter((run) => this.#needsComparison(run) || this.#needsCount(run));
     if (unknown.length > 0) await this.#start.runTests({ ...request, ids: idsOf(unknown) });
+    if (isOutdatedBy(view, this.#start.findings)) return this.#runTests();
     const ids = idsOf(view.runs.filter((run) => this.#mayBeChance(run, view)));
     if (ids.length === 0) return view;
     const again = await withCheckout(this.#deadline, (checkout) => {
       checkout.onNotice('the tests have failed, and run once more');
       return runTests(checkout, { ...request, ids });
     });
-    return { ...view, runs: view.runs.map((run) => again.runs.find(({ check }) => check.id === run.check.id) ?? run) };
+    // A preparing step that passes has no run.
+    const latestOf = (run: CheckRun) =>
+      again.runs.find(({ check }) => check.id === run.check.id) ??
+      (run.check.kind === 'step' && ids.includes(run.check.id) ? [] : run);
+    return { ...view, runs: view.runs.flatMap(latestOf) };
   }
 
   async #runJob(
-    job: Job,
+    job: CheckJob,
     view: TestedView,
     allowance: { readonly totalMs: number; usedMs: number },
   ): Promise<JobRun | SkippedCheck> {
@@ -115,7 +130,8 @@ class Verification {
     const { durationMs: knownMs, brokenSteps } = start.recallJob(job);
     const broken = Object.entries(brokenSteps).filter(([id]) => !change.blamedIds.has(id));
     const [brokenIds, cause] = [broken.map(([id]) => id), broken[0]?.[1]];
-    const limitMs = allowance.totalMs - allowance.usedMs;
+    const isNeeded = view.runs.some((one) => findNeededJob(one)?.job.id === job.id);
+    const limitMs = isNeeded ? testTimeoutMs : allowance.totalMs - allowance.usedMs;
     const notRun = { name: job.name, folder: job.folder, result: 'not-run' } as const;
     if (cause !== undefined && job.checkIds.every((id) => brokenIds.includes(id))) return { ...notRun, cause };
     if ((knownMs ?? 0) >= limitMs) {
@@ -145,17 +161,18 @@ class Verification {
   }
 
   #needsComparison(run: CheckRun): boolean {
-    if (run.type !== 'failed') return run.type === 'rewrote' && !this.#start.runs.has(run.check.id);
+    const mayNeedCi = run.type !== 'passed' && run.check.ciCommand === 'spare';
+    if (run.type !== 'failed') return (run.type === 'rewrote' || mayNeedCi) && !this.#start.runs.has(run.check.id);
     if (this.#start.knows(run)) return false;
     const { stage, exitCode, obstacle } = run.failure;
     if (stage === 'install') return !(run.check.isRequired && obstacle?.code === 'blocked-host');
-    return !this.#change.mustPass || obstacle !== null || exitCode === commandNotFoundCode;
+    return !this.#change.mustPass || stage === 'prepare' || obstacle !== null || exitCode === commandNotFoundCode;
   }
 
   /** Whether only a run on the starting commit can show that the change has as many tests. */
   #needsCount({ check, type, tests }: CheckRun): boolean {
-    const runsTests = check.kind === 'test' || tests !== null;
-    if (!runsTests || type === 'failed' || type === 'lacks-program' || this.#start.knows({ check })) return false;
+    if (check.kind !== 'test' || type === 'failed' || type === 'lacks-program' || this.#start.knows({ check }))
+      return false;
     const known = this.#start.recall(check.id);
     if (known === undefined) return !this.#change.mustPass || this.#editsTests;
     return known.passedCount > (tests?.passed ?? 0) || (!known.isCurrent && this.#editsTests);

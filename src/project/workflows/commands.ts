@@ -1,5 +1,8 @@
 /** What the words of a step say about it. They can keep a step from running or from counting, and never make it pass. */
 
+import { posix } from 'node:path';
+import type { ScriptCommand } from './script.ts';
+
 /**
  * Tools and scripts name the act: `npm publish`, `./deploy.sh`, `semantic-release`, `docker build --push`. A script can
  * hide it, so the real guard is the sandbox, which has no credentials.
@@ -14,15 +17,20 @@ const publishingPatterns = [
 const pathArgumentPattern =
   /(?<!\b(?:(?:ba|z)?sh|node|python3?|ruby|npx|tsx|run|source|then|do)|=\S{0,200}|^\.) (?!https?:)[^\s/]*\/\S*/g;
 
+/** Tools for schemas use the same words for what they do to a database: `prisma db push`, `npm run migrate:deploy`. */
+const migrationPattern =
+  /\b(?:db|database|schema|migrate|migrations?|prisma|drizzle(?:-kit)?|sqitch)[ :_-](?:push|deploy|apply)\b|\bvendor:publish\b/g;
+
 export const findPublishingCommand = (commands: string): string | undefined =>
   commands
     .replaceAll('\\\n', ' ')
     .split(/[\n;|]|&&/)
     .map((command) => command.trim().replaceAll(/\s+/g, ' '))
-    .filter(
-      (command) => !/^echo [^(`]*$|--dry-run|migrate deploy|^cat |\b(?:pip3?|npm|go|cargo) install /.test(command),
-    )
-    .find((command) => publishingPatterns.some((pattern) => pattern.test(command.replaceAll(pathArgumentPattern, ''))));
+    .filter((command) => !/^echo [^(`]*$|--dry-run|^cat |\b(?:pip3?|npm|go|cargo) install /.test(command))
+    .find((command) => {
+      const words = command.replaceAll(pathArgumentPattern, '').replaceAll(migrationPattern, '');
+      return publishingPatterns.some((pattern) => pattern.test(words));
+    });
 
 const splitCommands = (script: string): readonly string[] =>
   script
@@ -42,6 +50,47 @@ const installPattern =
 export const onlyInstalls = (script: string): boolean =>
   splitCommands(script).every((command) => installPattern.test(command));
 
+/** What a command is for. `shell` changes only the shell or prints, and `other` may prepare the tests. */
+export type Role = 'shell' | 'docker' | 'install' | 'lint' | 'test' | 'other';
+
+/** Their arguments are names and texts, as in `createdb shop_test` and `cp .env.test .env`. */
+const utilityPattern =
+  /^(?:echo|printf|cat|cp|mv|ln|rm|mkdir|touch|chmod|sed|tar|unzip|test|\[|curl|wget|git|openssl|source|\.|psql|createdb|createuser|dropdb|pg_\w+|mysql\w*|mariadb|mongo\w*|redis-cli|sqlite3)$/;
+const testWordPattern =
+  /^(?:py\.?test|jest|vitest|mocha|ava|tap|rspec|phpunit|pest|[tn]ox|ctest|unittest|gotestsum|nextest|coverage|--test)$|^(?!-)(?:.*[:_-])?(?:run)?tests?(?:[:_-].*|\.(?:sh|py|[cm]?js))?$/;
+const preparingWordPattern =
+  /(?:^|[:_-])(?:migrat|seed|prepare|pre_|setup|init|create|generate|compile|build[:_-]|db:|ecto\.|loaddata|no-run|DskipTests)/;
+const lintWordPattern =
+  /lint|^(?:ruff|flake8|mypy|pyright|black|isort|bandit|prettier|biome|rubocop|brakeman|phpstan|pint|clippy|vet|(?:go)?fmt|staticcheck|pre-commit|audit|--noEmit|--check|type-?check|(?:check|format)(?:[:-].*)?)$/;
+
+export function findRole({ words, text }: ScriptCommand): Role {
+  const [program = ''] = words;
+  if (/^docker(?:-compose)?$/.test(program) || /(?:^|[\s;&|(])docker[ -](?:compose|exec|inspect|run)\b/.test(text))
+    return 'docker';
+  if (/^(?::|cd|set|pwd|ls|which|sleep)$/.test(program) || /^(?:echo|cat|env|printenv)\b[^>|]*$| --version$/.test(text))
+    return 'shell';
+  if (/^(?:grep|diff|cmp)$/.test(program)) return /[>|]/.test(text) ? 'other' : 'lint';
+  if (utilityPattern.test(program)) return 'other';
+  if (installPattern.test(words.join(' '))) return 'install';
+  const isCompound = words.length === 0 && /^(?:(?:if|for|case)\b|\()/.test(text);
+  if (isCompound)
+    return /\b(?:pytest|jest|vitest|rspec|(?:p?npm|yarn|run|go|cargo|make) test)\b/.test(text) ? 'test' : 'other';
+  // The value of an option, as in `--env test`, is not what the command does.
+  const names = words
+    .filter((word, index) => !/[\s=]/.test(word) && !/^--?(?:e|env\w*|mode|x)$/.test(words[index - 1] ?? ''))
+    .map((word) => posix.basename(word));
+  const testIndex = names.findIndex((name) => testWordPattern.test(name));
+  const lintIndex = names.findIndex((name) => lintWordPattern.test(name));
+  const prepares = names.some((name) => !/^--(?!no-run)/.test(name) && preparingWordPattern.test(name));
+  if (
+    /^(?:\.\/)?(?:mvnw?\b.* (?:test|verify|package|install)|gradlew?\b.* (?:build|check))(?: |$)/.test(words.join(' '))
+  )
+    return prepares || text.includes('-x test') ? 'other' : 'test';
+  if (lintIndex !== -1 && (testIndex === -1 || lintIndex <= testIndex)) return 'lint';
+  if (/\bcoverage (?:report|xml|html|lcov|json|combine|erase)\b/.test(text)) return 'lint';
+  return testIndex === -1 || prepares ? 'other' : 'test';
+}
+
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =
-  /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/action-setup|astral-sh\/setup-uv|hynek\/setup-cached-uv|oven-sh\/setup-bun|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;
+  /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/action-setup|astral-sh\/setup-uv|hynek\/setup-cached-uv|snok\/install-poetry|abatilo\/actions-poetry|pdm-project\/setup-pdm|oven-sh\/setup-bun|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;

@@ -1,5 +1,6 @@
 /** The events of a task's pull request: which workflows they start, and what expressions see of them. */
-import { isMapping, secret, unknown, type Values } from './expression.ts';
+import { formatRepository } from '../../protocol/record.ts';
+import { isMapping, secret, Unknown, unknown, type Values } from './expression.ts';
 import type { Trigger } from './syntax.ts';
 import type { StepRunner, WorkflowSource } from './workflow.ts';
 
@@ -15,8 +16,8 @@ export function findRuns(triggers: Readonly<Record<string, Trigger>>, source: Wo
   const isForTagsOnly = (push?.tags ?? push?.['tags-ignore']) && !(push?.branches ?? push?.['branches-ignore']);
   return [
     ...(pullRequest && isOpened && passes(pullRequest, source.baseBranch) ? [describePullRequest(source)] : []),
-    ...(push && !isForTagsOnly && passes(push, taskBranch) ? [describePush(source)] : []),
-  ].map(createContexts);
+    ...(push && !isForTagsOnly && passes(push, taskBranch) ? [describePush()] : []),
+  ].map((event) => createContexts(merge(event, describeRepository(source))));
 }
 
 function passesFilter(names: readonly string[], only?: readonly string[], ignored?: readonly string[]): boolean {
@@ -40,7 +41,23 @@ function createMatcher(patterns: readonly string[]): (name: string) => boolean {
 
 const author = 'contributor';
 
-const describePullRequest = ({ baseBranch }: WorkflowSource): Values => ({
+/** A repository without a forge has no name, so a condition on it stays open. */
+const fullNameOf = ({ repository }: Pick<WorkflowSource, 'repository'>) =>
+  repository.type === 'github' ? formatRepository(repository) : unknown;
+
+function describeRepository(source: WorkflowSource): Values {
+  const fullName = fullNameOf(source);
+  const [owner = unknown, name = unknown] = fullName instanceof Unknown ? [] : fullName.split('/');
+  const repository = {
+    full_name: fullName,
+    name,
+    default_branch: source.defaultBranch ?? source.baseBranch,
+    '*': unknown,
+  };
+  return { repository: fullName, repository_owner: owner, event: { repository } };
+}
+
+const describePullRequest = ({ baseBranch, repository }: WorkflowSource): Values => ({
   event_name: 'pull_request',
   ref: 'refs/pull/1/merge',
   ref_name: '1/merge',
@@ -49,20 +66,23 @@ const describePullRequest = ({ baseBranch }: WorkflowSource): Values => ({
   event: {
     action: 'opened',
     number: unknown,
-    repository: unknown,
     pull_request: {
       draft: false,
       merged: false,
       labels: [],
       user: { login: author, '*': unknown },
       base: { ref: baseBranch, '*': unknown },
-      head: { ref: taskBranch, repo: { fork: false, '*': unknown }, '*': unknown },
+      head: {
+        ref: taskBranch,
+        repo: { fork: false, full_name: fullNameOf({ repository }), '*': unknown },
+        '*': unknown,
+      },
       '*': unknown,
     },
   },
 });
 
-const describePush = ({ baseBranch }: WorkflowSource): Values => ({
+const describePush = (): Values => ({
   event_name: 'push',
   ref: `refs/heads/${taskBranch}`,
   ref_name: taskBranch,
@@ -72,14 +92,13 @@ const describePush = ({ baseBranch }: WorkflowSource): Values => ({
     ref: `refs/heads/${taskBranch}`,
     before: unknown,
     after: unknown,
-    repository: { default_branch: baseBranch, '*': unknown },
     head_commit: { message: '', '*': unknown },
   },
 });
 
 const createContexts = (event: Values): Values => ({
   ...toForgeContexts({ ...event, actor: author, ref_type: 'branch', token: secret, '*': unknown }),
-  runner: { os: 'Linux', debug: '', '*': unknown },
+  runner: { os: 'Linux', arch: process.arch.toUpperCase(), debug: '', '*': unknown },
   job: { status: 'success', '*': unknown },
   steps: {},
   needs: { '*': { result: 'success', outputs: unknown } },
@@ -114,10 +133,14 @@ export function withRunner(contexts: Values, { commits, tempDir }: StepRunner, w
   const isPush = isMapping(contexts.github) && contexts.github.event_name === 'push';
   const event = isPush ? { before: base.sha, after: head.sha } : { pull_request: { head, base } };
   return {
-    ...withForgeValues(contexts, { ...head, workspace, event }),
+    ...withForgeValues(contexts, { ...head, workspace, event, event_path: `${tempDir}/event.json` }),
     runner: merge(contexts.runner, { temp: tempDir }),
   };
 }
+
+/** The event as JSON, without what only CI knows. */
+export const formatEvent = (contexts: Values): string =>
+  JSON.stringify(merge(contexts.github, {}).event, (_, value) => (value instanceof Unknown ? undefined : value));
 
 /** The runner mirrors each text of these two contexts in a variable: `github.base_ref` is `GITHUB_BASE_REF`. */
 export const listRunnerVariables = (contexts: Values): Record<string, string> =>

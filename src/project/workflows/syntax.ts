@@ -26,7 +26,16 @@ const sharedKeys = {
   'timeout-minutes': ignored,
 };
 
-const stepSchema = z.strictObject({ ...sharedKeys, ...runDefaults.shape, id: text.optional(), run: text.optional() });
+export const stepSchema = z.strictObject({
+  ...sharedKeys,
+  ...runDefaults.shape,
+  id: text.optional(),
+  run: text.optional(),
+  background: text.optional(),
+  wait: list.optional(),
+  'wait-all': ignored,
+  cancel: list.optional(),
+});
 export type Step = z.infer<typeof stepSchema>;
 
 /** The steps of a `parallel` group run one after the other here. */
@@ -34,22 +43,25 @@ const stepsSchema = z
   .array(z.union([stepSchema, z.strictObject({ parallel: z.array(stepSchema) }).transform(({ parallel }) => parallel)]))
   .transform((steps) => steps.flat());
 
-const jobSchema = z.strictObject({
+export const serviceSchema = z.object({ image: text.catch(''), env: values, ports: list.catch([]), command: ignored });
+
+export const jobSchema = z.strictObject({
   ...sharedKeys,
   needs: list.catch([]),
   'runs-on': z.unknown().optional(),
   strategy: z.object({ matrix: z.unknown().optional() }).catch({}),
   container: z.union([text, z.object({ image: text }).transform(({ image }) => image)]).catch(''),
-  services: values,
+  services: mapping(z.preprocess((one) => (typeof one === 'string' ? { image: one } : (one ?? {})), serviceSchema)),
   environment: z.unknown().optional(),
   permissions: z.unknown().optional(),
   defaults,
   steps: stepsSchema.default([]),
+  'cache-mode': ignored,
   concurrency: ignored,
   outputs: ignored,
   secrets: ignored,
 });
-export type Job = z.infer<typeof jobSchema>;
+export type JobSyntax = z.infer<typeof jobSchema>;
 
 const triggerSchema = z
   .object({
@@ -73,6 +85,7 @@ export const triggersSchema = z.object({
 });
 
 export const workflowSchema = triggersSchema.extend({
+  name: text.optional().catch(undefined),
   env: values,
   defaults,
   permissions: z.unknown().optional(),

@@ -1,5 +1,6 @@
 import type { CheckReason } from '../../protocol/checks.ts';
 import type { Repository } from '../../protocol/record.ts';
+import type { ScriptCommand } from './script.ts';
 
 /** A commit, as far as its workflows depend on it. */
 export interface WorkflowSource {
@@ -8,6 +9,8 @@ export interface WorkflowSource {
   readFile(path: string): Promise<string | null>;
   readonly repository: Repository;
   readonly baseBranch: string;
+  /** Absent if it is the base branch. */
+  readonly defaultBranch?: string | undefined;
   /** Null if the change is not known yet. All path filters then pass. */
   readonly changedPaths: readonly string[] | null;
 }
@@ -19,12 +22,38 @@ export interface WorkflowJob {
   readonly name: string;
   /** The name that all entries of its matrix share. */
   readonly group: string;
-  /** The services that CI starts for the job, and the image of its container. */
-  readonly services: readonly string[];
+  /** The file that declares it. */
+  readonly path: string;
+  readonly services: readonly DeclaredService[];
+  /** Those of all entries of the matrix that this job stands for. */
+  readonly setupActions: readonly SetupAction[];
   /** The steps of a run in which everything passes. A real run may have others. */
   readonly steps: readonly WorkflowStep[];
   /** Evaluates each step when its turn has come, and hands its script to `runner`. Returns the steps that it met. */
   run(runner: StepRunner): Promise<readonly WorkflowStep[]>;
+}
+
+/** A container that CI starts beside a job. */
+export interface DeclaredService {
+  /** Also its host name. */
+  readonly name: string;
+  /** Empty if CI builds it from the repository. */
+  readonly image: string;
+  readonly env: Readonly<Record<string, string>>;
+  /** The ports that steps use, by the container's own port. */
+  readonly ports: Readonly<Record<string, number>>;
+  /** What replaces the image's own command, or empty. */
+  readonly command: string;
+  /** The repository's files and folders that the image runs at its first start. */
+  readonly initFiles: readonly string[];
+  readonly declaredIn: string;
+}
+
+/** A step such as `actions/setup-node`. */
+export interface SetupAction {
+  readonly action: string;
+  readonly inputs: Readonly<Record<string, string>>;
+  readonly declaredIn: string;
 }
 
 /** The machine that a job runs on. Paths are absolute, as commands see them. */
@@ -54,6 +83,7 @@ export interface RunStep {
   readonly name: string;
   /** Contains no expressions. */
   readonly script: string;
+  readonly commands: readonly ScriptCommand[];
   /** The program and its options. `{0}` stands for the script's file. */
   readonly shell: readonly string[];
   /** The working directory. */
@@ -64,6 +94,8 @@ export interface RunStep {
   readonly checkoutDir: string;
   /** The variables that the runner sets. */
   readonly runnerEnv: Readonly<Record<string, string>>;
+  /** The content of the file `GITHUB_EVENT_PATH`. */
+  readonly event: string;
   /** The variables that the workflow and earlier steps set. */
   readonly env: Readonly<Record<string, string>>;
   /** Variables that are left out of `env`, because their value is a secret or unknown. */
@@ -74,6 +106,8 @@ export interface RunStep {
   readonly hasPython: boolean;
   /** Whether CI stays green if the step fails. */
   readonly mayFail: boolean;
+  /** Whether the next step starts while this one runs. */
+  readonly isBackground: boolean;
   /** Whether it runs because of how an earlier step has ended. */
   readonly isGate: boolean;
 }

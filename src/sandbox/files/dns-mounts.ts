@@ -9,11 +9,16 @@ import type { Mount } from './visible-files.ts';
  * Writes the sandbox's resolv.conf and hosts files into `folder`, and returns mounts that put them in place of the
  * files in /etc.
  */
-export async function createDnsMounts(folder: string, allowList: AllowList): Promise<readonly Mount[]> {
+export async function createDnsMounts(
+  folder: string,
+  allowList: AllowList,
+  serviceNames: readonly string[],
+): Promise<readonly Mount[]> {
   const systemHostsFile = await readFile('/etc/hosts', 'utf8').catch(() => '');
+  const serviceLines = serviceNames.filter((name) => /^[\w-]+$/.test(name)).map((name) => `127.0.0.1 ${name}\n`);
   const fileContents = {
     'resolv.conf': `nameserver ${resolverAddress}\n`,
-    hosts: buildHostsFile(systemHostsFile, allowList),
+    hosts: buildHostsFile(systemHostsFile, allowList) + serviceLines.join(''),
   };
   const mounts: Mount[] = [];
   for (const [name, text] of Object.entries(fileContents)) {

@@ -1,3 +1,4 @@
+import { mayBeDatabase } from '../../base/service-address.ts';
 import type { OnDenied } from '../sandbox.ts';
 import type { DeniedError } from './dial.ts';
 
@@ -17,9 +18,10 @@ export class DenialTracker {
     if (this.#blockedHosts.size < maxDenials) this.#blockedHosts.add(missingEntry);
     if (this.#reportedTargets.has(target) || this.#reportedTargets.size >= maxDenials) return;
     this.#reportedTargets.add(target);
-    this.#onDenied(
-      `not allowed: the network, ${target}: ${message}; to allow it, add "${missingEntry}" to allowHosts in config.json`,
-    );
+    const advice = mayBeDatabase(missingEntry)
+      ? 'if it is a database, declare it in .peer/checks.yml'
+      : `to allow it, add "${missingEntry}" to allowHosts in config.json`;
+    this.#onDenied(`not allowed: the network, ${target}: ${message}; ${advice}`);
   }
 
   /** Call this when a new command starts. */

@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, vi } from 'vitest';
@@ -12,7 +13,7 @@ import { planWorkflows } from '../../../src/project/workflows/plan-workflows.ts'
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { useFolder } from '../../agents/support.ts';
 import { patientMs } from '../../support/wait.ts';
-import { writeTree } from '../support.ts';
+import { environmentOptions, writeTree } from '../support.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -35,8 +36,17 @@ export const workflow = (jobs: object): Files => ({
   '.github/workflows/ci.yml': JSON.stringify({ on: 'pull_request', jobs }),
 });
 
-/** Checks commits with real commands, but without git, a sandbox or an agent. Each call is a task of a restarted peer. */
-export function useRepository() {
+export const readJobs = (files: Files) =>
+  planWorkflows({
+    files: Object.keys(files),
+    readFile: async (path) => files[path] ?? null,
+    repository: { type: 'github', owner: 'acme', name: 'widgets' },
+    baseBranch: 'main',
+    changedPaths: null,
+  });
+
+/** Checks commits with real commands, but without a sandbox or an agent. Each call is a task of a restarted peer. */
+export function useRepository({ hasGit = false } = {}) {
   const folder = useFolder();
   beforeEach(() => {
     vi.stubEnv('HOME', folder.path);
@@ -47,12 +57,14 @@ export function useRepository() {
     const clone = join(folder.path, 'clone');
     const ran: string[] = [];
     const { signal } = new AbortController();
+    const options = environmentOptions(await readJobs(before));
     const toRevision = (label: string, files: Files): Revision => {
       const entries = Object.entries(files).map(([path, modeAndId]) => ({ path, modeAndId }));
       const tree = Tree.of(clone, entries);
       const withCheckout: Revision['withCheckout'] = async (_, action) => {
         rmSync(clone, { recursive: true, force: true });
         const checkout = await Checkout.open({
+          ...options,
           view: { files: writeTree(clone, files), built: null, isTrusted: false, save: null },
           folder: '',
           settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
@@ -63,20 +75,15 @@ export function useRepository() {
           onNotice: () => {},
           onEvent: ({ type, command }) => type === 'started' && ran.push(`${label}: ${command.name}`),
         });
+        if (hasGit) execSync('git init -q && git add --all', { cwd: clone });
         return action(checkout).finally(() => checkout.close());
       };
       return { commit: tree.hash(), tree, withCheckout };
     };
     const memory = new CheckMemory(join(folder.path, 'memory.json'));
-    const start = new StartingCommit(toRevision('start', before), memory, tools);
+    const start = new StartingCommit(toRevision('start', before), options.environment, memory, tools);
     const change = toRevision('change', after);
-    const source = {
-      files: change.tree.paths,
-      repository: { type: 'git', url: 'widgets' } as const,
-      baseBranch: 'main',
-      changedPaths: null,
-    };
-    const workflowJobs = await planWorkflows({ ...source, readFile: async (path) => after[path] ?? null });
+    const workflowJobs = await readJobs(after);
     const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
     const withOnlyPaths = async (paths: readonly string[]): Promise<Revision> => {
       const others = Object.entries(before).filter(([path]) => !paths.includes(path));

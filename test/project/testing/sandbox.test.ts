@@ -48,9 +48,8 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
       runs: 1,
       testProblem: { code: 'local-service', subject: `localhost:${port}` },
     });
-    expect(pc.forge.pulls).toMatchObject([
-      { body: expect.stringContaining(`add \`"allowHosts": ["localhost:${port}"]\` to config.json`) },
-    ]);
+    expect(pc.forge.pulls[0]?.body).toContain('declare it in `.peer/checks.yml`');
+    expect(pc.forge.pulls[0]?.body).not.toContain('allowHosts');
   });
 
   test('name a blocked host', async () => {

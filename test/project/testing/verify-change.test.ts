@@ -1,7 +1,6 @@
 import { existsSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { job, lint, suite, useRepository, workflow } from './repository.ts';
 
 const { verify, rehearse, folder } = useRepository();
@@ -47,32 +46,6 @@ describe('the project’s own tests', () => {
     expect(problem?.subject).toBe('npm test in lib');
   });
 
-  test.each([
-    [{ '.ruby-version': '97.1' }, 'npm test'],
-    [{ '.ruby-version': '97.1', '.nvmrc': '97' }, 'node 97'],
-  ])('that fail are explained only by a missing version of their own language: %j', async (pins, subject) => {
-    const files = { ...pins, 'package.json': '{"scripts":{"test":"echo not ok 1; false"}}' };
-    expect((await verify(files, { 'a.js': '' })).problem?.subject).toBe(subject);
-  });
-
-  test.each([
-    ['app', 'cdn.test'],
-    ['lib', 'npm test in lib'],
-  ])('that fail in %s are explained only by a host that their own install was denied', async (failing, subject) => {
-    const blockedHosts = vi.spyOn(noSandbox, 'blockedHosts').mockReturnValue(['cdn.test']);
-    onTestFinished(() => blockedHosts.mockRestore());
-    const manifest = (name: string, scripts = {}) =>
-      JSON.stringify({ scripts: { ...scripts, test: name === failing ? 'echo not ok 1; false' : 'echo ok 1' } });
-    const files = {
-      // `npm ci` fails, and its fallback works.
-      'app/package.json': manifest('app', { preinstall: 'test $npm_command != ci' }),
-      'app/package-lock.json': '{"lockfileVersion": 3, "packages": {"": {}}}',
-      'app/.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\n',
-      'lib/package.json': manifest('lib'),
-    };
-    expect((await verify(files, { 'app/a.js': '', 'lib/a.js': '' })).problem?.subject).toBe(subject);
-  });
-
   test('are not replaced by a job that runs a part of them', async () => {
     const files = withJob([`echo ok ${$('matrix.group')}`], { strategy: { matrix: { group: [1, 2] } } });
     expect((await verify(files, { 'cases/sum': 'fail' })).type).toBe('failed');
@@ -96,48 +69,6 @@ describe('the project’s own tests', () => {
     const mark = join(folder.path, 'failed');
     const once = { 'run.sh': `[ -s a.c -a ! -e ${mark} ] || exit 0; touch ${mark}; exit 1` };
     expect((await verify({ ...suite, ...once }, harmless)).type).toBe('passed');
-  });
-
-  test.each<[string, readonly (string | object)[], object, object]>([
-    ['a service', ['make test'], { services: { db: { image: 'postgres:16' } } }, { code: 'ci-service' }],
-    ['a variable', [{ run: 'make test', env: { KEY: $('vars.KEY') } }], {}, { code: 'ci-variable', subject: 'KEY' }],
-    ['a step', ['sudo make db', 'make test'], {}, { code: 'ci-step', subject: 'sudo make db' }],
-    ['Git LFS', [{ uses: 'actions/checkout@v4', with: { lfs: true } }, 'make test'], {}, { subject: 'git lfs pull' }],
-  ])('name %s that this PC lacks', async (_, steps, rest, problem) => {
-    const files = { ...withJob(steps, rest), 'cases/db': 'fail' };
-    expect(await verify(files, harmless)).toMatchObject({ type: 'failed', problem });
-  });
-});
-
-describe('jobs stand in for tests that do not work here', () => {
-  const serve = `(until [ -e asked ]; do sleep 0.05; done; echo pass > cases/server) > /dev/null 2>&1 &`;
-  const steps = [serve, 'touch asked; until grep -q pass cases/server; do sleep 0.05; done', 'make test'];
-  const files = (more: readonly object[] = []) => ({ ...withJob([...steps, ...more]), 'cases/server': '' });
-
-  test('with a server that an earlier step has started', async () => {
-    expect(await verify(files(), { 'b.txt': '' })).toMatchObject({
-      type: 'passed',
-      rows: ['make test fails-on-base 2', 'check passed 3'],
-    });
-  });
-
-  test('but not if a part of them is left out', async () => {
-    expect((await verify(files([{ run: 'sudo make more' }]), { 'b.txt': '' })).type).toBe('failed');
-  });
-
-  test('nor if they pass no more tests than the project’s own command', async () => {
-    expect((await verify({ ...withJob(['echo ok 1']), 'cases/old': '' }, { 'b.txt': '' })).type).toBe('failed');
-  });
-
-  test('nor if they run fewer tests than before', async () => {
-    const only = {
-      'run.sh': suite['run.sh'],
-      'cases/a': 'pass',
-      'cases/b': 'pass',
-      ...workflow({ t: job(['sh run.sh']) }),
-    };
-    expect((await verify(only, { 'b.txt': '' })).type).toBe('passed');
-    expect(await verify(only, { 'cases/b': null })).toMatchObject({ type: 'not-run', problem: { code: 'removed' } });
   });
 });
 

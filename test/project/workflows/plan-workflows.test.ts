@@ -120,7 +120,7 @@ describe('a step', () => {
       {
         id: `${ci}:test`,
         name: 'Tests',
-        services: ['postgres', 'node:22'],
+        services: [{ name: 'postgres', image: 'postgres:16' }],
         steps: [
           {
             type: 'run',
@@ -173,7 +173,7 @@ describe('a step', () => {
     [{ run: `make ${$('no such (')}` }, 'expression: no such ('],
     [{ run: 'cd a && sudo make' }, 'sudo: sudo'],
     [{ run: 'dir', shell: 'cmd' }, 'other-system: cmd'],
-    [{ run: 'serve', background: true }, 'unreadable: '],
+    [{ run: 'serve', 'next-year': true }, 'unreadable: '],
     [{ uses: 'actions-rust-lang/setup-rust-toolchain@v1' }, 'action: actions-rust-lang/setup-rust-toolchain'],
     [{ uses: 'golangci/golangci-lint-action@v6' }, 'action: golangci/golangci-lint-action'],
     [{ uses: './not/tracked' }, 'action: ./not/tracked'],

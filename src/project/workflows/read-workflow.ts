@@ -1,10 +1,12 @@
 import { posix } from 'node:path';
-import { findRuns } from './events.ts';
-import { isMapping, resolve, resolveCondition, resolveText, Unknown } from './expression.ts';
+import { checksFile } from '../../git/commit/workflows.ts';
+import { findMistake } from './checks-file.ts';
+import { findRuns, withForgeValues } from './events.ts';
+import { isMapping, resolve, resolveCondition } from './expression.ts';
 import { describeEntry, expandMatrix } from './matrix.ts';
 import { isOwnCheckout, runJob } from './run-steps.ts';
 import { ciOnly, createBudget, enter, isTrue, resolveInputs, type Scope, spend, toLocalPath } from './scope.ts';
-import { type Job, readYaml, type Step, triggersSchema, type Workflow, workflowSchema } from './syntax.ts';
+import { type JobSyntax, readYaml, type Step, triggersSchema, type Workflow, workflowSchema } from './syntax.ts';
 import type { CiOnlyStep, StepRunner, WorkflowJob, WorkflowSource, WorkflowStep } from './workflow.ts';
 
 type Label = Pick<WorkflowJob, 'id' | 'name'>;
@@ -13,7 +15,9 @@ const toCiOnlyJob = ({ id, name }: Label, steps: readonly CiOnlyStep[]): Workflo
   id,
   name,
   group: name,
+  path: id.replace(/:.*/, ''),
   services: [],
+  setupActions: [],
   steps,
   run: async () => steps,
 });
@@ -29,9 +33,13 @@ const dryRunner: StepRunner = {
   run: async () => null,
 };
 
-export async function planWorkflow(source: WorkflowSource, path: string): Promise<readonly WorkflowJob[]> {
+/** Returns the jobs of one file. */
+export async function readWorkflow(source: WorkflowSource, path: string): Promise<readonly WorkflowJob[]> {
   try {
-    const content = await readYaml(source, path);
+    const mistake = path === checksFile ? findMistake((await source.readFile(path)) ?? '') : null;
+    if (mistake !== null) return leaveToCi({ id: path, name: path }, 'unreadable', mistake);
+    const written = await readYaml(source, path);
+    const content = path === checksFile && isMapping(written) ? { ...written, on: 'pull_request' } : written;
     const shared = {
       source,
       contents: new Map<string, unknown>(),
@@ -40,8 +48,10 @@ export async function planWorkflow(source: WorkflowSource, path: string): Promis
       callers: [path],
     };
     const jobs: WorkflowJob[] = [];
-    for (const contexts of findRuns(triggersSchema.parse(content).on, source)) {
-      const planned = await planJobs(workflowSchema.parse(content), `${path}:`, { ...shared, contexts });
+    for (const run of findRuns(triggersSchema.parse(content).on, source)) {
+      const workflow = workflowSchema.parse(content);
+      const contexts = withForgeValues(run, { workflow: workflow.name ?? path });
+      const planned = await planJobs(workflow, `${path}:`, { ...shared, contexts });
       jobs.push(...planned.flatMap((job) => withoutRepeats(job, jobs)));
     }
     return jobs;
@@ -66,7 +76,7 @@ async function planJobs(workflow: Workflow, idPrefix: string, outer: Scope): Pro
   // Forgejo's default shell has `pipefail`.
   const shell = outer.callers[0]?.startsWith('.forgejo/') && { shell: 'bash' };
   const scope = { ...outer, defaults: { ...shell, ...workflow.defaults.run } };
-  const isStarted = (job: Job | null | undefined): boolean => {
+  const isStarted = (job: JobSyntax | null | undefined): boolean => {
     // Ends a cycle of `needs`, too.
     spend(scope, 20);
     if (!job) return job === null;
@@ -86,18 +96,19 @@ async function planJobs(workflow: Workflow, idPrefix: string, outer: Scope): Pro
   return jobs;
 }
 
-async function planJob(job: Job | null, label: Label, workflow: Workflow, scope: Scope) {
+async function planJob(job: JobSyntax | null, label: Label, workflow: Workflow, scope: Scope) {
   if (job === null) return leaveToCi(label, 'unreadable', '');
   const isOnlyJob = Object.keys(workflow.jobs).length === 1;
   const right = findPublishingRight(job, job.permissions ?? (isOnlyJob ? workflow.permissions : undefined));
   if (right !== undefined) return leaveToCi(label, 'publishes', right);
   // Such a job works on what other jobs have built, or only sums up their results.
-  if (job.needs.length > 0 && job.uses === undefined && !job.steps.some(isOwnCheckout))
+  const hasCheckout = scope.callers[0] === checksFile || job.steps.some(isOwnCheckout);
+  if (job.needs.length > 0 && job.uses === undefined && !hasCheckout)
     return leaveToCi(label, 'ci-step', job.needs.join(', '));
   return planMatrix(job, label, workflow, scope).catch(() => leaveToCi(label, 'unreadable', ''));
 }
 
-function findPublishingRight({ environment, steps, uses }: Job, permissions: unknown): string | undefined {
+function findPublishingRight({ environment, steps, uses }: JobSyntax, permissions: unknown): string | undefined {
   if (environment) return 'environment';
   // The jobs of a called workflow are judged one by one.
   if (!isMapping(permissions) || uses !== undefined) return undefined;
@@ -106,8 +117,13 @@ function findPublishingRight({ environment, steps, uses }: Job, permissions: unk
   return rights.find((right) => permissions[right] === 'write')?.concat(': write');
 }
 
-/** Entries with equal steps are one job. They differ only in what setup actions install, and the PC has its own tools. */
-async function planMatrix(job: Job, label: Label, workflow: Workflow, outer: Scope): Promise<readonly WorkflowJob[]> {
+/** Entries with equal steps are one job. They differ only in versions, and any of those will do. */
+async function planMatrix(
+  job: JobSyntax,
+  label: Label,
+  workflow: Workflow,
+  outer: Scope,
+): Promise<readonly WorkflowJob[]> {
   const kept = new Map<string, { readonly entry: string; readonly job: WorkflowJob }>();
   const otherSystems = new Set<string>();
   spend(outer, JSON.stringify(job.strategy).length / 2);
@@ -120,7 +136,13 @@ async function planMatrix(job: Job, label: Label, workflow: Workflow, outer: Sco
     else
       for (const planned of await planEntry(job, label, workflow, scope)) {
         const key = JSON.stringify([planned.id, planned.steps.map(withoutName)]);
-        if (planned.steps.length > 0 && !kept.has(key)) kept.set(key, { entry: describeEntry(matrix), job: planned });
+        const first = kept.get(key);
+        const setupActions = [...(first?.job.setupActions ?? []), ...planned.setupActions];
+        if (planned.steps.length > 0)
+          kept.set(key, {
+            entry: first?.entry ?? describeEntry(matrix),
+            job: { ...(first?.job ?? planned), setupActions },
+          });
       }
   }
   const jobs = [...kept.values()].map(({ entry, job }, _, all) => {
@@ -142,14 +164,19 @@ const checksOutBase = (step: Step, { contexts, source }: Scope): boolean =>
   isOwnCheckout(step) &&
   (resolve(step.with.ref, contexts) === source.baseBranch || String(step.with.ref).includes('.base.sha'));
 
-async function planEntry(job: Job, label: Label, workflow: Workflow, outer: Scope): Promise<readonly WorkflowJob[]> {
+async function planEntry(
+  job: JobSyntax,
+  label: Label,
+  workflow: Workflow,
+  outer: Scope,
+): Promise<readonly WorkflowJob[]> {
   if (job.steps.some((step) => checksOutBase(step, outer)))
     return leaveToCi(label, 'action', 'actions/checkout of the base branch');
   if (job.uses === undefined) {
-    const image = resolveText(job.container, outer.contexts);
-    const services = [...Object.keys(job.services), image instanceof Unknown ? job.container : image].filter(Boolean);
-    const run = (runner: StepRunner) => runJob(job, workflow.env, { ...outer, budget: createBudget() }, runner);
-    return [{ ...label, group: label.name, services, steps: await runJob(job, workflow.env, outer, dryRunner), run }];
+    const run = async (runner: StepRunner) =>
+      (await runJob(job, workflow.env, { ...outer, budget: createBudget() }, runner)).steps;
+    const planned = await runJob(job, workflow.env, outer, dryRunner);
+    return [{ ...label, ...planned, group: label.name, path: outer.callers.at(-1) ?? '', run }];
   }
   const path = toLocalPath(job.uses);
   if (path === null) return leaveToCi(label, 'action', job.uses.replace(/@.*/, ''));

@@ -1,0 +1,70 @@
+/**
+ * A repository's variables are for its commands. A shell inside the sandbox sets them, because the programs that build
+ * the sandbox would obey `LD_PRELOAD` too.
+ */
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { shellQuote } from '../../base/console-text.ts';
+import { type Sandbox, withConfine } from '../../sandbox/sandbox.ts';
+
+export type Variables = Readonly<Record<string, string>>;
+
+/** What the shell of the tests has beyond that of the sandbox. */
+export interface TestShell {
+  readonly variables: Variables;
+  /** They go before the PATH. */
+  readonly pathDirs: readonly string[];
+}
+
+/** Names that could change an agent's key, model or address, or the program that holds them. */
+const agentNamePattern =
+  /^(?:ANTHROPIC|CLAUDE|OPENAI|CODEX|COPILOT|OPENCODE|OPENROUTER|GEMINI|GOOGLE|GOOSE|AIDER|QWEN|OLLAMA|LLM|MISTRAL|GROQ|DEEPSEEK|XAI|AWS|AZURE|GH|GIT|MCP|OTEL|LD|DYLD|XDG|SSL|BUN|BASH|DISABLE)_|^NODE_(?!ENV$)|(?:^|_)MODEL$|^(?:GITHUB_TOKEN|ENV|SHELLOPTS|PYTHONHOME|MAX_THINKING_TOKENS|API_TIMEOUT_MS)$/;
+
+/** The sandbox's own. */
+const isReserved = (name: string): boolean =>
+  !/^[A-Za-z_]\w*$/.test(name) || /^(?:PATH|HOME|TMPDIR|E?UID|PEER_\w+|\w+_proxy)$/i.test(name);
+
+const toExport = ([name, value]: readonly [string, string]): string =>
+  `export ${name}=${shellQuote(value.replaceAll('\0', ''))}`;
+
+const entriesOf = (variables: Variables) => Object.entries(variables).filter(([name]) => !isReserved(name));
+
+export const toExports = (variables: Variables): string => entriesOf(variables).map(toExport).join('\n');
+
+/** The lines that turn a shell into that of the tests. What the PC passes on with `passEnv` wins, except over a dummy key. */
+export function toActivationScript({ variables, pathDirs }: TestShell): string {
+  const lines = entriesOf(variables).map(([name, value]) =>
+    /^(?:TZ|LANG|LC_\w+|(?:ANTHROPIC|OPENAI)_\w+)$/.test(name)
+      ? toExport([name, value])
+      : `[ -n "\${${name}+set}" ] || ${toExport([name, value])}`,
+  );
+  if (pathDirs.length > 0) lines.push(`export PATH=${shellQuote(pathDirs.join(':'))}:"$PATH"`);
+  return lines.map((line) => `${line}\n`).join('');
+}
+
+/**
+ * Gives an agent the shell of the tests. Its own process gets what cannot change it. `file` has everything: Claude Code
+ * reads it before each command, and the prompt names it for the others.
+ */
+export async function withTestShell(sandbox: Sandbox, shell: TestShell, file: string): Promise<Sandbox> {
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await writeFile(file, toActivationScript(shell));
+  const variables = Object.fromEntries(
+    Object.entries(shell.variables).filter(([name]) => !agentNamePattern.test(name)),
+  );
+  return withConfine(sandbox, (command, needs, paths) => {
+    // A `--command` in Python needs its own packages, which the project's virtual environment would hide.
+    const isPython = command.args[0] === '-c' && /^\S*(?:python[\d.]*|\.py)(?:\s|$)/.test(command.args[1] ?? '');
+    const script = `${toActivationScript({ variables, pathDirs: isPython ? [] : shell.pathDirs })}exec "$@"`;
+    // A CLI that can read a login must not find its own programs in the clone.
+    const launch = needs.login === undefined && {
+      file: '/bin/sh',
+      args: ['-c', script, 'sh', command.file, ...command.args],
+    };
+    return sandbox.confine(
+      { ...command, ...launch, env: { ...command.env, CLAUDE_ENV_FILE: file } },
+      { ...needs, readablePaths: [...needs.readablePaths, file] },
+      paths,
+    );
+  });
+}

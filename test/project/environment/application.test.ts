@@ -1,0 +1,102 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { defaultSetup, type SetupSettings } from '../../../src/project/settings.ts';
+import { alive, jobFor } from '../../agents/support.ts';
+import { sandboxesFor } from '../../sandbox/support.ts';
+import { writeTree } from '../support.ts';
+import { job, suite, workflow } from '../testing/repository.ts';
+import { useVerify } from '../testing/support.ts';
+import { shop, whyNoPostgres } from './shop.ts';
+
+describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () => {
+  const { pc } = useVerify();
+
+  async function work(agent: string, setup: Partial<SetupSettings> = {}, allowHosts: readonly string[] = []) {
+    const attempt = pc.start(`cat > /tmp/prompt; { ${agent}; } > seen.txt`, jobFor(pc.task()), {
+      sandboxes: await sandboxesFor(pc.home, { allowHosts }),
+      setup: { ...defaultSetup, installTools: false, ...setup },
+      verify: { commands: {}, maxFixes: 0 },
+    });
+    const [result, log] = [await attempt.published(), await attempt.log()];
+    return { ...result, log, seen: pc.fileOf(attempt.job.task, 'seen.txt'), body: pc.forge.pulls[0]?.body };
+  }
+
+  test('has its own database at a port that the person allows, and a missing migration fails', async () => {
+    const onConnection = vi.fn((client) => client.destroy());
+    await using own = createServer(onConnection);
+    await once(own.listen(0, '127.0.0.1'), 'listening');
+    const { port } = own.address() as AddressInfo;
+    pc.personPushes(shop({ port }));
+    const agent = `psql -qc 'alter table orders add gone bool' $DATABASE_URL; echo ' where gone is null' >> total.sql; make test`;
+    const { verified, seen, body } = await work(agent, {}, [`localhost:${port}`]);
+    expect([verified, seen]).toEqual([false, 'ok loads\nok total']);
+    expect(body).toMatch(
+      /^Environment: Postgres [\d.]+ on localhost:\d+; with `DATABASE_URL`; after `sh migrate.sh`\.$/m,
+    );
+    expect(onConnection).not.toHaveBeenCalled();
+    expect(alive(pc.mark)).toBe(0);
+  });
+
+  test('keeps a dummy key from the agent, whose prompt has a command that works as typed', async () => {
+    const files = shop({ env: { ANTHROPIC_API_KEY: 'dummy', NODE_OPTIONS: '--bad' } });
+    pc.personPushes({ ...files, 'test.sh': 'echo "ok $ANTHROPIC_API_KEY"', '.venv/bin/placeholder': '' });
+    const { seen } = await work(
+      'echo "[$ANTHROPIC_API_KEY$NODE_OPTIONS] $PATH"; grep -o "(\\. .*make test)" /tmp/prompt | sh',
+    );
+    expect(seen).toMatch(/^\[\] \/code\/\w+\/\.venv\/bin:.*\nok dummy$/);
+  });
+
+  test('whose server does not start names it with its log, and does not blame the agent', async () => {
+    const bin = join(pc.folder, 'bin');
+    writeTree(bin, {
+      postgres: '#!/bin/sh\necho postgres 99.0',
+      initdb: '#!/bin/sh\necho no room for data >&2; exit 1',
+    });
+    vi.stubEnv('PATH', `${bin}:${process.env.PATH}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    pc.personPushes(shop());
+    const { testProblem, body, log } = await work('echo a');
+    expect(testProblem).toEqual({ code: 'ci-service', subject: 'postgres' });
+    for (const text of [body, log]) expect(text).toContain('no room for data');
+  });
+
+  test('is not verified by tests that skip, unless the job that switches them on passes too', async () => {
+    pc.personPushes({
+      ...shop({ steps: ['sh integration-test.sh'], env: { DATABASE_URL: '' } }),
+      'integration-test.sh': 'no-such-program',
+    });
+    expect(await work('echo broken > total.sql')).toMatchObject({
+      verified: null,
+      testProblem: { code: 'test-job' },
+      skips: [1],
+    });
+  });
+
+  test('gets no server from the peer if the PC has its own setup', async () => {
+    pc.personPushes(shop());
+    const { seen } = await work('pg_isready -h localhost; true', { commands: { [pc.origin]: 'true' } });
+    expect(seen).toContain('no response');
+  });
+
+  test('is left to another PC by one without a private network', async () => {
+    pc.personPushes(shop());
+    const { reports } = pc.start('true', { ...jobFor(pc.task()), mustTest: true });
+    expect((await reports.wait('refused')).why).toEqual({ code: 'cannot-test', command: 'make test with postgres' });
+  });
+
+  test('keeps a lent .env for the tests, and a job may still write its own', async () => {
+    writeTree(pc.folder, { 'lent.env': 'mine' });
+    const copy = 'cp .env.example .env';
+    const jobs = { ci: job([copy, 'make test']), style: job([copy, 'grep example .env']) };
+    pc.personPushes({
+      ...suite,
+      ...workflow(jobs),
+      '.env.example': 'example',
+      'run.sh': 'grep -q mine .env && echo ok 1',
+    });
+    const { verified, body } = await work('echo a', { lend: { [pc.origin]: { '.env': join(pc.folder, 'lent.env') } } });
+    expect([verified, body]).toEqual([true, expect.stringContaining('| `style` | passes |')]);
+  });
+});

@@ -1,0 +1,97 @@
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { serialize } from 'bson';
+import { expect, onTestFinished, test } from 'vitest';
+import { Tree } from '../../../src/ecosystems/tree.ts';
+import { deriveEnvironment } from '../../../src/project/environment/environment.ts';
+import { Programs } from '../../../src/project/environment/programs.ts';
+import { Services } from '../../../src/project/environment/services/services.ts';
+import { Packages } from '../../../src/project/environment/tools/packages.ts';
+import { Shell } from '../../../src/project/shell/shell.ts';
+import { useFolder } from '../../agents/support.ts';
+import { placesIn, sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
+import { isLongRun, leftToLongRun } from '../../support/long-run.ts';
+import { patientMs } from '../../support/wait.ts';
+import { writeTree } from '../support.ts';
+import { job, readJobs, workflow } from '../testing/repository.ts';
+
+const folder = useFolder();
+const packages = new Packages({ folder: join(tmpdir(), 'issue-mesh-tests', 'servers'), isEnabled: true });
+const whyNot = isLongRun ? ((await whyNoSandbox()) ?? (await packages.whyUnavailable())) : leftToLongRun;
+
+const mysql = {
+  environment: { MYSQL_ROOT_PASSWORD: "r'\\", MYSQL_DATABASE: 'my-shop', MYSQL_USER: 'ann', MYSQL_PASSWORD: 'pw' },
+};
+const mysqlQuery = `mysql -h db -P 4000 -u ann -ppw my-shop -e 'select * from seeded' && mysql -h db -P 4000 -u root -p"r'\\\\" -e 'create database other'`;
+const redis = { command: 'redis-server --requirepass pw' };
+const redisQuery = `bash -c 'exec 3<> /dev/tcp/db/4000; printf "AUTH pw\\r\\nPING\\r\\n" >&3; head -n 2 <&3' | tr -d '\\r\\n' | grep -x +OK+PONG`;
+
+/** MongoDB names the ways to log in only for a user that exists. */
+function mongoQuery(): string {
+  const message = Buffer.concat([
+    Buffer.alloc(21),
+    serialize({ hello: 1, saslSupportedMechs: 'admin.ann', $db: 'admin' }),
+  ]);
+  message.writeInt32LE(message.length, 0);
+  message.writeInt32LE(2013, 12);
+  const onReply = '(reply) => process.exit(reply.includes("SCRAM") ? 0 : 1)';
+  return `node -e 'net.connect(4000, "db").on("data", ${onReply}).write(Buffer.from("${message.toString('hex')}", "hex"))'`;
+}
+
+test.for<[image: string, port: number, service: object, query: string]>([
+  [
+    'pgvector/pgvector:pg18',
+    5432,
+    { environment: { POSTGRES_USER: 'ann', POSTGRES_PASSWORD: 'pw' } },
+    `psql -Atc "create extension vector; select * from seeded; select 'a' < 'B'" postgres://ann:pw@db:4000/ann | grep -x t && ! psql -l postgres://ann:no@db:4000`,
+  ],
+  ['mysql:8.4', 3306, mysql, mysqlQuery],
+  ['mariadb', 3306, mysql, mysqlQuery],
+  ['redis', 6379, redis, redisQuery],
+  ['valkey/valkey', 6379, redis, redisQuery],
+  [
+    'mongo:7',
+    27017,
+    { environment: { MONGO_INITDB_ROOT_USERNAME: 'ann', MONGO_INITDB_ROOT_PASSWORD: 'pw' } },
+    mongoQuery(),
+  ],
+])(
+  '%s runs with the declared user, name and port',
+  { timeout: 900_000 },
+  async ([image, port, service, line], { skip, signal }) => {
+    skip(whyNot !== null, whyNot ?? '');
+    const db = { image, ports: [`4000:${port}`], volumes: ['./init:/docker-entrypoint-initdb.d'], ...service };
+    const files = {
+      ...workflow({ ci: job(['docker compose up -d', 'make test']) }),
+      'compose.yml': JSON.stringify({ services: { db } }),
+      'init/1.sql': 'create table seeded (id int);',
+    };
+    const pc = { settings: { setup: null, lend: {} }, isConfined: true, hasPrivateNetwork: true };
+    const environment = deriveEnvironment(await readJobs(files), pc);
+    const paths = placesIn(folder.path);
+    const sandbox = (await sandboxesFor(folder.path)).open(() => {});
+    onTestFinished(() => sandbox.close());
+    const options = { sandbox, paths, tagPrefix: `${crypto.randomUUID()}.` };
+    const tree = Tree.of(paths.clone, writeTree(paths.clone, files));
+    const services = new Services({
+      ...options,
+      environment,
+      tree,
+      programs: new Programs(packages),
+      onNotice: () => {},
+    });
+    try {
+      await services.start(environment.services, signal);
+      expect(services.statusesOf().map((status) => ('problem' in status ? status.problem : status.type))).toEqual([
+        'running',
+      ]);
+      const shell = new Shell({ ...options, sandbox: services.sandbox, onEvent: () => {} });
+      const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
+      expect(
+        (await shell.run('test', { name: image, line, folder: '', program: null }, deadline))?.tail,
+      ).toBeUndefined();
+    } finally {
+      await services.stop();
+    }
+  },
+);
