@@ -250,6 +250,11 @@ export class Checkout {
       const setup = { installs, built: this.#builder.builtIds, outputs: this.#builder.outputs };
       await this.#save({ setup, hasRunCommands });
     }
+    if (isComplete && this.#installer.freshIds.size > 0 && view.saveChange) {
+      // The outputs of builds are still those of the base.
+      const setup = { installs, built: [], outputs: this.#builder.outputs };
+      await this.#save({ setup, hasRunCommands }, view.saveChange);
+    }
     this.#setUpAtMs = Date.now();
     return { lendResult, steps, builds };
   }
@@ -275,14 +280,17 @@ export class Checkout {
     await this.#save({ setup: null, hasRunCommands: true, onlyFolders });
   }
 
-  async #save(request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyFolders'>): Promise<void> {
+  async #save(
+    request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyFolders'>,
+    save = this.#options.view.save,
+  ): Promise<void> {
     const { view, signal, onNotice } = this.#options;
     // An empty file is not private, nor is one that the repository also has, such as an unchanged `.env.example`.
     const lentFiles = this.#lentFiles.map(({ path, blobId, readContent }) => {
       const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
       return { path, privateContent: isPrivate ? readContent() : null };
     });
-    await view.save?.({ ...request, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
+    await save?.({ ...request, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
       signal.throwIfAborted();
       onNotice(`the setup is not kept for the next task: ${messageOf(error)}`);
     });
