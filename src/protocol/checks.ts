@@ -52,6 +52,16 @@ export type CheckReason = (typeof CheckReasons)[number];
 export const Proofs = ['fails-without', 'passes-without', 'no-new-tests'] as const;
 export type Proof = (typeof Proofs)[number];
 
+/** What the starting commit's tests do on a change that edits them. `unknown`: that run had no result. Only append. */
+export const OldTestResults = ['pass', 'fail', 'unknown'] as const;
+export type OldTestResult = (typeof OldTestResults)[number];
+
+/** Whether a person must approve the head before the mesh merges it. */
+export const needsApproval = (oldTests: OldTestResult | undefined): oldTests is 'fail' | 'unknown' =>
+  oldTests !== undefined && oldTests !== 'pass';
+
+/** How much of a commit's id a result has room for. */
+export const baseDigits = 12;
 export const maxPackedChecks = 16;
 export const maxCommandLength = 60;
 

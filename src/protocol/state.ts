@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { causeSchema, testProblemSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
-import { maxPackedChecks, packedChecksSchema } from './checks.ts';
+import { baseDigits, maxPackedChecks, packedChecksSchema } from './checks.ts';
 import { type Generation, generationSchema } from './generation.ts';
 import type { TaskBody } from './record.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
@@ -46,8 +46,12 @@ export const resultSchema = extensible({
   testCounts: z.array(z.int().nonnegative()).max(maxPackedChecks).optional(),
   /** The same for skipped tests. */
   skips: z.array(z.int().nonnegative()).max(maxPackedChecks).optional(),
+  /** The first digits of the base branch's commit that the checks ran with. Absent if unknown. */
+  base: z.string().max(baseDigits).optional(),
   /** A position in `Proofs`. Absent if unknown. */
   proof: z.int().nonnegative().optional(),
+  /** A position in `OldTestResults`. Absent if the change leaves the old tests as they are. */
+  oldTests: z.int().nonnegative().optional(),
   /**
    * The code review by a second agent before publishing. `by` is that agent, and `remarks` is the number of its
    * comments, or null if the review failed. Absent if no review was requested.

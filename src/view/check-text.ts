@@ -1,5 +1,12 @@
 import { inlineCode } from '../base/lines.ts';
-import { type CheckReason, type CheckResult, type CheckRow, leftToCiResults, type Proof } from '../protocol/checks.ts';
+import {
+  type CheckReason,
+  type CheckResult,
+  type CheckRow,
+  leftToCiResults,
+  type OldTestResult,
+  type Proof,
+} from '../protocol/checks.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {
   failed: 'fails',
@@ -52,6 +59,12 @@ export const proofTexts: Readonly<Record<Proof, string>> = {
   'fails-without': 'The new or changed tests fail without the rest of this change.',
   'passes-without': 'The new or changed tests also pass without the rest of this change.',
   'no-new-tests': 'This change adds or changes no test.',
+};
+
+export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
+  pass: 'The tests also pass as they were before this change.',
+  fail: 'Some tests now expect something else: as they were before, they fail with this change.',
+  unknown: 'This change edits tests or their settings, and it is not known whether the old tests still pass.',
 };
 
 const maxShownRows = 9;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
-import { Proofs } from '../protocol/checks.ts';
+import { OldTestResults, Proofs } from '../protocol/checks.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
@@ -192,6 +192,8 @@ export const taskJsonSchema = z.object({
        * Whether the change's tests fail without its other files. Null if that is not known. An older peer omits the field.
        */
       proof: z.enum(Proofs).nullable().exactOptional(),
+      /** What the starting commit's tests do on the change. Absent if the change leaves them as they are. */
+      oldTests: z.enum(OldTestResults).exactOptional(),
       /**
        * The code review that a second agent did before publishing. `by` names the reviewer. `remarks` is the number of
        * review comments, or null if the review failed.

@@ -2,10 +2,12 @@ import { clipMiddle } from '../../base/lines.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import {
+  baseDigits,
   CheckResults,
   leftToCiResults,
   maxCommandLength,
   maxPackedChecks,
+  OldTestResults,
   Proofs,
   packCheck,
 } from '../../protocol/checks.ts';
@@ -18,15 +20,23 @@ import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
  * Adds the checks, and the reason why they did not pass, to an attempt's result. If the tests need an executable that
  * this PC lacks, also sets `cannotTest`, so that this PC leaves similar tasks to other PCs.
  */
-export function withVerdict(attemptResult: AttemptResult, { problem, checks, proof }: Verdict): AttemptResult {
+export function withVerdict(
+  attemptResult: AttemptResult,
+  { problem, checks, proof, oldTests, base }: Verdict,
+): AttemptResult {
   if (attemptResult.type !== 'done') return attemptResult;
-  const { forkPoint, ...required } = { ...attemptResult.result, ...(problem !== null && { testProblem: problem }) };
+  const { forkPoint, ...required } = {
+    ...attemptResult.result,
+    ...(problem !== null && { testProblem: problem }),
+    ...(base && { base: base.commit.slice(0, baseDigits) }),
+    ...(oldTests && { oldTests: OldTestResults.indexOf(oldTests.result) }),
+  };
   const complete = {
     ...required,
     ...(forkPoint !== undefined && { forkPoint }),
     ...(proof !== undefined && { proof: Proofs.indexOf(proof) }),
   };
-  const result = withChecks(complete, checks) ?? (fits(complete) ? complete : required);
+  const result = withChecks(complete, checks) ?? (fits(complete) ? complete : shortenProblem(required));
   const cannotTest = problem?.code === 'missing-program' && { cannotTest: cannotTestCause(problem.subject) };
   return { ...attemptResult, result, ...cannotTest };
 }
@@ -34,6 +44,14 @@ export function withVerdict(attemptResult: AttemptResult, { problem, checks, pro
 /** Every release passes on and stores a result whose newer fields have at most `Limits.unknownFields` bytes. */
 const fits = ({ branch: _, commit: __, pullRequest: ___, ...newerFields }: TaskResult): boolean =>
   encodeCbor(newerFields).length <= Limits.unknownFields;
+
+/** The other required fields decide about merging. The subject is only shown. */
+function shortenProblem(result: TaskResult): TaskResult {
+  const { testProblem } = result;
+  if (fits(result) || testProblem === undefined || testProblem.subject.length < 2) return result;
+  const subject = `${[...testProblem.subject].slice(0, -2).join('')}…`;
+  return shortenProblem({ ...result, testProblem: { ...testProblem, subject } });
+}
 
 /** What has run comes before what is left to CI. */
 const resultOrder = CheckResults.toSorted(

@@ -1,5 +1,5 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
-import { Proofs, unpackChecks } from '../../protocol/checks.ts';
+import { OldTestResults, Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import { findPlan, findSummary, isPlanPart } from '../../protocol/plan.ts';
 import { existingBranchOf, formatRepository, type TaskSource } from '../../protocol/record.ts';
@@ -353,6 +353,7 @@ const resultJson = (
     skips,
     omittedChecks,
     proof,
+    oldTests,
     secondLook,
   }: TaskResult,
   endedAt: WallMs | null,
@@ -367,6 +368,7 @@ const resultJson = (
   ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts, skips }) }),
   ...(omittedChecks !== undefined && { omittedChecks }),
   proof: Proofs[proof ?? -1] ?? null,
+  ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });
 

@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import type { Base } from '../../git/mirror.ts';
 import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
-import type { CheckResult, Proof } from '../../protocol/checks.ts';
+import type { CheckResult, OldTestResult, Proof } from '../../protocol/checks.ts';
 import type { EnvironmentReport } from '../environment/view-environment.ts';
 import type { CheckCause } from './check.ts';
 
@@ -27,6 +27,15 @@ export interface FailureReport {
   readonly newFailures?: readonly string[];
 }
 
+/** What the starting commit's tests do on a change that edits them. */
+export interface OldTestsReport {
+  readonly result: OldTestResult;
+  /** The edited tests, snapshots and settings. */
+  readonly paths: readonly string[];
+  /** The lines of the output that name the failures. */
+  readonly failureLines: readonly string[];
+}
+
 /** What the repository's checks say about a commit. */
 export interface Verdict {
   /** `failed` makes the pull request a draft. `not-run` means that the checks prove nothing. */
@@ -42,6 +51,7 @@ export interface Verdict {
   /** The commit of the base branch that the verdict holds for. Absent if an earlier attempt ran the checks. */
   readonly base?: Base;
   readonly proof?: Proof;
+  readonly oldTests?: OldTestsReport;
   readonly environment?: EnvironmentReport;
 }
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
 import { createVerdict } from '../../../src/project/testing/verdict.ts';
 import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
-import { CheckResults, unpackChecks } from '../../../src/protocol/checks.ts';
+import { CheckResults, OldTestResults, unpackChecks } from '../../../src/protocol/checks.ts';
 import { resultSchema } from '../../../src/protocol/state.ts';
 import { extensible } from '../../../src/protocol/values/bounds.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
@@ -46,6 +46,18 @@ test('a result with any checks is one that the first release accepts, and it kee
         expect(unpackChecks({ checks: kept })[0]?.result).toBe('failed');
     }),
   );
+});
+
+test.each(['x', '😀'])('what the old tests say fits beside the longest other fields, made of %s', (letter) => {
+  const secondLook = { by: 'b'.repeat(50), remarks: 99 };
+  const result = { branch: 'b', commit, forkPoint: commit, pullRequest: null, verified: false, secondLook };
+  const problem = { code: 'hidden-path', subject: letter.repeat(maxSubjectBytes / Buffer.byteLength(letter)) };
+  const verdict = createVerdict('failed', { problem, oldTests: { result: 'unknown', paths: [], failureLines: [] } });
+  const done = withVerdict({ type: 'done', result, costUsd: null }, verdict);
+  expect(firstReleaseSchema.parse(done.type === 'done' && done.result)).toMatchObject({
+    oldTests: OldTestResults.indexOf('unknown'),
+    testProblem: { code: 'hidden-path', subject: expect.stringMatching(`^(${letter})+…$`) },
+  });
 });
 
 test.each([
