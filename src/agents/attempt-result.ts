@@ -1,5 +1,5 @@
 import { messageOf } from '../base/exit.ts';
-import { clip, oneLine } from '../base/lines.ts';
+import { oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
 import { ForgeError, type ForgeErrorCode } from '../forge/errors.ts';
 import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
@@ -9,6 +9,7 @@ import type { AgentReport } from '../protocol/agent.ts';
 import type { Cause } from '../protocol/causes.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { HostFaultError } from '../sandbox/host-fault-error.ts';
+import { toShownMessage } from './prompt/last-message.ts';
 
 export type AttemptResult = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
 
@@ -35,7 +36,11 @@ export function unchangedResult(
   if (summary === null) return failedResult('the agent changed nothing; it said nothing', costUsd);
   const result = failedResult(`the agent changed nothing; it said: ${summary}`, costUsd, true);
   return shouldAskUser
-    ? { ...result, question: oneLine(`I found nothing to change. ${summary}`, Limits.question) }
+    ? {
+        ...result,
+        question: oneLine(`I found nothing to change. ${summary}`, Limits.question),
+        summary: toShownMessage(summary),
+      }
     : result;
 }
 
@@ -45,12 +50,11 @@ export function unchangedResult(
  */
 export const refusedResult = (cause: Cause): AttemptResult => ({ type: 'refused', why: cause });
 
-/** Adds the agent's last message to finished work. Every PC stores it, so a long one is cut. */
+/** Adds the agent's last message to finished work. */
 export const withSummary = <Result extends { readonly type: string }>(
   result: Result,
   summary: string | null,
-): Result =>
-  result.type === 'done' && summary !== null ? { ...result, summary: clip(summary, Limits.reason) } : result;
+): Result => (result.type === 'done' && summary !== null ? { ...result, summary: toShownMessage(summary) } : result);
 
 export const stoppedResult = (costUsd: number | null): AttemptResult =>
   costUsd === null ? { type: 'stopped' } : { type: 'stopped', costUsd };

@@ -94,7 +94,6 @@ export interface Forge {
   /** Returns the pull request template that applies to the repository, or null if there is none. */
   fetchPullTemplate?(): Promise<string | null>;
   /** Returns the title and body of a pull request. */
-  fetchPullDescription?(pull: number): Promise<string>;
   fetchPullText?(pull: number): Promise<PullText>;
   /** A draft stays a draft. */
   updatePullText?(pull: number, text: Partial<PullText>): Promise<void>;

@@ -94,11 +94,6 @@ export class PullRequestForge implements Forge {
     return template?.trim() ? template : null;
   }
 
-  async fetchPullDescription(number: number): Promise<string> {
-    const pull = await nullIfFailed(this.#repository.reviews.fetchPull(number));
-    return pull === null ? '' : `${pull.title}\n\n${pull.body}`;
-  }
-
   async fetchPullText(number: number): Promise<PullText> {
     const { title, body } = await this.#repository.reviews.fetchPull(number);
     return { title, body };

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { lstat, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../base/await-all.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
@@ -17,11 +17,12 @@ import { gitOutput } from './git-queries.ts';
 import { initBare } from './mirror.ts';
 
 /**
- * The ref of the work commit in a checkpoint. A checkpoint is a git bundle with up to two refs: the agent's work, and
- * its session files (the saved conversation).
+ * The ref of the work commit in a checkpoint. A checkpoint is a git bundle with up to three refs: the agent's work,
+ * its session files (the saved conversation), and its output for reviewers. Older versions ignore the third.
  */
 export const workRef = 'refs/mesh/work';
 export const sessionRef = 'refs/mesh/session';
+export const outputRef = 'refs/mesh/output';
 
 /** A checkpoint that an earlier attempt saved. */
 export interface SavedCheckpoint {
@@ -41,10 +42,11 @@ export interface PackRequest {
   /** The work commit. Equal to `base` if no file has changed yet. */
   readonly commit: CommitId;
   /**
-   * The commit from `commitSession`, or null if there is no session. The caller must create this commit before the work
+   * The commit from `commitFolder`, or null if there is no session. The caller must create this commit before the work
    * commit.
    */
   readonly sessionCommit: CommitId | null;
+  readonly outputCommit?: CommitId | null;
   /** The path of the bundle to write. */
   readonly file: string;
   readonly maxBytes: number;
@@ -52,6 +54,7 @@ export interface PackRequest {
 }
 
 export interface PackedCheckpoint {
+  readonly hasOutput: boolean;
   readonly hasSession: boolean;
   /**
    * If the size limit forced the session to be omitted, the size that the bundle would have had with it. Otherwise
@@ -69,8 +72,12 @@ export interface PackedCheckpoint {
  * @throws WorkspaceError `too-large`.
  */
 export async function packCheckpoint(request: PackRequest): Promise<PackedCheckpoint | null> {
-  const { gitDir, base, commit, sessionCommit, maxBytes, signal } = request;
-  const commitByRef = { [workRef]: commit === base ? null : commit, [sessionRef]: sessionCommit };
+  const { gitDir, base, commit, sessionCommit, outputCommit = null, maxBytes, signal } = request;
+  const commitByRef = {
+    [workRef]: commit === base ? null : commit,
+    [outputRef]: outputCommit,
+    [sessionRef]: sessionCommit,
+  };
   const refs = Object.entries(commitByRef).flatMap(([ref, id]) => (id === null ? [] : [{ ref, id }]));
   if (refs.length === 0) return null;
   const input = refs.map(({ ref, id }) => `update ${ref} ${id}\n`).join('');
@@ -78,19 +85,23 @@ export async function packCheckpoint(request: PackRequest): Promise<PackedCheckp
   const refNames = refs.map(({ ref }) => ref);
   const [fullBytes, fingerprints] = await awaitAll([
     writeBundle(request, refNames),
-    readFingerprints(request, sessionCommit),
+    readFingerprints(request, [sessionCommit, outputCommit]),
   ]);
-  const useFullBundle = fullBytes <= maxBytes || sessionCommit === null || commit === base;
-  // If the bundle is too large, write it again without the session. The next agent still gets the files, but not the
-  // conversation.
-  const bytes = useFullBundle ? fullBytes : await writeBundle(request, [workRef]);
+  // A bundle that is too large loses its session, and then its output. The next agent still gets the files.
+  let bytes = fullBytes;
+  while (bytes > maxBytes && refNames.length > 1) {
+    refNames.pop();
+    bytes = await writeBundle(request, refNames);
+  }
   if (bytes > maxBytes) {
     const [actualMiB, maxMiB] = [bytes, maxBytes].map((count) => Math.ceil(count / 1024 ** 2));
     throw new WorkspaceError('too-large', `the work has ${actualMiB} MiB, and at most ${maxMiB} MiB can be saved`);
   }
+  const hasSession = refNames.includes(sessionRef);
   return {
-    hasSession: useFullBundle && sessionCommit !== null,
-    sizeWithSessionBytes: useFullBundle ? null : fullBytes,
+    hasSession,
+    hasOutput: refNames.includes(outputRef),
+    sizeWithSessionBytes: hasSession || sessionCommit === null ? null : fullBytes,
     ...fingerprints,
   };
 }
@@ -109,43 +120,48 @@ async function writeBundle(
 /** Every checkpoint writes the agent's commits anew, so their ids are no part of the fingerprint. */
 async function readFingerprints(
   { gitDir, base, commit, signal }: Pick<PackRequest, 'gitDir' | 'base' | 'commit' | 'signal'>,
-  session: string | null,
+  folderCommits: readonly (string | null)[],
 ) {
   const format = '--format=%T %s %(trailers:key=Mesh-Unfinished,separator=)';
   const { stdout } = await git(['log', '--first-parent', format, commit, '--not', `${base}^@`], { gitDir, signal });
   const [tree = ''] = stdout.split(' ', 1);
-  return { tree, content: createHash('sha256').update(`${stdout} ${session}`).digest('hex') };
+  return {
+    tree,
+    content: createHash('sha256')
+      .update(`${stdout} ${folderCommits.join(' ')}`)
+      .digest('hex'),
+  };
 }
 
-export interface SessionRequest {
+export interface FolderRequest {
   /** The peer's private bare repository. Created if it does not exist. */
   readonly gitDir: string;
   readonly base: CommitId;
-  /** The folder with the executor's session files. */
-  readonly sessionDir: string;
+  /** The agent's session or output. */
+  readonly folder: string;
   /** A temporary folder that only the peer can access. Holds a git index. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
 
 /**
- * Commits the session's files deterministically: the same files give the same commit. Returns null if there are no
+ * Commits a folder's files deterministically: the same files give the same commit. Returns null if there are no
  * files. Omits symlinks and nested repositories, because a process could later write through them to a path outside the
  * folder.
  *
  * Call this before committing the work, so the saved session is never newer than the saved work. With an older session,
  * a resumed agent only repeats a step. With a newer session, it would rely on changes that were never saved.
  */
-export async function commitSession(request: SessionRequest): Promise<CommitId | null> {
-  const names = await readdir(request.sessionDir).catch(() => []);
-  if (names.length === 0) return null;
+export async function commitFolder(request: FolderRequest): Promise<CommitId | null> {
+  const names = await readdir(request.folder).catch(() => []);
+  if (names.length === 0 || !(await lstat(request.folder)).isDirectory()) return null;
   if (!existsSync(request.gitDir)) await initBare(request.gitDir, request.base);
   return withoutContentConversion(request.gitDir, () => commitFiles(request));
 }
 
-async function commitFiles(request: SessionRequest): Promise<CommitId | null> {
-  const options = sessionGitOptions(request);
-  await rm(join(request.scratch, 'session-index'), { force: true });
+async function commitFiles(request: FolderRequest): Promise<CommitId | null> {
+  const options = folderGitOptions(request);
+  await rm(join(request.scratch, 'folder-index'), { force: true });
   await git(['add', '--all', '--force', '--', '.'], options);
   const entries = await listIndexFiles(options);
   const otherPaths = entries.filter((entry) => !isRegularFile(entry)).map(({ path }) => path);
@@ -155,8 +171,8 @@ async function commitFiles(request: SessionRequest): Promise<CommitId | null> {
   return commitIdSchema.parse(await gitOutput(['commit-tree', tree], { ...options, input: 'session\n' }));
 }
 
-const sessionGitOptions = ({ gitDir, sessionDir, scratch, signal }: SessionRequest): GitOptions =>
-  withWorkTree({ gitDir, signal, env: sessionAuthor }, sessionDir, join(scratch, 'session-index'));
+const folderGitOptions = ({ gitDir, folder, scratch, signal }: Omit<FolderRequest, 'base'>): GitOptions =>
+  withWorkTree({ gitDir, signal, env: sessionAuthor }, folder, join(scratch, 'folder-index'));
 
 const isRegularFile = ({ modeAndId }: GitFileEntry): boolean => /^100(644|755) /.test(modeAndId);
 
@@ -194,6 +210,7 @@ export interface UnpackRequest {
   readonly commit: CommitId;
   /** The folder to restore the session into. Null if this executor cannot use the session. */
   readonly sessionDir: string | null;
+  readonly outputDir?: string;
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
@@ -204,15 +221,18 @@ export interface UnpackRequest {
  * @throws GitError, or WorkspaceError `bad-checkpoint`.
  */
 export async function unpackCheckpoint(request: UnpackRequest): Promise<Pick<PackedCheckpoint, 'content' | 'tree'>> {
-  const { gitDir, base, commit, sessionDir } = request;
+  const { gitDir, base, commit, sessionDir, outputDir = null } = request;
   await initBare(gitDir, base);
   await fetchBundle(request);
   const workCommit = commit === base ? base : await resolveRef(gitDir, workRef);
   if (workCommit !== commit)
     throw new WorkspaceError('bad-checkpoint', 'the checkpoint does not contain the commit that it names');
-  const session = sessionDir === null ? null : await resolveRef(gitDir, sessionRef);
-  if (session !== null && sessionDir !== null) await restoreSession({ ...request, sessionDir });
-  return readFingerprints(request, session);
+  const restore = async (ref: string, folder: string | null) => {
+    const id = folder && (await resolveRef(gitDir, ref));
+    if (id !== null && folder !== null) await restoreFolder(id, { ...request, folder });
+    return id;
+  };
+  return readFingerprints(request, [await restore(sessionRef, sessionDir), await restore(outputRef, outputDir)]);
 }
 
 /**
@@ -231,13 +251,13 @@ async function fetchBundle({ file, gitDir, mirrorDir, base, signal }: UnpackRequ
   }
 }
 
-async function restoreSession(request: SessionRequest): Promise<void> {
-  const { gitDir, sessionDir } = request;
-  const options = sessionGitOptions(request);
-  await mkdir(sessionDir, { recursive: true });
-  if (!(await listTreeFiles(sessionRef, options)).every(isRegularFile))
-    throw new WorkspaceError('bad-checkpoint', 'the checkpoint’s session contains something other than plain files');
-  await git(['read-tree', sessionRef], options);
+export async function restoreFolder(commit: string, request: Omit<FolderRequest, 'base'>): Promise<void> {
+  const { gitDir, folder } = request;
+  const options = folderGitOptions(request);
+  await mkdir(folder, { recursive: true });
+  if (!(await listTreeFiles(commit, options)).every(isRegularFile))
+    throw new WorkspaceError('bad-checkpoint', 'the checkpoint contains something other than plain files');
+  await git(['read-tree', commit], options);
   await withoutContentConversion(gitDir, () => git(['checkout-index', '--all', '--force'], options));
 }
 

@@ -16,6 +16,8 @@ export const attemptPaths = (root: string) => ({
   executorDir: join(root, 'agent'),
   /** The executor's saved conversation, which the next attempt can resume. */
   sessionDir: join(root, 'session'),
+  /** The text and the pictures that the agent leaves for reviewers. */
+  outputDir: join(root, 'output'),
   /** The bare repository from which the finished commit is pushed. */
   publishDir: join(root, 'publish.git'),
   /** Path prefix of the packfiles with the original versions of the files that the setup has changed. */

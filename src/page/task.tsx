@@ -2,6 +2,7 @@ import parseDiff from 'parse-diff';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
+import type { RouteReply } from '../peer/control/routes.ts';
 import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { checkResultText, foldChecks, proofTexts } from '../view/check-text.ts';
@@ -19,8 +20,8 @@ import { Line, Prose, visible } from './text.tsx';
 
 export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) {
   const { origin, current, steps, status, published, pull, head } = work;
-  const question = status === 'needs-answer' ? (current.plan ?? current.question) : null;
-  const summary = origin.summary ?? published?.summary;
+  const question = status === 'needs-answer' ? (current.plan ?? current.summary ?? current.question) : null;
+  const summary = summaryOf(work);
   const changed = commitOf(current) ? current : published;
   const commit = changed && commitOf(changed);
   return (
@@ -37,7 +38,7 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
         <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
       </p>
       {question && <AgentText title={current.plan ? 'The plan' : 'The agent asks'} text={question} />}
-      {summary && <AgentText title="What it does" text={summary} />}
+      {summary && <AgentText title={published ? 'What it does' : 'The answer'} text={summary} />}
       {head && <Checks head={head} />}
       {commit && status !== 'cancelled' && (
         <Fold title={head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes'} isOpen={status === 'in-review'}>
@@ -60,6 +61,11 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
   );
 }
 
+/** What the agent said when it first published the work, or else its answer. */
+const summaryOf = ({ steps, current }: Work): string | undefined =>
+  (steps.find(({ result, summary }) => result && !result.nothingToDo && summary) ?? (current.result && current))
+    ?.summary;
+
 const commitOf = ({ result, attempts }: TaskJson): string | undefined =>
   result?.nothingToDo
     ? undefined
@@ -78,9 +84,7 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
   const isCurrent = step === work.current;
   const name = followUpGoalOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : 'task');
   const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
-  const isShownAbove = step.result
-    ? text === (work.origin.summary ?? work.published?.summary)
-    : isCurrent && work.waitsFor !== null;
+  const isShownAbove = step.result ? text === summaryOf(work) : isCurrent && work.waitsFor !== null;
   const facts = [
     stepStatusWord(step),
     worker && nameOf(worker),
@@ -158,7 +162,10 @@ function Checks({ head }: { head: Head }) {
 }
 
 function Diff({ id, commit }: { id: string; commit: string }) {
-  const [{ diff, note }, setState] = useState({ diff: '', note: 'Loading…' });
+  const [{ diff, note, description }, setState] = useState<Omit<RouteReply<'diff'>, 'truncated'> & { note: string }>({
+    diff: '',
+    note: 'Loading…',
+  });
   useEffect(() => {
     call('diff', { id }).then(
       (reply) => setState({ ...reply, note: reply.truncated ? 'The rest is too large for this page.' : '' }),
@@ -171,6 +178,11 @@ function Diff({ id, commit }: { id: string; commit: string }) {
   );
   return (
     <>
+      {description?.text && (
+        <section class="card">
+          <Prose {...description} />
+        </section>
+      )}
       {files}
       <Line text={note} />
     </>

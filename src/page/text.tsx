@@ -7,18 +7,28 @@ export const visible = (text: string): string =>
   stripVTControlCharacters(text).replaceAll(/[^\P{Cc}\t\r\n]|\p{Bidi_Control}/gu, '\uFFFD');
 
 /** No links, images or HTML: such text is shown as it was written, so it can neither hide anything nor lead anywhere. */
-const markdown = new MarkdownIt('zero').enable(['heading', 'list', 'fence', 'backticks', 'emphasis']);
+const rules = ['heading', 'list', 'fence', 'backticks', 'emphasis'];
+const markdown = new MarkdownIt('zero').enable(rules);
+/** Nobody approves a description word by word, so it may have more. Only pictures that came with it are shown. */
+const descriptionMarkdown = new MarkdownIt('zero').enable([...rules, 'image', 'table', 'escape']);
+
+type Pictures = Readonly<Record<string, string>>;
+
+function toPicture(target: string, caption: string, pictures: Pictures) {
+  return Object.hasOwn(pictures, target) ? <img src={pictures[target]} alt={caption} title={caption} /> : '[image]';
+}
 
 /** Builds elements from the tokens up to the next closing one, and removes those tokens. */
-function toElements(tokens: Token[]): ComponentChildren[] {
+function toElements(tokens: Token[], pictures: Pictures = {}): ComponentChildren[] {
   const elements: ComponentChildren[] = [];
   for (let token = tokens.shift(); token !== undefined && token.nesting >= 0; token = tokens.shift()) {
     const { type, tag, content, children } = token;
     const props = Object.fromEntries(token.attrs ?? []);
-    if (token.nesting > 0) elements.push(h(type === 'heading_open' ? 'h4' : tag, props, toElements(tokens)));
+    if (token.nesting > 0) elements.push(h(type === 'heading_open' ? 'h4' : tag, props, toElements(tokens, pictures)));
+    else if (type === 'image') elements.push(toPicture(String(props.src), content, pictures));
     else if (type === 'fence') elements.push(<pre>{content}</pre>);
     else if (type === 'code_inline') elements.push(<code>{content}</code>);
-    else elements.push(children === null ? content : toElements(children));
+    else elements.push(children === null ? content : toElements(children, pictures));
   }
   return elements;
 }
@@ -26,9 +36,9 @@ function toElements(tokens: Token[]): ComponentChildren[] {
 /** The parser drops lists below 20 levels, and thousands of nested elements overflow the stack. */
 const isTooDeep = ({ level, children }: Token): boolean => level > 16 || (children?.some(isTooDeep) ?? false);
 
-export function Prose({ text }: { text: string }) {
-  const tokens = markdown.parse(visible(text), {});
-  return <div class="prose">{tokens.some(isTooDeep) ? <p>{visible(text)}</p> : toElements(tokens)}</div>;
+export function Prose({ text, pictures }: { text: string; pictures?: Pictures }) {
+  const tokens = (pictures ? descriptionMarkdown : markdown).parse(visible(text), {});
+  return <div class="prose">{tokens.some(isTooDeep) ? <p>{visible(text)}</p> : toElements(tokens, pictures)}</div>;
 }
 
 /** A sentence that may quote `code`. */

@@ -127,6 +127,8 @@ export type AgentReport =
       readonly question?: string;
       /** The plan that `question` is about. */
       readonly plan?: string;
+      /** The whole last message, if it says more than `question`. */
+      readonly summary?: string;
     }
   /**
    * This PC cannot do the task, at least for now. This does not count as a failure of the task, and any finished work

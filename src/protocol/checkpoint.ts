@@ -22,6 +22,10 @@ export const checkpointSchema = extensible({
    * ignores the session and continues from the commit.
    */
   session: z.string().min(1).max(50).nullable(),
+  /** Set if it includes the agent's output folder, which every executor can use. */
+  output: z.literal(true).optional(),
+  /** Set if an agent of this work had lent files or passed secrets, which its pictures may show. */
+  hadSecrets: z.literal(true).optional(),
   /** The keys of the notes that the agent has acknowledged. */
   heard: noteKeysSchema.readonly().optional(),
   at: wallMsSchema,

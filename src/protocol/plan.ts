@@ -1,7 +1,7 @@
 /**
  * A plan is a question with more room. Older peers reject a state with a long text, but every version stores and
  * forwards a task's history. So the worker adds the plan to the history in parts, and its outcome has the length.
- * The summary of finished work travels in the same parts, which every released version keeps out of sight.
+ * Any other last message of an agent travels in the same parts, which every released version keeps out of sight.
  */
 import type { TaskState } from './state.ts';
 import type { TaskHistoryEvent } from './summary.ts';
@@ -37,5 +37,9 @@ export function findPlan(task: Told): string | null {
   return plan.length === planLengthOf(task.state) ? plan : null;
 }
 
-/** Returns the agent's summary of a task that is done. Null if it wrote none, or if this peer has missed it. */
-export const findSummary = (task: Told): string | null => (task.state.phase.name === 'done' && joinParts(task)) || null;
+/** Returns the agent's last message, unless that is a plan. Null if it wrote none, or if this peer has missed it. */
+export function findSummary(task: Told): string | null {
+  const { phase } = task.state;
+  const hasAsked = phase.name === 'failed' && phase.question !== undefined && planLengthOf(task.state) === null;
+  return ((phase.name === 'done' || hasAsked) && joinParts(task)) || null;
+}

@@ -330,6 +330,8 @@ const draftShape = {
         answer: z.string().min(1).max(Limits.answer),
         /** The plan that the question is about. Only the latest plan is kept. */
         plan: z.string().max(Limits.plan).optional(),
+        /** The agent's whole message that the user replies to. Only the latest one is kept. */
+        message: z.string().max(Limits.plan).optional(),
       }),
     )
     .max(Limits.questionsPerTask)
@@ -423,12 +425,12 @@ export function signTask(body: TaskBody, sign: Sign): Task {
   taskBodySchema.parse(body);
   // Copy the bytes: the encoder returns a view of a larger buffer, which the task would otherwise keep in memory.
   const bytes = new Uint8Array(encodeCbor(encodeDraft(body)));
-  // Only the specialist file and a plan can make a record too large. The task works without the file, and the agent's
-  // conversation has the plan.
+  // Only the specialist file and the agent's own texts can make a record too large. The task works without the file,
+  // and the agent's conversation has those texts.
   const { specialist, ...requires } = body.requires;
   if (bytes.length > Limits.record && specialist !== undefined) return signTask({ ...body, requires }, sign);
-  if (bytes.length > Limits.record && body.answers?.some(({ plan }) => plan !== undefined))
-    return signTask({ ...body, answers: body.answers.map(({ plan, ...entry }) => entry) }, sign);
+  if (bytes.length > Limits.record && body.answers?.some(({ plan, message }) => (plan ?? message) !== undefined))
+    return signTask({ ...body, answers: body.answers.map(({ plan, message, ...entry }) => entry) }, sign);
   return { id: taskIdOf(bytes), body, signed: { bytes, signature: sign(bytes) } };
 }
 

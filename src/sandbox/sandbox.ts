@@ -118,6 +118,8 @@ export interface SandboxFactory {
   /** The sandbox's name, or null if agents are not confined. */
   readonly name: string | null;
   readonly isInPlace?: boolean;
+  /** Whether commands get a secret through `passEnv`. */
+  readonly passesSecrets?: boolean;
   open(onDenied: OnDenied): Sandbox;
 }
 

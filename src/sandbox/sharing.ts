@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { isFile } from '../base/files/inspect.ts';
 import type { Environment } from '../base/process-context.ts';
+import { secretsInVariable } from '../base/secrets/values.ts';
 import { isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { certificateVariables } from './processes/environment.ts';
@@ -31,6 +32,7 @@ export async function withSharedAccess(
   const readablePaths = await filterExisting([...paths, ...certificateVariables.flatMap((name) => env[name] ?? [])]);
   return {
     ...sandboxes,
+    passesSecrets: passedEnv.some(([name, value]) => secretsInVariable(name, value).length > 0),
     open: (onDenied) => {
       const sandbox = sandboxes.open(onDenied);
       return withConfine(sandbox, (command, needs, attemptPaths) =>

@@ -205,7 +205,7 @@ export const taskJsonSchema = z.object({
   question: z.string().nullable(),
   /** The agent's whole plan, in Markdown. It waits for approval while `question` is set. */
   plan: z.string().exactOptional(),
-  /** What the agent says about its finished work, in Markdown. A long text is cut. */
+  /** The agent's last message, in Markdown: its report, its answer, or its question with all that leads to it. */
   summary: z.string().exactOptional(),
   /** Set if a user has marked the task as needing no further work. */
   dismissed: z.literal(true).exactOptional(),

@@ -1,4 +1,5 @@
-import type { Forge, NewPullRequest } from '../../src/forge/forge.ts';
+import type { Picture } from '../../src/forge/code-host.ts';
+import type { Forge, NewPullRequest, PullText } from '../../src/forge/forge.ts';
 import { readLocalTip } from '../../src/forge/git/branches.ts';
 import type { Hold } from '../../src/forge/hold.ts';
 import type { VerdictSection } from '../../src/forge/text/description.ts';
@@ -15,10 +16,12 @@ export class PathForge implements Forge {
   readonly replies: ReviewReply[] = [];
   readonly holds: (Hold & { readonly isPushed: boolean })[] = [];
   readonly sections: VerdictSection[] = [];
+  readonly uploads: Picture[] = [];
+  isPublic = true;
   readonly ready: number[] = [];
   readonly pushes: CommitId[] = [];
   /** Thrown by the next calls, first in first out. */
-  readonly failures: { readonly by: 'tip' | 'push' | 'open'; readonly error: Error }[] = [];
+  readonly failures: { readonly by: 'tip' | 'push' | 'open' | 'upload'; readonly error: Error }[] = [];
   /** Runs before the next push, for example to push something else first. */
   beforePush: () => void = () => {};
   readonly #path: string;
@@ -71,6 +74,23 @@ export class PathForge implements Forge {
     this.sections.push(section);
   }
 
+  async fetchPullText(pull: number): Promise<PullText> {
+    return this.pulls[pull - 1] ?? { title: 'By a person', body: '' };
+  }
+
+  async updatePullText(pull: number, text: Partial<PullText>): Promise<void> {
+    Object.assign(this.pulls[pull - 1] ?? {}, text);
+  }
+
+  async uploadPicture(_pull: number, picture: Picture): Promise<string> {
+    this.#fail('upload');
+    return `https://forge.example/pictures/${this.uploads.push(picture)}`;
+  }
+
+  async isPrivate(): Promise<boolean> {
+    return !this.isPublic;
+  }
+
   async markReady(pull: number): Promise<void> {
     this.ready.push(pull);
   }
@@ -82,7 +102,7 @@ export class PathForge implements Forge {
     return { branch, commit, pullRequest: { number, url: `https://forge.example/${number}`, state: 'open' } };
   }
 
-  #fail(by: 'tip' | 'push' | 'open'): void {
+  #fail(by: 'tip' | 'push' | 'open' | 'upload'): void {
     const index = this.failures.findIndex((failure) => failure.by === by);
     const [failure] = index < 0 ? [] : this.failures.splice(index, 1);
     if (failure !== undefined) throw failure.error;

@@ -8,6 +8,7 @@ import type { NoExecutor } from '../../src/agents/executors/choose.ts';
 import { CommandExecutor } from '../../src/agents/executors/command.ts';
 import type { Executor } from '../../src/agents/executors/executor.ts';
 import { noSpecialists } from '../../src/agents/specialists/specialist.ts';
+import { claudeIdentity } from '../../src/git/commit/commit.ts';
 import type { Job } from '../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../src/protocol/checkpoint.ts';
 import { resultBranchOf, type Task, type TaskBody } from '../../src/protocol/record.ts';
@@ -33,6 +34,18 @@ export const validMs = 30_000;
 /** An agent that changes something and says so. */
 export const writes = 'echo b > b.txt; echo working';
 
+/** A command that the peer treats like a model. */
+export function asModel(command: string): Executor {
+  const executor = new CommandExecutor(command);
+  return {
+    name: 'claude-code',
+    sessionFormat: 'claude-code',
+    coAuthor: claudeIdentity,
+    checkUsability: () => executor.checkUsability(),
+    run: (context, onEvent) => executor.run(context, onEvent),
+  };
+}
+
 /** What works on a task: a command, another executor, or none. */
 export type Worker = string | Executor | NoExecutor;
 
@@ -43,6 +56,8 @@ export interface Attempt {
   readonly job: Job;
   /** Grants every step of publishing, and resolves with the result. */
   published(): Promise<TaskResult>;
+  /** The same for a follow-up, whose steps depend on what its agent does. */
+  answered(): Promise<TaskResult>;
   /** Stops it as a peer does that shuts down, and resolves with its last checkpoint. */
   handedOver(): Promise<Checkpoint | null>;
   log(): Promise<string>;
@@ -145,6 +160,18 @@ class Pc {
           await reports.wait('ready', i + 1);
           agents.publish(job.run, step, validMs);
         }
+        return (await reports.wait('done')).result;
+      },
+      answered: async () => {
+        await waitFor(
+          'the end',
+          () => {
+            const request = reports.of('ready').at(-1);
+            if (request) agents.publish(job.run, request.step, validMs);
+            return reports.of('done').length + reports.of('failed').length > 0;
+          },
+          () => reports.all,
+        );
         return (await reports.wait('done')).result;
       },
       handedOver: async () => {

@@ -4,8 +4,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
-import { buildPrompt } from '../../src/agents/attempt/prompt.ts';
 import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
+import { buildPrompt } from '../../src/agents/prompt/prompt.ts';
+import type { PromptContext } from '../../src/agents/prompt/rules.ts';
 import type { AgentReport, Job } from '../../src/protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../src/protocol/checkpoint.ts';
 import { signTask, type Task, type TaskBody } from '../../src/protocol/record.ts';
@@ -167,9 +168,14 @@ export class CheckpointFolderFiles implements CheckpointFiles {
 export const alive = (mark: string): number => listProcesses(mark).filter(({ isTagged }) => isTagged).length;
 
 /** The prompt of a task in a repository that has no checks of its own and no template. */
-export const plainPromptOf = (task: Task): string =>
+export const plainPromptOf = (task: Task, context: Partial<PromptContext> = {}): string =>
   buildPrompt(task, {
     checkCommands: task.body.verify === null ? [] : [task.body.verify],
-    pullTemplate: null,
+    isConfined: true,
+    outputDir: '/attempt/output',
+    textDuty: { type: 'write', template: null },
+    screenshotCommand: null,
+    merge: null,
     hints: [],
+    ...context,
   });

@@ -24,6 +24,7 @@ const plan = `## What I will change
 const agent = `prompt=$(cat)
 case "$prompt" in
   *'Use Hello'*|*'plan is approved'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js; echo 'It now says **Hello** before the name.' ;;
+  *'Show a picture'*) echo Hello > greet.js; cd "$PEER_OUTPUT_DIR"; cp "$0.png" a.png; echo '![After](a.png) ![Far](https://example.org/a.png)' > pull-request.md ;;
   *'by name'*) echo '${plan}' ;;
   *'Nest deeply'*) cat "$0.plan" ;;
   *'Print much'*) yes "$(printf '%0999d' 0)" | head -n 5000; echo 'The last line'; sleep 300 ;;
@@ -322,5 +323,17 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     ]);
     expect(await page.locator('nav a', { hasText: 'overnight' }).locator('.new').count()).toBe(0);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+
+  it('shows the pictures of a description, and loads no other', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const page = await signIn(context, await linkOf());
+    await page.screenshot({ path: `${mesh.folder}/agent.sh.png` });
+    await submit('Show a picture');
+    await page.getByRole('link', { name: 'Show a picture' }).click();
+    const picture = page.getByRole('img', { name: 'After' });
+    expect(await picture.evaluate((image) => image.decode().then(() => image.naturalWidth))).toBe(phone.width);
+    expect(await page.locator('img').count()).toBe(1);
+    await inspect(page, 'picture');
   });
 });

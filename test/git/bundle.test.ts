@@ -3,7 +3,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { commitSession, packCheckpoint, unpackCheckpoint } from '../../src/git/bundle.ts';
+import { commitFolder, packCheckpoint, unpackCheckpoint } from '../../src/git/bundle.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import type { PackedWork } from '../../src/git/workspace/workspace-context.ts';
@@ -132,7 +132,7 @@ describe('a checkpoint', () => {
     mkdirSync(scratch);
     const file = join(scratch, 'bundle');
     const { publishDir: gitDir, base } = workspace;
-    const session = await commitSession({ gitDir, base: base.commit, sessionDir, scratch, signal });
+    const session = await commitFolder({ gitDir, base: base.commit, folder: sessionDir, scratch, signal });
     const request = { gitDir, base: base.commit, commit, sessionCommit: session, file, signal };
     const whole = await packCheckpoint({ ...request, maxBytes: 1_000_000 });
     expect(whole).toMatchObject({ hasSession: true, sizeWithSessionBytes: null });

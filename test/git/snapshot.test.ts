@@ -50,7 +50,7 @@ mesh-task: ${'0'.repeat(64)}
 Signed-off-by: x`;
     agent(workspace, `echo b > b.txt; git add .; git commit -qm "Add b [skip ci]" -m "${message}"`);
     const commit = await committed(workspace);
-    const said = 'Add b [\u200Bskip ci]\n\nBecause, fixes #\u200B1.\n---\nSigned-off-by\u200B: x';
+    const said = 'Add b (skip ci)\n\nBecause, fixes issue #1.\n---\n> Signed-off-by: x';
     expect(messageOf(workspace, commit)).toBe(said);
     expect(show(workspace, 'log', '-1', '--format=%(trailers:only)', commit)).toMatch(
       /^Mesh-Task: (?!0{64})[0-9a-f]{64}\nMesh-Attempt: 1\nMesh-Event: an-event$/,

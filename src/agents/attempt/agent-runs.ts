@@ -30,7 +30,7 @@ export interface AgentRunsDeps extends Pick<StepDeps, 'sandbox' | 'processTagPre
 export interface AgentRunOptions
   extends Pick<
     ExecutorContext,
-    'specialist' | 'prompt' | 'followUp' | 'noteChannel' | 'cwd' | 'folder' | 'sessionDir'
+    'specialist' | 'prompt' | 'followUp' | 'noteChannel' | 'cwd' | 'folder' | 'sessionDir' | 'outputDir'
   > {
   readonly attemptPaths: AttemptPaths;
   /** Defaults to the attempt's sandbox. */
@@ -67,7 +67,8 @@ export class AgentRuns {
     const confine: ExecutorContext['confine'] = async (command, sandboxNeeds) => {
       loginNeeds = sandboxNeeds.login ?? loginNeeds;
       await registerLoginSecrets(loginNeeds);
-      return sandbox.confine(command, sandboxNeeds, attemptPaths);
+      const env = { ...command.env, ...(runOptions.outputDir && { PEER_OUTPUT_DIR: runOptions.outputDir }) };
+      return sandbox.confine({ ...command, env }, sandboxNeeds, attemptPaths);
     };
     const isConfined = sandbox.name !== noSandbox.name;
     const tmpDir = await openTmpDir(join(runOptions.folder, 'tmp'), isConfined);

@@ -1,12 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clip } from '../../base/lines.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { findFileUrls, replaceFileUrls } from '../../forge/text/attached-files.ts';
 import { findImageIds, replaceImagePlaceholders } from '../../forge/text/images.ts';
-import { visibleText } from '../../forge/text/issue-text.ts';
 import type { Task } from '../../protocol/record.ts';
-import { Limits } from '../../protocol/values/limits.ts';
 
 /** Maximum number of images to download. The same limit applies separately to other files. */
 const maxAttachments = 10;
@@ -53,19 +50,3 @@ const toFileName = (url: string): string =>
     .slice(url.lastIndexOf('/') + 1)
     .replaceAll(/%[\da-f]{2}|[^\w.-]/gi, '_')
     .slice(-80);
-
-/**
- * Adds the pull request's description to a follow-up task. Skips pull requests from forks: their authors are untrusted,
- * and can edit the description after a maintainer has read it.
- */
-export async function withPullDescription(task: Task, forge: Pick<Forge, 'fetchPullDescription'>): Promise<Task> {
-  const { source } = task.body;
-  if (source.type !== 'pull' || source.fork !== undefined) return task;
-  const description = clip(
-    visibleText((await forge.fetchPullDescription?.(source.number)) ?? '').trim(),
-    Limits.originalTaskText,
-  );
-  if (description === '') return task;
-  const origin = [source.origin ?? [], `The description of the pull request:\n\n${description}`].flat().join('\n\n');
-  return { ...task, body: { ...task.body, source: { ...source, origin } } };
-}

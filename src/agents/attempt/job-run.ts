@@ -19,6 +19,7 @@ import {
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { planQuestion } from '../../protocol/plan.ts';
 import { eventIdOf, existingBranchOf, isPlanning } from '../../protocol/record.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
@@ -35,6 +36,7 @@ import {
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
 import { attachmentsFolderName, type Executor } from '../executors/executor.ts';
+import { toShownMessage } from '../prompt/last-message.ts';
 import { ExistingBranchPublisher } from '../publish/existing-branch.ts';
 import { Grants } from '../publish/grants.ts';
 import { NewBranchPublisher } from '../publish/new-branch.ts';
@@ -48,10 +50,11 @@ import { AttemptTests } from '../testing/attempt-tests.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
-import { downloadAttachments, withPullDescription } from './attachments.ts';
+import { downloadAttachments } from './attachments.ts';
 import type { AttemptResources, JobDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
+import { preparePromptContext } from './prompt-context.ts';
 import { AttemptReporter } from './reporting/attempt-reporter.ts';
 import { type FinishedOutcome, WorkLoop, type WorkOutcome } from './work-loop.ts';
 
@@ -72,6 +75,7 @@ export class JobRun {
   /** Prefix of the tags that mark this attempt's child processes, so that they can be found and killed. */
   readonly #processTagPrefix: string;
   #stopReason: StopReason | null = null;
+  #workspace: Workspace | null = null;
   #tests: AttemptTests | null = null;
   #workLoop: WorkLoop | null = null;
   /** True once the finished work is in a checkpoint, so that no later attempt has to rerun the agent. */
@@ -113,6 +117,13 @@ export class JobRun {
   /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
   get #isHandingOver(): boolean {
     return this.#stopReason === 'draining' || this.#stopReason === 'quota';
+  }
+
+  /** Pictures travel with saved work, so the secrets of earlier attempts count too. */
+  get #hadSecrets(): boolean {
+    const { saved, task } = this.#job;
+    const hadEarlier = [saved, task.body.savedSession].some((work) => work?.checkpoint.hadSecrets);
+    return hadEarlier || this.#workspace?.hasLentFiles === true || this.#deps.sandboxes.passesSecrets === true;
   }
 
   get #costUsd(): number | null {
@@ -162,6 +173,7 @@ export class JobRun {
 
   async #runInWorkspace(resources: AttemptResources, isCold: boolean): Promise<AttemptResult> {
     const { workspace, resumedCheckpoint, publishedWork } = await this.#openWorkspace(resources, isCold);
+    this.#workspace = workspace;
     let result: AttemptResult | null = null;
     const session = { sessionDir: workspace.sessionDir, task: this.#job.task };
     try {
@@ -282,19 +294,23 @@ export class JobRun {
     checkpointer: Checkpointer,
     forgeRejections: readonly string[],
   ): Promise<WorkLoop> {
-    const { executor, forge, sandbox, defaultPullTemplate } = resources;
+    const { executor, forge, sandbox } = resources;
     const deps = { ...this.#viewContext, workspace, sandbox };
     const tests = await AttemptTests.open(deps);
     this.#tests = tests;
     if (this.#job.mustTest) await tests.requireExecutables();
     const specialist = await this.#chooseSpecialist(workspace);
-    const task = await downloadAttachments(
-      await withPullDescription(this.#job.task, forge),
-      forge,
-      join(workspace.executorDir, attachmentsFolderName),
-    );
+    const task = await downloadAttachments(this.#job.task, forge, join(workspace.executorDir, attachmentsFolderName));
     await tests.setUp();
     if (tests.commandLines.length > 0) workspace.prepareView();
+    const promptContext = await preparePromptContext({
+      ...resources,
+      job: this.#job,
+      workspace,
+      tests,
+      forgeRejections,
+      signal: this.#signal,
+    });
     this.#reporter.reportProgress(`the agent has started (${executor.name})`);
     return new WorkLoop({
       ...deps,
@@ -305,9 +321,8 @@ export class JobRun {
       notes: this.notes,
       tests,
       sandbox: tests.agentSandbox,
-      publishingHints: [...resources.preflight.promptNotes, ...forgeRejections],
       isNewWork: resources.publisher.isNewWork,
-      defaultTemplate: () => defaultPullTemplate,
+      promptContext,
     });
   }
 
@@ -357,6 +372,7 @@ export class JobRun {
       files,
       intervalMs,
       report: this.#sendReport,
+      hadSecrets: () => this.#hadSecrets,
       acknowledgedNoteKeys: () => this.notes.acknowledgedKeys,
       whileSuspended: (read) => whileSuspended(new ProcessTree(this.#processTagPrefix), read),
       log: (text) => this.#reporter.log(text),
@@ -410,6 +426,8 @@ export class JobRun {
       event: this.#eventId,
       forge,
       getNewCommentIds: () => this.notes.commentIds,
+      getOutputDir: () => this.#workspace?.outputDir ?? null,
+      hadSecrets: () => this.#hadSecrets,
       grants: this.#grants,
       report: this.#sendReport,
       getCostUsd: () => this.#costUsd,
@@ -454,11 +472,12 @@ function toUnfinishedResult(
       // Do not retry if the agent ignored a request for a fix: another attempt would cost as much and probably do the
       // same.
       return failedResult(outcome.reason, costUsd, outcome.hasIgnoredFixRequests);
-    case 'asked':
-      return {
-        ...failedResult(`the agent asks: ${outcome.question}`, costUsd, true),
-        question: outcome.question,
-      };
+    case 'asked': {
+      const { question, message = question } = outcome;
+      const summary = toShownMessage(message);
+      const saysMore = summary !== question || question.length > Limits.question;
+      return { ...failedResult(`the agent asks: ${question}`, costUsd, true), question, ...(saysMore && { summary }) };
+    }
     case 'planned':
       return { ...failedResult('the agent has a plan', costUsd, true), question: planQuestion, plan: outcome.plan };
     case 'quota':

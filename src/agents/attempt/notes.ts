@@ -1,7 +1,7 @@
 import type { Task } from '../../protocol/record.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';
 import type { NoteChannel } from '../executors/executor.ts';
-import { formatNotes } from './prompt.ts';
+import { formatNotes } from '../prompt/prompt.ts';
 
 /**
  * Tracks the notes (messages from users) for the agent of one attempt.

@@ -47,7 +47,8 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
   const { job, reportProgress } = deps;
   const { saved } = job;
   const { savedSession } = job.task.body;
-  const resumableSession = savedSession && canResumeSession(deps, savedSession) ? savedSession : undefined;
+  const resumableSession =
+    savedSession && (canResumeSession(deps, savedSession) || savedSession.checkpoint.output) ? savedSession : undefined;
   if (deps.identity.isUnsigned)
     reportProgress('its commits will not be signed, because git cannot use your key without you');
   const unsavedWorkTaskId = findTaskWithUnsavedWork(job);
@@ -143,7 +144,9 @@ async function openFrom(
 ): Promise<Omit<OpenedWorkspace, 'resumedCheckpoint'>> {
   const { job, event: eventId, remote, executor, workspaces, identity, basePolicy, backoffMs, signal } = deps;
   const { sessionFormat, coAuthor = null } = executor;
-  const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat };
+  // A program may not understand the question about files beside its commits.
+  const trustsCommits = executor.name !== 'command';
+  const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat, trustsCommits };
   const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, basePolicy, signal };
   let alreadyPublished: PublishedWork | null = null;
   const onFetched = async (mirror: Mirror): Promise<void> => {

@@ -10,12 +10,23 @@ import { type Deadline, testTimeoutMs } from '../../project/shell/shell.ts';
 import { isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
-import { isPlanning, type Task } from '../../protocol/record.ts';
+import { isPlanning } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
+import { hasNothingToDo, joinMessages, parseQuestion } from '../prompt/last-message.ts';
+import {
+  buildFollowUpPrompts,
+  buildHandoverPrompts,
+  buildPrompt,
+  buildResumePrompts,
+  buildUncommittedPrompt,
+  formatTaskText,
+  type Resumption,
+} from '../prompt/prompt.ts';
+import { type PromptContext, planInstruction } from '../prompt/rules.ts';
 import { buildRemarksPrompt } from '../review/remarks.ts';
 import { describeReview, type Review } from '../review/review.ts';
 import { reviewChange } from '../review/review-change.ts';
@@ -28,18 +39,6 @@ import type { ChangeUnderTest } from '../testing/verifier.ts';
 import { AgentRuns } from './agent-runs.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 import type { Notes } from './notes.ts';
-import {
-  buildFollowUpPrompt,
-  buildHandoverPrompt,
-  buildPrompt,
-  buildPromptHeader,
-  buildResumePrompt,
-  formatTaskText,
-  newCommitsHint,
-  type PromptContext,
-} from './prompt.ts';
-import { findPullTemplate, type PullTemplate } from './pull-template.ts';
-import { hasNothingToDo, parseQuestion, planInstruction } from './questions.ts';
 
 export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askForReview' | 'verify'> {
   readonly job: Job;
@@ -48,13 +47,10 @@ export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askF
   readonly tests: AttemptTests;
   /** False if the work adds to a branch that people already review. */
   readonly isNewWork: boolean;
-  /** Returns the organization's pull request template, used if the repository has none. */
-  readonly defaultTemplate: () => Promise<string | null>;
+  readonly promptContext: PromptContext;
   readonly checkpointer: Checkpointer;
   /** The messages that users send to the running agent. */
   readonly notes: Notes;
-  /** Hints for the agent's prompt: the forge's rules for commits, and why the forge rejected earlier commits. */
-  readonly publishingHints: readonly string[];
 }
 
 /**
@@ -87,6 +83,12 @@ export type WorkOutcome =
  */
 type CheckedWork = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
 
+/** New files beside the agent's commits. */
+interface UncommittedFiles {
+  readonly type: 'uncommitted';
+  readonly paths: readonly string[];
+}
+
 /** Why the agent runs again after it has finished. */
 type Feedback =
   | { readonly type: 'fix'; readonly work: CheckedWork }
@@ -118,7 +120,8 @@ export class WorkLoop {
   #isStuck = false;
   /** Set once. Chasing a busy branch could starve the task, so later moves are for the follow-ups. */
   #base: Base | null = null;
-  #template: PullTemplate | null = null;
+  /** The uncommitted files that the agent has been asked about. */
+  readonly #askedPaths = new Set<string>();
   /** Number of times the agent was asked to fix a problem in its work. */
   #fixCount = 0;
   /** The most recent publishable work. Used as the fallback if a later run fails. */
@@ -152,12 +155,14 @@ export class WorkLoop {
 
   async #runToOutcome(): Promise<WorkOutcome> {
     try {
-      this.#template = await this.#findTemplate(this.#deps.job.task);
       const outcome = await this.#startFirstRun();
       if (isPlanning(this.#deps.job.task.body)) return await this.#takePlan(outcome);
-      return outcome.type === 'finished'
-        ? await this.#fixUntilDone(outcome.summary)
-        : this.#toUnfinishedOutcome(outcome);
+      if (outcome.type !== 'finished') return this.#toUnfinishedOutcome(outcome);
+      const result = await this.#fixUntilDone(outcome.summary);
+      if (result.type !== 'finished' || !this.#deps.notes.hasPending) return result;
+      // The message may call the work off.
+      const reason = "nothing is published, because the agent had no time or budget left for a person's message";
+      return { type: 'failed', reason, hasIgnoredFixRequests: true };
     } catch (error) {
       if (!this.#signal.aborted) throw error;
       return { type: 'interrupted', isSaved: this.#isCheckpointCurrent };
@@ -179,17 +184,29 @@ export class WorkLoop {
   /** Reruns the agent until its work is publishable and the tests pass, or until a limit is reached. */
   async #fixUntilDone(firstSummary: string | null): Promise<WorkOutcome> {
     let summary = firstSummary;
-    for (;;) {
-      const result = await this.#commitAndTest(summary);
+    const { notes } = this.#deps;
+    for (let mayAsk = true; ; ) {
+      const result: CheckedWork | UncommittedFiles = await this.#commitAndTest(summary, mayAsk);
+      const noteCount = notes.acknowledgedKeys.length;
+      const hasHeardMore = (): boolean => notes.acknowledgedKeys.length > noteCount;
+      mayAsk = result.type !== 'uncommitted';
+      if (result.type === 'uncommitted') {
+        const next = await this.#runAgent(buildUncommittedPrompt(result.paths));
+        // Whatever the agent says about its scratch files, its commit stands.
+        if (!hasHeardMore() && next.type !== 'interrupted' && next.type !== 'quota') continue;
+        if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
+        summary = joinMessages(summary, next.summary);
+        continue;
+      }
       if (result.type === 'finished') this.#lastFinished = result;
       if (this.#shouldGiveUp(result))
         return this.#toFinalOutcome(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
       const feedback = await this.#collectFeedback(result);
       if (feedback === null) return this.#toFinalOutcome(result, { hasIgnoredFixRequests: false });
       const next = await this.#runWithFeedback(feedback);
-      if (next.type === 'failed') return this.#fallBackToLastFinished(result, next.reason);
+      if (next.type === 'failed' && !hasHeardMore()) return this.#fallBackToLastFinished(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
-      summary = joinSummaries(summary, next.summary);
+      summary = joinMessages(summary, next.summary, isRepair(feedback) && !hasHeardMore());
     }
   }
 
@@ -307,7 +324,7 @@ export class WorkLoop {
     return outcome.type === 'interrupted' ? { ...outcome, isSaved: this.#isCheckpointCurrent } : outcome;
   }
 
-  async #commitAndTest(summary: string | null): Promise<CheckedWork> {
+  async #commitAndTest(summary: string | null, mayAsk: boolean): Promise<CheckedWork | UncommittedFiles> {
     const { workspace, tests, checkpointer, isNewWork, reportProgress } = this.#deps;
     if (hasNothingToDo(summary)) return { type: 'unchanged', summary };
     reportProgress('the agent has finished; committing its work');
@@ -325,7 +342,12 @@ export class WorkLoop {
       reportProgress(describeWorkProblem(snapshot.complaint));
       return snapshot;
     }
-    const { commit } = snapshot;
+    const { commit, uncommittedPaths: paths } = snapshot;
+    if (mayAsk && this.#runs.canContinue && paths.some((path) => !this.#askedPaths.has(path))) {
+      for (const path of paths) this.#askedPaths.add(path);
+      reportProgress('the agent is asked about files that it has not committed');
+      return { type: 'uncommitted', paths };
+    }
     const publishable = await this.#excludeWorkflows(commit);
     this.#base ??= await workspace.advanceBaseline(await fetching, this.#signal);
     const base = this.#base;
@@ -391,58 +413,41 @@ export class WorkLoop {
   /** Starts the agent's first run, which may resume an earlier session. */
   #startFirstRun(): Promise<ExecutorOutcome> {
     const { job, workspace, executor, notes } = this.#deps;
-    const { hasEarlierWork, filesChangedSinceSession } = workspace;
+    const { hasEarlierWork } = workspace;
     const { session = null, heard: acknowledgedKeys = [] } = job.saved?.checkpoint ?? {};
     notes.open(hasEarlierWork && session !== null && session === executor.sessionFormat ? acknowledgedKeys : []);
-    const intro = isHandover(job) ? buildHandoverPrompt(job.task, this.#promptContext()) : buildResumePrompt(job.task);
-    const resumePrompt = [intro, ...this.#setupAndPublishingHints.map((hint) => `- ${hint}\n`)].join('');
-    if (hasEarlierWork || filesChangedSinceSession === null)
-      return this.#runAgent(hasEarlierWork ? resumePrompt : null);
-    return this.#runAgent(
-      buildFollowUpPrompt(job.task, filesChangedSinceSession),
-      buildPromptHeader(job.task, this.#promptContext()),
-    );
+    const resumption = this.#buildResumption();
+    return this.#runAgent(resumption?.followUp ?? null, resumption?.prompt);
   }
 
-  /** Returns the pull request template, or null if there is none or the task opens no pull request. */
-  async #findTemplate({ body: { repository } }: Task): Promise<PullTemplate | null> {
-    if (repository.type !== 'github' || !this.#deps.isNewWork) return null;
-    const { workspace, defaultTemplate } = this.#deps;
-    const repoTemplate = await findPullTemplate(workspace.clone);
-    const text = repoTemplate === null ? await defaultTemplate() : null;
-    return text === null ? repoTemplate : { text };
+  #buildResumption(): Resumption | null {
+    const { job, workspace, promptContext } = this.#deps;
+    const { task, saved } = job;
+    const { hasEarlierWork, filesChangedSinceSession: changedFiles } = workspace;
+    if (!hasEarlierWork) return changedFiles && buildFollowUpPrompts(task, promptContext, changedFiles);
+    if (isHandover(job)) return buildHandoverPrompts(task, promptContext);
+    return buildResumePrompts(task, promptContext, saved?.task !== task.id && task.body.answers !== undefined);
   }
 
-  get #setupAndPublishingHints(): readonly string[] {
-    const { tests, workspace, publishingHints } = this.#deps;
-    return [...(workspace.hasNewCommitsInFiles ? [newCommitsHint] : []), ...tests.setupNotes, ...publishingHints];
-  }
-
-  #promptContext(): PromptContext {
-    const { workspace } = this.#deps;
-    return {
-      checkCommands: this.#deps.tests.commandLines,
-      pullTemplate: this.#template,
-      hints: [...workspace.agentHints, ...(workspace.hasEarlierWork ? [] : this.#setupAndPublishingHints)],
-    };
+  get #wholePrompt(): string {
+    const { job, promptContext } = this.#deps;
+    // After the first run, the merge is no longer as the agent found it.
+    return buildPrompt(job.task, this.hasAgentStarted ? { ...promptContext, merge: null } : promptContext);
   }
 
   /**
    * Runs the agent, and reruns it while notes from users are pending. `nextMessage` continues the agent's session; null
    * starts a new session.
    */
-  async #runAgent(
-    nextMessage: string | null,
-    prompt = buildPrompt(this.#deps.job.task, this.#promptContext()),
-  ): Promise<ExecutorOutcome> {
+  async #runAgent(nextMessage: string | null, prompt = this.#wholePrompt): Promise<ExecutorOutcome> {
     let outcome = await this.#runOnce(nextMessage, prompt);
     while ((outcome.type === 'finished' || outcome.type === 'asked') && this.#deps.notes.hasPending) {
       if (!this.#runs.canContinue) break;
       // A new plan replaces the one before it.
       const previousSummary =
         outcome.type === 'finished' && !isPlanning(this.#deps.job.task.body) ? outcome.summary : null;
-      const next = await this.#runOnce('', prompt);
-      outcome = next.type === 'finished' ? { ...next, summary: joinSummaries(previousSummary, next.summary) } : next;
+      const next = await this.#runOnce('', this.#wholePrompt);
+      outcome = next.type === 'finished' ? { ...next, summary: joinMessages(previousSummary, next.summary) } : next;
     }
     return outcome;
   }
@@ -459,7 +464,7 @@ export class WorkLoop {
     const run = (): Promise<ExecutorOutcome> =>
       this.#runs.run(executor, {
         specialist: this.#fixCount > 0 ? withModelAfterFailure(specialist) : specialist,
-        prompt: appendText(prompt, nextMessage === null ? acknowledgedText + pendingText : acknowledgedText, lastWords),
+        prompt: appendText(prompt, acknowledgedText, ...(nextMessage === null ? [pendingText, lastWords] : [])),
         followUp: nextMessage === null ? null : appendText(nextMessage, pendingText, lastWords),
         noteChannel: {
           subscribe: (listener) => notes.subscribe(listener),
@@ -472,6 +477,7 @@ export class WorkLoop {
         cwd: workspace.cwd,
         folder: workspace.executorDir,
         sessionDir: workspace.sessionDir,
+        outputDir: workspace.outputDir,
       });
     try {
       const outcome = await tests.checkout.shell.withServersResumed(() => {
@@ -482,8 +488,9 @@ export class WorkLoop {
         return run().finally(() => checkpointer.stop());
       });
       this.hasAgentStarted = true;
-      const question = outcome.type === 'finished' && !isPlan ? parseQuestion(outcome.summary) : null;
-      return question === null ? outcome : { type: 'asked', question };
+      const message = outcome.type === 'finished' && !isPlan ? (outcome.summary ?? '') : '';
+      const question = parseQuestion(message);
+      return question === null ? outcome : { type: 'asked', question, message };
     } finally {
       await workspace.makeReadable();
     }
@@ -502,8 +509,8 @@ const needsFix = (work: CheckedWork): boolean =>
 
 const appendText = (...parts: readonly string[]): string => parts.filter((part) => part !== '').join('\n');
 
-/** Only the last run decides whether there is nothing to do. */
-const joinSummaries = (first: string | null, second: string | null): string | null =>
-  first === null || first === second || hasNothingToDo(first) || hasNothingToDo(second)
-    ? second
-    : [first, second ?? []].flat().join('\n\n');
+/** Whether reviewers need not hear of the run. They must hear of files that the agent had to take out. */
+function isRepair(feedback: Feedback): boolean {
+  if (feedback.type !== 'fix') return false;
+  return feedback.work.type !== 'complaint' || !['lfs-changes', 'large-files'].includes(feedback.work.complaint.code);
+}

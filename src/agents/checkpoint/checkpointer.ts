@@ -14,6 +14,7 @@ export interface CheckpointerDeps extends Pick<SaveOptions, 'whileSuspended'> {
   readonly sessionFormat: string | null;
   /** Returns the keys of the user notes that the agent has acknowledged. */
   readonly acknowledgedNoteKeys: () => readonly string[];
+  readonly hadSecrets: () => boolean;
   readonly files: CheckpointFiles;
   readonly report: (report: AgentReport) => void;
   readonly log: (text: string) => void;
@@ -134,7 +135,13 @@ export class Checkpointer {
     const metadata = { number: this.#checkpointCount, finished: isFinal, session, at: wallMs(Date.now()) };
     const keys = acknowledgedNoteKeys();
     const work = { blob, bytes, base: workspace.remoteBase, commit, attempt: job.attempt };
-    this.latestCheckpoint = { ...work, ...metadata, ...(keys.length > 0 && { heard: keys }) };
+    this.latestCheckpoint = {
+      ...work,
+      ...metadata,
+      ...(keys.length > 0 && { heard: keys }),
+      ...(packedWork.hasOutput && { output: true }),
+      ...(this.#deps.hadSecrets() && { hadSecrets: true }),
+    };
     report({ type: 'checkpoint', checkpoint: this.latestCheckpoint });
   }
 }

@@ -8,6 +8,7 @@ import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
 import { describeTimeout, runWithTimeLimits, type TimedCommandExit } from '../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
 import { explainHiddenSiblings, explainUnsharedHomePath } from '../../sandbox/sharing.ts';
+import { answerPrefix, hasNothingToDo, parseQuestion } from '../prompt/last-message.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usability } from './executor.ts';
 
 const maxTailLines = 10;
@@ -18,6 +19,7 @@ const maxTailLineLength = 300;
  * - stdin is the prompt, and stdout lines are shown as progress.
  * - `PEER_TASK_FILE` names a JSON file that describes the task.
  * - Files in `PEER_SESSION_DIR` are restored when a later attempt resumes the work.
+ * - `PEER_OUTPUT_DIR` takes the text and the pictures of the pull request.
  * - Exit code 0 means finished. Exit code 10 means that the last output is a question for the user.
  */
 export class CommandExecutor implements Executor {
@@ -47,13 +49,14 @@ export class CommandExecutor implements Executor {
     const { command, confined, readable } = await prepareShellCommand(this.#command, context, stdin);
     const exit = await runWithTimeLimits(confined, limits, signal, (line, stream) => {
       onEvent({ type: 'output', line });
-      if (stream === 'stdout' && output.length <= 2 * Limits.plan) output += `${stripControlCharacters(line)}\n`;
+      if (stream === 'stdout') output += `${stripControlCharacters(line)}\n`;
+      if (output.length > 4 * Limits.plan) output = output.slice(-2 * Limits.plan);
       const text = tail.push(line);
       if (text !== '' && stream === 'stdout') onEvent({ type: 'progress', text });
     });
     const missingExecutableOutcome = detectMissingExecutable(exit, tail.lines, confined.file !== command.file);
     if (missingExecutableOutcome !== null) return missingExecutableOutcome;
-    const outcome = outcomeOf(exit, limits, tail.lines, isPlanning(context.task.body) ? output.trim() : '');
+    const outcome = outcomeOf(exit, limits, tail.lines, output.trim(), isPlanning(context.task.body));
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
     const hiddenHomeHint = await explainUnsharedHomePath(tail.lines, confined.visiblePaths ?? []);
     const hint = hiddenHomeHint ?? (await explainHiddenSiblings(readable, confined.visiblePaths ?? []));
@@ -106,8 +109,22 @@ export function detectMissingExecutable(
 /** The exit code with which a command asks the user a question. The command's last output is the question. */
 export const questionExitCode = 10;
 
-function outcomeOf(exit: TimedCommandExit, limits: RunLimits, tail: readonly string[], plan: string): ExecutorOutcome {
-  const message = plan || tail.join('\n');
+/** Output is mostly progress, so only its tail counts. A plan, an answer and a question are for a person, and stay whole. */
+function findLastMessage(tail: string, stdout: string, isPlan: boolean): string {
+  if (isPlan) return stdout || tail;
+  if (parseQuestion(tail) !== null) return parseQuestion(stdout) === null ? tail : stdout.slice(-Limits.plan);
+  if (!hasNothingToDo(stdout)) return tail;
+  return stdout.length <= Limits.plan ? stdout : stdout.slice(`\n${stdout}`.indexOf(`\n${answerPrefix}`));
+}
+
+function outcomeOf(
+  exit: TimedCommandExit,
+  limits: RunLimits,
+  tail: readonly string[],
+  stdout: string,
+  isPlan: boolean,
+): ExecutorOutcome {
+  const message = findLastMessage(tail.join('\n'), stdout, isPlan);
   const failWithTail = (problem: string): ExecutorOutcome => ({
     type: 'failed',
     reason: tail.length === 0 ? `${problem}, without any output` : `${problem}; its last output: ${tail.join(' | ')}`,
@@ -115,7 +132,12 @@ function outcomeOf(exit: TimedCommandExit, limits: RunLimits, tail: readonly str
   switch (exit.type) {
     case 'exited':
       if (exit.code === 0) return { type: 'finished', summary: message || null };
-      if (exit.code === questionExitCode && message !== '') return { type: 'asked', question: message };
+      if (exit.code === questionExitCode && message !== '')
+        return {
+          type: 'asked',
+          question: message,
+          message: stdout.length > message.length ? stdout.slice(-Limits.plan) : message,
+        };
       // A shell exits with 137 if its child was killed by SIGKILL.
       if (exit.signal === 'SIGKILL' || exit.code === 137) return failWithTail('the command was killed');
       return { type: 'failed', reason: formatFailureReason(tail, exit.signal ?? `exit code ${exit.code}`) };

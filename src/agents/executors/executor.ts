@@ -79,6 +79,8 @@ export interface ExecutorContext {
    * the work.
    */
   readonly sessionDir: string;
+  /** The folder that `confine` names in `PEER_OUTPUT_DIR`. The agent's tools must be able to write it. A reviewer has none. */
+  readonly outputDir?: string;
   /** The tag to put on every process that the executor starts, so that the peer can find and kill them. */
   readonly processTag: string;
   /**
@@ -127,11 +129,11 @@ export type ExecutorEvent =
  * rejected login. The task is not at fault. `until` is the time to retry, or null if unknown.
  */
 export type ExecutorOutcome =
-  /** The agent has finished. `summary` is its own description of the work, for the pull request. */
+  /** The agent has finished. `summary` is its last message. */
   | { readonly type: 'finished'; readonly summary: string | null }
   | { readonly type: 'failed'; readonly reason: string }
-  /** The agent cannot continue without an answer from a user. */
-  | { readonly type: 'asked'; readonly question: string }
+  /** The agent cannot continue without an answer from a user. `message` also has all that leads to the question. */
+  | { readonly type: 'asked'; readonly question: string; readonly message?: string }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause }
   | { readonly type: 'interrupted' };
 

@@ -7,8 +7,10 @@ import type { Mirror } from '../../git/mirror.ts';
 import { createVerdict, toVerifiedFlag } from '../../project/testing/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { hasNothingToDo } from '../attempt/questions.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
+import { readTextChange, type TextChange } from '../description/present-text.ts';
+import { updateText } from '../description/update-text.ts';
+import { hasNothingToDo, withoutMarkers } from '../prompt/last-message.ts';
 import { judgePullTip } from './judge-tip.ts';
 import {
   acquireGrant,
@@ -99,9 +101,14 @@ export class ExistingBranchPublisher implements Publisher {
   /** Reviewers get a reply even without a change. A person who asked for more gets the agent's words as a question. */
   async endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome> {
     const { followUp } = this.#target;
-    if (followUp?.why !== 'reviews' && !hasNothingToDo(summary))
+    if (followUp?.why !== 'reviews' && !hasNothingToDo(summary) && (await this.#readTextChange()) === null)
       return unchangedResult(summary, null, followUp === null);
     return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [] }, false);
+  }
+
+  async #readTextChange(): Promise<TextChange | null> {
+    const outputDir = this.#deps.getOutputDir();
+    return outputDir === null || this.#target.followUp?.fork !== undefined ? null : readTextChange(outputDir);
   }
 
   /**
@@ -118,9 +125,13 @@ export class ExistingBranchPublisher implements Publisher {
     const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
     const changes = { commit, files: description.files ?? null, failsChecks: verified === false };
     const requests = { threads: [], url: pull.url, ...followUp, comments };
-    const agentText = splitReplies(description.summary);
+    const agentText = splitReplies(description.summary && withoutMarkers(description.summary));
     const replies = buildReplies(requests, agentText, event, changes);
-    const omissions = formatOmissions(job.task, description);
+    // Work that is called off must not leave its description behind.
+    const textChange = hasNothingToDo(description.summary) ? null : await this.#readTextChange();
+    const isRequested = followUp === null || followUp.why === 'reviews' || comments.length > 0;
+    const textNotice = textChange && (await updateText(this.#deps, pull.number, textChange, isRequested));
+    const omissions = [...formatOmissions(job.task, description), ...(textNotice ? [textNotice] : [])];
     const isExplained = replies.length > 0 && followUp?.why === 'reviews' && omissions.length === 0;
     const explanation = isExplained
       ? []

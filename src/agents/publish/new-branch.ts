@@ -9,8 +9,11 @@ import { candidateBranchesOf, scheduledRunOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
-import { hasNothingToDo } from '../attempt/questions.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
+import { noOutput, readOutput } from '../description/output.ts';
+import { parseAgentSection, versionOf } from '../description/section.ts';
+import { updateText } from '../description/update-text.ts';
+import { hasNothingToDo } from '../prompt/last-message.ts';
 import { judgeTip, type TipVerdict } from './judge-tip.ts';
 import {
   acquireGrant,
@@ -45,7 +48,9 @@ export class NewBranchPublisher implements Publisher {
   }
 
   async resumeEarlierPublish(): Promise<PublishOutcome | null> {
-    const { publication } = this.#deps.job;
+    const { publication, saved, notes = [] } = this.#deps.job;
+    // The description is in the saved work. `inspectBranch` finds the commit while the attempt restores that.
+    if (saved?.checkpoint.output && notes.length === 0) return null;
     for (const branch of publication === null ? [] : this.#candidateBranches) {
       const tip = await fetchTip(this.#deps, branch);
       if (tip !== null && tip.commit === publication?.commit)
@@ -156,11 +161,13 @@ export class NewBranchPublisher implements Publisher {
     if (!forge.opensPullRequests) return toOutcome({ branch: this.#branch, commit, pullRequest: null });
     const totalCostUsd = addUsd(job.earlierCostUsd, getCostUsd() ?? 0);
     const agentText = splitReplies(description.summary);
+    const outputDir = this.#deps.getOutputDir();
+    const output = outputDir === null ? noOutput : await readOutput(outputDir);
     const { title, body } = formatPullRequest(
       job.task,
       job.attempt,
       commit,
-      { ...description, summary: agentText.summary, models: getModels() },
+      { ...description, summary: agentText.summary, output, models: getModels() },
       totalCostUsd,
     );
     const reason = findHoldReason(description);
@@ -186,7 +193,13 @@ export class NewBranchPublisher implements Publisher {
         await forge.postReplies?.(result.pullRequest.number, replies);
       return result;
     };
-    return toOutcome(await withRetries(open, backoffMs, signal));
+    const result = await withRetries(open, backoffMs, signal);
+    // Gitea takes pictures only for a pull request that exists.
+    if (result.pullRequest?.state === 'open' && output.pictures.size > 0) {
+      const version = versionOf(parseAgentSection({ title, body }));
+      await updateText(this.#deps, result.pullRequest.number, { ...output, version }, false);
+    }
+    return toOutcome(result);
   }
 
   /**

@@ -22,6 +22,13 @@ export interface PreflightResult {
   readonly lacksSignature: boolean;
 }
 
+/** The title of a follow-up quotes that of its pull request, which makes a poor subject. */
+const followUpSubjects: Readonly<Record<string, string>> = {
+  reviews: 'Address review comments',
+  checks: 'Make the checks pass',
+  conflict: 'Resolve merge conflicts',
+};
+
 /**
  * Checks this PC's permissions on the forge, and checks its git identity against the repository's commit rules.
  * @throws ForgeError, or RefusalError if the rules would reject every push from this PC.
@@ -57,8 +64,10 @@ export async function preflight(
       ...rules.fileRestrictions.map((restriction) => `A rule of the repository: ${restriction}.`),
     ],
     createDefaultSubject: (recentSubjects) => {
-      const defaultTitle = toRepositoryStyleTitle({ title: task.body.title, labels: labelsOf(task) }, recentSubjects);
-      return [defaultTitle, toConventionalTitle(task.body.title, labelsOf(task))].find(satisfiesRules) ?? defaultTitle;
+      const { source } = task.body;
+      const title = (source.type === 'pull' && followUpSubjects[source.why]) || task.body.title;
+      const defaultTitle = toRepositoryStyleTitle({ title, labels: labelsOf(task) }, recentSubjects);
+      return [defaultTitle, toConventionalTitle(title, labelsOf(task))].find(satisfiesRules) ?? defaultTitle;
     },
     lacksSignature: rules.signatureRequirement !== null && !isSigned,
   };

@@ -8,6 +8,7 @@ import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptResult } from '../attempt-result.ts';
+import type { UpdateDeps } from '../description/update-text.ts';
 import type { Grant, Grants } from './grants.ts';
 import type { WorkDescription } from './pull-request-text.ts';
 
@@ -35,7 +36,7 @@ export interface Publisher {
   endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome>;
 }
 
-export interface PublisherDeps {
+export interface PublisherDeps extends UpdateDeps {
   readonly job: Job;
   /** The id of the event that the task responds to, as in the `Mesh-Event` commit trailer. */
   readonly event: string;
@@ -48,9 +49,8 @@ export interface PublisherDeps {
   readonly getCostUsd: () => number | null;
   /** Returns the models used across all attempts. */
   readonly getModels: () => readonly string[];
-  /** The delay before each retry of a request to the forge. */
-  readonly backoffMs: readonly number[];
-  readonly signal: AbortSignal;
+  /** Returns the agent's output folder, or null if the attempt has opened no workspace. */
+  readonly getOutputDir: () => string | null;
 }
 
 export interface PublishRequest {

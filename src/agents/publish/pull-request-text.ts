@@ -1,14 +1,21 @@
-import { oneLine } from '../../base/lines.ts';
-import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { firstLine, oneLine } from '../../base/lines.ts';
 import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
-import { formatSection, indentMarkers, type VerdictSection } from '../../forge/text/description.ts';
-import { sanitizeSummary } from '../../forge/text/summary.ts';
+import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { type AgentOutput, noOutput } from '../description/output.ts';
+import {
+  checksHeading,
+  formatAgentSection,
+  maxDescriptionLength,
+  maxVerdictLength,
+  sanitizeToFit,
+} from '../description/section.ts';
+import { toPullTitle, withNotices } from '../description/update-text.ts';
 import { formatReviewSection, type Review } from '../review/review.ts';
 import { formatVerdictSection, unverifiedReasonOf } from '../testing/verdict-text.ts';
 
@@ -16,6 +23,8 @@ import { formatVerdictSection, unverifiedReasonOf } from '../testing/verdict-tex
 export interface WorkDescription {
   /** The agent's summary of its change. */
   readonly summary: string | null;
+  /** The agent's own title and text, which replace `title` and `summary`. */
+  readonly output?: AgentOutput;
   /** The result of the tests. */
   readonly verdict: Verdict;
   /** The review by a second agent. Null if no review was requested. */
@@ -42,6 +51,9 @@ export interface WorkDescription {
   readonly files?: readonly string[];
 }
 
+/** For the last line and the verdict's markers. */
+const footerRoom = 2_000;
+
 /** Formats the title and body of the pull request: first what the change does. `costUsd` covers all attempts. */
 export function formatPullRequest(
   task: Task,
@@ -50,19 +62,41 @@ export function formatPullRequest(
   description: WorkDescription,
   costUsd: number,
 ): { readonly title: string; readonly body: string } {
-  const { title = task.body.title, summary, review } = description;
+  const { summary, review, output = noOutput } = description;
   const { source } = task.body;
-  const sections = [
+  const title = toPullTitle(output.title ?? description.title ?? task.body.title);
+  const text = sanitizeToFit(
+    withNotices(output.body || (summary ? `### Summary by the agent\n\n${summary}` : ''), output.notices),
+  );
+  const head = [
     source.type === 'issue' && `Closes #${source.number}.`,
-    summary && `### Summary by the agent\n\n${indentMarkers(sanitizeSummary(summary))}`,
-    summary && '### Checks by the mesh',
+    formatAgentSection({ title, text, uploads: new Map(), isEdited: false }),
+    text && checksHeading,
+  ];
+  const details = [review && formatReviewSection(review), ...formatOmissions(task, description)];
+  const room = maxDescriptionLength - maxVerdictLength - footerRoom - head.join('\n\n').length;
+  const sections = [
+    ...head,
     formatSection(toVerdictSection(commit, description)),
-    review && formatReviewSection(review),
-    ...formatOmissions(task, description),
+    ...shortenToFit(
+      details.filter((part) => typeof part === 'string'),
+      room,
+    ),
     '---',
     `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
   ];
-  return { title: sanitizeLineForForge(title, 250), body: sections.filter(Boolean).join('\n\n') };
+  return { title, body: sections.filter(Boolean).join('\n\n') };
+}
+
+/** Cuts the longest parts down to their first line, which says what each is about. */
+function shortenToFit(parts: readonly string[], room: number): readonly string[] {
+  const kept = [...parts];
+  for (const part of parts.toSorted((a, b) => b.length - a.length)) {
+    if (kept.join('\n\n').length <= room) break;
+    kept[kept.indexOf(part)] =
+      `${firstLine(part, 1_000)}\n\nThe rest is too long for this page: \`peer logs\` shows it.`;
+  }
+  return kept;
 }
 
 /** Says what holds only for this commit. */
@@ -75,7 +109,10 @@ export function toVerdictSection(commit: CommitId, description: WorkDescription)
     lacksSignature && missingSignatureText,
     lacksSignOff && missingSignOffText,
   ];
-  const text = paragraphs.filter(Boolean).join('\n\n');
+  const text = shortenToFit(
+    paragraphs.flatMap((part) => part || []),
+    maxVerdictLength,
+  ).join('\n\n');
   return { commit, verdict: verdict.type === 'not-run' ? 'unverified' : verdict.type, text };
 }
 

@@ -8,6 +8,9 @@ import { type FileHandle, open, utimes, writeFile } from 'node:fs/promises';
 export const readRegularFile = (path: string, maxBytes: number): Promise<string | null> =>
   withRegularFile(path, maxBytes, (file) => file.readFile('utf8'));
 
+export const readRegularBytes = (path: string, maxBytes: number): Promise<Buffer | null> =>
+  withRegularFile(path, maxBytes, (file) => file.readFile());
+
 /**
  * Copies an untrusted file and preserves its timestamps. Returns false unless it is a regular file of at most
  * `maxBytes`.

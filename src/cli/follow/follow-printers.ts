@@ -115,7 +115,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
 function formatResultLines(task: TaskJson, nameOf: PeerNameLookup): readonly string[] {
   const reason = failureText(task);
   const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
-  const { introLines: agentMessageLines } = splitQuestion(task.question ?? '');
+  const { introLines: agentMessageLines } = splitQuestion(task.summary === undefined ? (task.question ?? '') : '');
   return [
     ...agentMessageLines.map((line) => `said: ${line}`),
     ...formatEvidence(task),

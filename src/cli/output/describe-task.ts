@@ -39,7 +39,7 @@ export function describeTask(
   const steps = work !== null && work.steps.length > 1 ? work.steps : [];
   const agentText = task.plan ?? task.summary;
   const details = [
-    ...agentMessageRows(task),
+    ...(task.summary === undefined ? agentMessageRows(task) : []),
     latestStepRow(task, work, nameOf),
     ...taskDetails(task, work, nameOf),
     proofRow(task),

@@ -1,4 +1,4 @@
-import { formatOriginalTask } from '../../agents/attempt/prompt.ts';
+import { formatOriginalTask } from '../../agents/prompt/prompt.ts';
 import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isTransient } from '../../base/retry.ts';

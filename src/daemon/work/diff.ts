@@ -5,7 +5,7 @@ import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { type GitOptions, git } from '../../git/git.ts';
 import { findMergeBase, gitOutput, hasCommit, isAncestor } from '../../git/git-queries.ts';
-import { importPack } from '../../git/local/bundle-pack.ts';
+import { type BundlePack, importPack } from '../../git/local/bundle-pack.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { initBare } from '../../git/mirror.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
@@ -43,6 +43,12 @@ export interface DiffStyle {
   readonly stat?: boolean;
   readonly colours?: boolean;
   readonly columns?: number | null;
+}
+
+interface ScratchRepository {
+  readonly gitDir: string;
+  readonly cwd: string;
+  readonly pack: BundlePack | null;
 }
 
 /** Runs `git diff` on a task's work, with more flags and options. */
@@ -97,11 +103,17 @@ export function diffHandlers(context: ProcessContext, client: ControlClient): Ha
       if (bytes < maxPageDiffBytes) chunks.push(chunk);
       bytes += chunk.length;
     };
-    await withWork({ ...context, cwd: '/' }, client, await client.task(id), (runDiff) => runDiff([], { onOutput }));
+    const read = async (runDiff: RunDiff, { pack, gitDir, cwd }: ScratchRepository) => {
+      await runDiff([], { onOutput });
+      // Commands load this file too, and need no Markdown parser.
+      const { readDescription } = await import('./description.ts');
+      return { description: pack && (await readDescription(pack, gitDir, cwd).catch(() => null)) };
+    };
+    const { description } = await withWork({ ...context, cwd: '/' }, client, await client.task(id), read);
     const kept = Buffer.concat(chunks);
     // Drop a line that was cut, because half a secret would not be masked.
     const diff = secrets.redact(kept.toString('utf8', 0, kept.lastIndexOf('\n') + 1));
-    return { diff, truncated: kept.length < bytes };
+    return { diff, truncated: kept.length < bytes, ...(description && { description }) };
   };
   return {
     diff: ({ id }) => {
@@ -122,16 +134,19 @@ async function withWork<T>(
   context: Pick<ProcessContext, 'env' | 'cwd'>,
   client: ControlClient,
   task: TaskJson,
-  read: (runDiff: RunDiff) => Promise<T>,
+  read: (runDiff: RunDiff, repository: ScratchRepository) => Promise<T>,
 ): Promise<DatedWork & T> {
   const current = await requestWork(context, client, task);
   if (current.work === null) throw failedError(formatNoWorkReason(task));
   await using scratch = await createScratchFolder(context);
-  const repositoryOptions = await createScratchRepository(context, current, current.work, scratch.path);
+  const repository = await createScratchRepository(context, current, current.work, scratch.path);
+  const repositoryOptions = { gitDir: repository.gitDir, cwd: repository.cwd };
   const work = { ...current.work, base: await findDiffBase(current, current.work, repositoryOptions) };
   const range = [work.base ?? `${work.commit}^`, work.commit];
-  const result = await read((flags, options) =>
-    git(['diff', '--no-ext-diff', '--no-textconv', ...flags, ...range], { ...repositoryOptions, ...options }),
+  const result = await read(
+    (flags, options) =>
+      git(['diff', '--no-ext-diff', '--no-textconv', ...flags, ...range], { ...repositoryOptions, ...options }),
+    repository,
   );
   return { ...result, work, ageText: `${formatWorkAge(work)}${isEnded(task) ? '' : '; the task has not ended'}` };
 }
@@ -160,13 +175,17 @@ async function createScratchRepository(
   { repository, lineage, targetTip }: CurrentWork,
   work: Diff['work'],
   scratchDir: string,
-): Promise<GitOptions> {
+): Promise<ScratchRepository> {
   const gitDir = join(scratchDir, 'work.git');
   const options = { gitDir, cwd: scratchDir };
-  const pack = work.branch === null ? await extractPack(work, scratchDir) : null;
+  const isPublished = work.branch !== null;
+  const extracting = extractPack(work, scratchDir);
+  // Published work is on its branch, and needs the pack only for its description.
+  const pack = (await (isPublished ? extracting?.catch(() => null) : extracting)) ?? null;
   const requiredCommits = [
     ...(work.base === null ? [] : [work.base]),
-    ...(pack?.hasWork ? pack.prerequisites : [work.commit]),
+    ...(pack?.hasWork && !isPublished ? pack.prerequisites : [work.commit]),
+    ...(isPublished && pack?.outputCommit && targetTip === undefined ? pack.prerequisites : []),
   ];
   if (targetTip !== undefined) requiredCommits.push(targetTip);
   const clone = await findLocalClone(context.cwd);
@@ -190,6 +209,6 @@ async function createScratchRepository(
     const fetchFlags = [`--depth=${needsHistory ? historyDepth : work.base === null ? 2 : 1}`];
     await fetchCommits(requiredCommits, { context, repository, cloneRemote, gitOptions: options, fetchFlags });
   }
-  if (pack !== null) await importPack(pack, options);
-  return options;
+  if (pack !== null && !isPublished) await importPack(pack, options);
+  return { ...options, pack };
 }

@@ -35,6 +35,17 @@ const literalParser = new MarkdownIt(parserLimits).disable(['entity', 'link', 'a
 /** Returns a link's target as the rules get it. */
 export const normalizeLink = (target: string): string => parser.normalizeLink(target);
 
+/** Lists the images and links of a text, in their order. */
+export const findLinks = (markdown: string) =>
+  parser
+    .parse(markdown, {})
+    .flatMap(({ children }) => children ?? [])
+    .filter(({ type }) => type === 'image' || type === 'link_open')
+    .map((token) => ({
+      isImage: token.type === 'image',
+      target: String(token.attrGet('src') ?? token.attrGet('href')),
+    }));
+
 /**
  * Re-renders Markdown from an allowlist of visible constructs. Drops everything that GitHub hides, such as comments,
  * attributes, image titles, alt texts and unused link definitions.

@@ -1,5 +1,5 @@
-import { clip } from '../../base/lines.ts';
-import { sanitizeForForge, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { clip, escapeRegExp } from '../../base/lines.ts';
+import { sanitizeCommitText, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
 import { gitOutput, readCommitField } from '../git-queries.ts';
@@ -30,8 +30,9 @@ export const claudeIdentity: GitIdentity = { name: 'Claude', email: 'noreply@ant
 /** The co-author that Codex adds to its commits. */
 export const codexIdentity: GitIdentity = { name: 'Codex', email: 'noreply@openai.com' };
 const formatCoAuthor = ({ name, email }: GitIdentity): string => `Co-authored-by: ${name} <${email}>`;
-const agentCoAuthors = [claudeIdentity, codexIdentity].map(formatCoAuthor).join('|');
-const agentCoAuthorPattern = new RegExp(`^[ \\t]*(?:${agentCoAuthors})[ \\t]*$\\n?`, 'gim');
+const agentAddresses = [claudeIdentity, codexIdentity].map(({ email }) => escapeRegExp(email)).join('|');
+/** Only the address is fixed: Claude Code puts its model into the name. */
+const agentCoAuthorPattern = new RegExp(`^[ \\t]*Co-authored-by:.*<(?:${agentAddresses})>[ \\t]*$\\n?`, 'gim');
 
 /** The `Mesh-Review` trailer: `codex 2`, or `codex failed`. */
 export interface ReviewTrailer {
@@ -142,7 +143,7 @@ export const isCommitMessageOfTask = (
  * may be stale, or forged by the agent.
  */
 export const stripMeshTrailers = (message: string): string =>
-  sanitizeForForge(
+  sanitizeCommitText(
     message
       .replaceAll(agentCoAuthorPattern, '')
       .replaceAll(/^[ \t]*Mesh-[a-z-]+[ \t]*:.*$\n?/gim, '')

@@ -16,6 +16,8 @@ export interface CleanedWork {
   readonly work: Work;
   /** The files and new folders that were excluded. The pull request lists them. */
   readonly excludedPaths: readonly string[];
+  /** Those of them that are new, and that the agent can be asked about. */
+  readonly uncommittedPaths?: readonly string[];
 }
 
 /** Matches runtime output: logs, core dumps, and the side files of an open database. */
@@ -26,7 +28,7 @@ const likelyGeneratedPattern =
   /(?:^|\/)(?:dist|build|out|tmp|coverage|test-results|[\w-]+-reports?)\/|\.(?:db|sqlite3?)$|(?:^|\/)\.env$/;
 
 /**
- * Removes files from the work that the agent probably left by accident:
+ * Removes files from the work that the agent left by accident. Unless its commits tell, these are probably such files:
  *
  * - lock files that a package manager wrote as a side effect,
  * - runtime output such as logs,
@@ -44,6 +46,8 @@ export async function excludeLeftovers(
   const { baseTree, tree } = work;
   const unchangedResult = { work, excludedPaths: [] };
   if (tree === baseTree) return unchangedResult;
+  if (request.trustsCommits && work.history.agentCommits.length > 0)
+    return excludeUncommitted(request, work, agentPaths);
   const { baseFiles } = work.staged;
   const candidates = await findLeftoverCandidates(request, work, agentPaths);
   if (candidates.length === 0) return unchangedResult;
@@ -67,6 +71,30 @@ export async function excludeLeftovers(
   return unchangedResult;
 }
 
+/** Removes the new files beside the agent's commits, and uncommitted side effects on lock files. */
+async function excludeUncommitted(
+  request: SnapshotRequest,
+  work: Work,
+  agentPaths: readonly string[],
+): Promise<CleanedWork> {
+  const options = { ...publishGitOptions(request), env: work.cloneObjectsEnv };
+  if (work.tree === work.head.tree) return { work, excludedPaths: [] };
+  const trees = [work.head.tree, ...work.history.parents];
+  const knownFiles = (await Promise.all(trees.map((tree) => listTreeFiles(tree, options)))).flat();
+  const knownPaths = new Set(knownFiles.map(({ path }) => path));
+  const newPaths = agentPaths.filter((path) => !knownPaths.has(path));
+  const committedPaths = await changedPaths(work.baseTree, work.head.tree, options);
+  const lockFiles = (await findIncidentalLockFiles(request, work, agentPaths)).filter(
+    (path) => !committedPaths.includes(path),
+  );
+  const paths = [...new Set([...newPaths, ...lockFiles])];
+  return {
+    work: { ...work, tree: await revertFiles(paths, request, work) },
+    excludedPaths: collapseNewFolders(paths, knownFiles),
+    uncommittedPaths: collapseNewFolders(newPaths, knownFiles),
+  };
+}
+
 /** Reverts the files to their state in the base. Returns the new tree. */
 async function revertFiles(paths: readonly string[], request: SnapshotRequest, work: Work) {
   const { indexOptions, baseFiles } = work.staged;
@@ -81,10 +109,9 @@ async function revertFiles(paths: readonly string[], request: SnapshotRequest, w
   return tree;
 }
 
-/** Returns the changed files that look like accidental leftovers. */
-async function findLeftoverCandidates(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
+async function findIncidentalLockFiles(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
   const { baseFiles } = work.staged;
-  const { taskText, clone } = request;
+  const { taskText } = request;
   const { baseTree, tree } = work;
   const taskMentionsLockFiles = /\block ?-?files?\b/i.test(taskText);
   const lockFiles = taskMentionsLockFiles ? [] : agentPaths.filter((path) => lockFileNames.has(basename(path)));
@@ -93,6 +120,13 @@ async function findLeftoverCandidates(request: SnapshotRequest, work: Work, agen
       isIncidentalLockChange({ path, changedPaths: agentPaths, baseFiles, baseTree, tree }, publishGitOptions(request)),
     ),
   );
+  return lockFiles.filter((_, i) => isSideEffect[i]);
+}
+
+/** Returns the changed files that look like accidental leftovers. */
+async function findLeftoverCandidates(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
+  const { baseFiles } = work.staged;
+  const { taskText, clone } = request;
   const basePaths = new Set(baseFiles.map(({ path }) => path));
   const addedPaths = agentPaths.filter((path) => !basePaths.has(path));
   const baseHasLogs = baseFiles.some(({ path }) => runtimeOutputPattern.test(path));
@@ -102,7 +136,7 @@ async function findLeftoverCandidates(request: SnapshotRequest, work: Work, agen
     homeAndTempFolders.some((folder) => symlinkTargets[i]?.startsWith(`${folder}/`)),
   );
   const candidates = new Set([
-    ...lockFiles.filter((_, i) => isSideEffect[i]),
+    ...(await findIncidentalLockFiles(request, work, agentPaths)),
     ...logs,
     ...localSymlinks,
     ...(await findUncommittedFiles(request, work, agentPaths)),

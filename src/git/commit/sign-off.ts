@@ -13,13 +13,14 @@ interface Signer {
  */
 export const formatSignOff = ({ name, email }: Signer): string => `Signed-off-by: ${name} <${email}>`;
 
-/**
- * Removes any sign-off that an agent wrote in the user's name. Ignores zero-width spaces, which the sanitizer for
- * published text may have inserted.
- */
+/** Removes any sign-off that an agent wrote in the user's name, also after the sanitizer has quoted it. */
 export function stripSignOff(message: string, signer: Signer): string {
   const userSignOff = formatSignOff(signer).toLowerCase();
-  const isUserSignOff = (line: string): boolean => line.replaceAll('\u200B', '').trim().toLowerCase() === userSignOff;
+  const isUserSignOff = (line: string): boolean =>
+    line
+      .replaceAll(/^>|\u200B/g, '')
+      .trim()
+      .toLowerCase() === userSignOff;
   return message
     .split('\n')
     .filter((line) => !isUserSignOff(line))

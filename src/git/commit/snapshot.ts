@@ -54,6 +54,8 @@ export type WorkSnapshot =
       readonly commit: SnapshotCommit;
       /** Files that were excluded from the commit as accidental leftovers, such as logs. */
       readonly excludedPaths: readonly string[];
+      /** Those of them that are new files beside the agent's own commits. */
+      readonly uncommittedPaths: readonly string[];
       readonly changesWorkflows: boolean;
     } & CommittedWork)
   | { readonly type: 'unchanged' }
@@ -81,7 +83,11 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     tree === baseTree ? [] : diffFromAllParents(history.parents, tree, publishGitOptions(request));
   const changes = await diff(rawWork);
   const agentPaths = changes.map(({ path }) => path);
-  const { work: cleanedWork, excludedPaths } = await excludeLeftovers(request, rawWork, agentPaths);
+  const {
+    work: cleanedWork,
+    excludedPaths,
+    uncommittedPaths = [],
+  } = await excludeLeftovers(request, rawWork, agentPaths);
   const textChanges = await readTextChanges(request, cleanedWork === rawWork ? changes : await diff(cleanedWork));
   const work = await restoreLineEndings(request, cleanedWork, textChanges);
   const workProblem = await findWorkProblem(request, work, textChanges);
@@ -92,7 +98,14 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
   if (contentProblem !== null) return { type: 'complaint', complaint: contentProblem };
   const { commit, parents } = committedWork;
   const changesWorkflows = agentPaths.some(isWorkflow);
-  return { type: 'commit', commit: commit as SnapshotCommit, parents, excludedPaths, changesWorkflows };
+  return {
+    type: 'commit',
+    commit: commit as SnapshotCommit,
+    parents,
+    excludedPaths,
+    uncommittedPaths,
+    changesWorkflows,
+  };
 }
 
 /**

@@ -27,6 +27,8 @@ export interface SnapshotRequest extends ReadWorkRequest, CommitMetadata {
   /** Whether changes to CI workflow files may be published. */
   readonly allowWorkflows: boolean;
   readonly limitsFileSize: boolean;
+  /** Whether the agent's commits say which new files belong to its work. Otherwise the peer guesses. */
+  readonly trustsCommits?: boolean;
   /** The task's title and prompt. */
   readonly taskText: string;
 }

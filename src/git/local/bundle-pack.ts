@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { usageError } from '../../base/exit.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
-import { sessionRef, workRef } from '../bundle.ts';
+import { outputRef, sessionRef, workRef } from '../bundle.ts';
 import { type GitOptions, git } from '../git.ts';
 
 /** A git bundle with a task's saved work, split into its packfile and its header fields. */
@@ -16,6 +16,8 @@ export interface BundlePack {
   readonly hasWork: boolean;
   /** The commit that holds the agent's saved conversation. Null if the bundle has none. */
   readonly sessionCommit: CommitId | null;
+  /** The commit that holds the agent's output for reviewers. Null if the bundle has none. */
+  readonly outputCommit: CommitId | null;
 }
 
 const maxHeaderBytes = 256 * 1024;
@@ -36,6 +38,7 @@ export async function splitBundle(bundle: string, file: string): Promise<BundleP
     file,
     prerequisites: matchCommitIds(/^-(\w+)/gm),
     hasWork: header.split('\n').some((line) => line.endsWith(` ${workRef}`)),
+    outputCommit: matchCommitIds(new RegExp(`^(\\w+) ${outputRef}$`, 'gm'))[0] ?? null,
     sessionCommit: matchCommitIds(new RegExp(`^(\\w+) ${sessionRef}$`, 'gm'))[0] ?? null,
   };
 }

@@ -4,7 +4,7 @@ import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { type CliError, usageError } from '../../base/exit.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { commitSession, packCheckpoint } from '../bundle.ts';
+import { commitFolder, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
 import { readPausedOperation } from '../commit/clone-refs.ts';
 import { commitTree, type GitIdentity, unfinishedTrailer } from '../commit/commit.ts';
@@ -91,7 +91,7 @@ export async function packHandover(request: HandoverRequest): Promise<Handover |
     throw notSentError(`the work contains ${describeLeak(leak)}: ${fix}`);
   }
   const sessionCommit =
-    sessionDir === null ? null : await commitSession({ gitDir, base, sessionDir, scratch: scratchDir, signal });
+    sessionDir === null ? null : await commitFolder({ gitDir, base, folder: sessionDir, scratch: scratchDir, signal });
   const file = join(scratchDir, 'bundle');
   const bundle = await packCheckpoint({
     gitDir,

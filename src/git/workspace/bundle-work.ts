@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { commitSession, packCheckpoint } from '../bundle.ts';
+import { commitFolder, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
 import { commitWorkInProgress, readWork } from '../commit/snapshot.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
@@ -12,13 +12,14 @@ import type { PackedWork, SaveOptions } from './workspace-context.ts';
 
 export interface BundleWorkRequest {
   /** A folder for the bundle, and for the temporary folder `snapshotRequest.scratch`. */
-  readonly outputDir: string;
+  readonly bundleDir: string;
   /** The agent's clone and the options for committing its files. */
   readonly snapshotRequest: SnapshotRequest;
   /** The commit to save, and its repository. If null, the clone's current files are committed and saved. */
   readonly existingCommit: (CommittedWork & { readonly gitDir: string }) | null;
   /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
+  readonly outputDir: string;
   /** If true, the agent's changes are left out. Commits that a person handed over stay. */
   readonly isSessionOnly?: boolean;
   /** Lets the mirror fetch what the agent has fetched. Resolves to false if that fails. */
@@ -26,11 +27,11 @@ export interface BundleWorkRequest {
 }
 
 /**
- * Packs the agent's work and session into a git bundle. If there is nothing to save, removes `outputDir` and returns
+ * Packs the agent's work and session into a git bundle. If there is nothing to save, removes `bundleDir` and returns
  * null.
  */
 export async function bundleWork(request: BundleWorkRequest, options: SaveOptions): Promise<PackedWork | null> {
-  const discard = (): Promise<void> => removeFolder(request.outputDir);
+  const discard = (): Promise<void> => removeFolder(request.bundleDir);
   try {
     const bundle = await writeBundle(request, options);
     if (bundle === null) await discard();
@@ -42,27 +43,32 @@ export async function bundleWork(request: BundleWorkRequest, options: SaveOption
 }
 
 async function writeBundle(
-  { outputDir, snapshotRequest, existingCommit, sessionDir, isSessionOnly, syncMirror }: BundleWorkRequest,
+  { bundleDir, snapshotRequest, existingCommit, sessionDir, outputDir, isSessionOnly, syncMirror }: BundleWorkRequest,
   { hasSession, isFinished, staysOnPc, whileSuspended }: SaveOptions,
 ) {
   const { scratch, clone, remoteBase: base, baseFiles, lentFiles, signal } = snapshotRequest;
-  const file = join(outputDir, 'bundle');
+  const file = join(bundleDir, 'bundle');
   await mkdir(scratch, { recursive: true });
   const gitDir = existingCommit?.gitDir ?? snapshotRequest.publishDir;
-  const saveSession = async () => (hasSession ? commitSession({ gitDir, base, sessionDir, scratch, signal }) : null);
+  const saveFolder = (folder: string) => commitFolder({ gitDir, base, folder, scratch, signal });
+  const saveFolders = async () => ({
+    sessionCommit: hasSession ? await saveFolder(sessionDir) : null,
+    // Output that git cannot read must not cost the work.
+    outputCommit: isSessionOnly ? null : await saveFolder(outputDir).catch(() => null),
+  });
   const saveRunningAgent = async () => {
     const isMirrorCurrent = await syncMirror();
     const skippedFolders = baseFiles === undefined ? [] : findSkippableFolders(baseFiles);
-    const [sessionCommit, work] = await whileSuspended(async () => {
-      await removeBlockingFifos([clone, sessionDir], skippedFolders);
-      return [await saveSession(), await readWork(snapshotRequest)] as const;
+    const [folders, work] = await whileSuspended(async () => {
+      await removeBlockingFifos([clone, sessionDir, outputDir], skippedFolders);
+      return [await saveFolders(), await readWork(snapshotRequest)] as const;
     });
-    if (isSessionOnly) return { sessionCommit, commit: snapshotRequest.base, parents: [snapshotRequest.base] };
-    return { sessionCommit, ...(await commitWorkInProgress(snapshotRequest, work, isMirrorCurrent)) };
+    if (isSessionOnly) return { ...folders, commit: snapshotRequest.base, parents: [snapshotRequest.base] };
+    return { ...folders, ...(await commitWorkInProgress(snapshotRequest, work, isMirrorCurrent)) };
   };
   // If a commit already exists, the agent has exited and needs no suspending.
-  const { sessionCommit, commit, parents } =
-    existingCommit === null ? await saveRunningAgent() : { ...existingCommit, sessionCommit: await saveSession() };
+  const { sessionCommit, outputCommit, commit, parents } =
+    existingCommit === null ? await saveRunningAgent() : { ...existingCommit, ...(await saveFolders()) };
   const maxBytes = staysOnPc ? Infinity : isFinished ? Limits.finishedCheckpoint : Limits.checkpoint;
   const findLeak = async (id: CommitId | null) =>
     id === null || staysOnPc
@@ -72,7 +78,13 @@ async function writeBundle(
   const leak = await findLeak(existingCommit === null ? commit : null);
   if (leak !== undefined) throw new WorkspaceError('has-secret', `the work contains ${describeLeak(leak)}`);
   const sessionLeak = await findLeak(sessionCommit);
-  const contents = { base, remoteCommits: parents.slice(1), commit, sessionCommit: sessionLeak ? null : sessionCommit };
+  const contents = {
+    base,
+    remoteCommits: parents.slice(1),
+    commit,
+    sessionCommit: sessionLeak ? null : sessionCommit,
+    outputCommit: (await findLeak(outputCommit)) ? null : outputCommit,
+  };
   const bundle = await packCheckpoint({ ...contents, gitDir, file, maxBytes, signal });
   return bundle && { commit, file, sessionSecretName: sessionLeak?.secretName ?? null, ...bundle };
 }

@@ -31,7 +31,7 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   if (path === undefined || record === null)
     throw new WorkspaceError('bad-checkpoint', `the work of task ${shortTaskId(sourceTask)} is not on this PC`);
   const { base, remoteBase = base, start = base, merged } = record;
-  const { clone, sessionDir } = attemptPaths(path);
+  const { clone, sessionDir, outputDir } = attemptPaths(path);
   const snapshotRequest = {
     ...commitMetadataOf(request),
     clone,
@@ -48,7 +48,7 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   };
   const hasSession = record.session !== null && record.session === request.sessionFormat;
   const bundle = await bundleWork(
-    { outputDir: scratch, snapshotRequest, existingCommit: null, sessionDir, syncMirror: async () => true },
+    { bundleDir: scratch, snapshotRequest, existingCommit: null, sessionDir, outputDir, syncMirror: async () => true },
     { hasSession, commit: null, isFinished: false, staysOnPc: true, whileSuspended: (read) => read() },
   );
   if (bundle === null) throw new WorkspaceError('bad-checkpoint', `no file has changed in ${path}`);

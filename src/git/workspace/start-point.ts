@@ -11,7 +11,7 @@ import { markUnmodified } from '../commit/staging/unmodified.ts';
 import { listChangedWorkflows } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
-import { fetchById, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
+import { fetchById, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { type Base, findForcePushedTip, type Mirror } from '../mirror.ts';
 
 /**
@@ -151,17 +151,21 @@ const findMerged = async (request: StartRequest, base: CommitId, saved: CommitId
 /** State files of an unfinished merge or cherry-pick. */
 const mergeStateFiles = ['MERGE_HEAD', 'MERGE_MSG', 'MERGE_MODE', 'AUTO_MERGE', 'CHERRY_PICK_HEAD'];
 
-/** Brings a fresh clone of `point.base` to the start point. No agent has touched the clone, so git may run in it. */
+/**
+ * Brings a fresh clone of `point.base` to the start point, and returns the files that conflict. No agent has touched the
+ * clone, so git may run in it.
+ */
 export async function checkOutStartPoint(
   clone: string,
   { base, start, saved, merged, conflicting }: StartPoint,
   { task, savedWorkDir, signal }: StartRequest,
-): Promise<void> {
+): Promise<readonly string[]> {
   const options = cloneGitOptions(clone, signal);
   // git reports conflicts with exit code 1. The peer creates the commit, so git's own merge state goes.
-  const applyWithConflicts = async (args: readonly string[]): Promise<void> => {
-    await gitSucceeds(args, options);
+  const applyWithConflicts = async (args: readonly string[]): Promise<readonly string[]> => {
+    const isClean = await gitSucceeds(args, options);
     await Promise.all(mergeStateFiles.map((name) => rm(join(clone, '.git', name), { force: true })));
+    return isClean ? [] : gitList(['diff', '-z', '--name-only', '--diff-filter=U'], options);
   };
   if (conflicting !== null) {
     await fetchById(savedWorkDir, conflicting.commit, options);
@@ -173,8 +177,9 @@ export async function checkOutStartPoint(
     await git(['checkout', '--quiet', '--no-track', '-B', resultBranchOf(task), saved], options);
     await markUnmodified(clone, options);
   }
-  if (merged !== null && !(await isAncestor(merged, saved, options)))
-    await applyWithConflicts(['merge', '--quiet', '--no-commit', '--no-ff', merged]);
+  const needsMerge = merged !== null && !(await isAncestor(merged, saved, options));
+  const conflicts = needsMerge ? await applyWithConflicts(['merge', '--quiet', '--no-commit', '--no-ff', merged]) : [];
   // Unlike `git reset --soft`, this also works while files have conflicts.
   if (start !== saved) await git(['update-ref', 'HEAD', start], options);
+  return conflicts;
 }

@@ -25,6 +25,8 @@ export interface Attempt {
   readonly coAuthor: GitIdentity | null;
   /** The format in which the executor saves the agent's conversation (its session). Null if the executor saves none. */
   readonly sessionFormat: string | null;
+  /** As in `SnapshotRequest`. */
+  readonly trustsCommits?: boolean;
 }
 
 /** An attempt with a default commit title. The title is used for changes that the agent did not commit itself. */
@@ -57,6 +59,8 @@ export interface WorkspaceContext extends TitledAttempt {
    */
   readonly closeFolder: (fate: 'retain' | 'reuse' | 'remove') => Promise<string | null>;
   readonly point: StartPoint;
+  /** The files that have conflicts when the agent starts. */
+  readonly conflicts: readonly string[];
   /** The files of the base commit. */
   readonly files: readonly GitFileEntry[];
   /** The clone, as the agent gets it. */

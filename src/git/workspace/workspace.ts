@@ -34,7 +34,7 @@ import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
 import { bundleWork } from './bundle-work.ts';
 import { createDisposableClone, type DisposableClone } from './disposable-clone.ts';
 import { createOutdatedHandoverError, hasMerge, type StartPoint } from './start-point.ts';
-import { buildMergeScript, commitOnlyPaths, createTrialMerge, type TrialMerge } from './trial-merge.ts';
+import { buildMergeScript, commitOnlyPaths, createTrialMerge, listNewCommits, type TrialMerge } from './trial-merge.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import {
   type CommitProvenance,
@@ -49,6 +49,12 @@ import {
 export interface FetchResult {
   /** False if the fetch failed. */
   readonly isCurrent: boolean;
+}
+
+export interface PendingMerge extends Base {
+  readonly conflicts: readonly string[];
+  /** The id and subject of each commit that came in. */
+  readonly newCommits: readonly string[];
 }
 
 /**
@@ -77,6 +83,7 @@ export class Workspace {
   readonly executorDir: string;
   /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
+  readonly outputDir: string;
   /** The bare repository from which the work is pushed. */
   readonly publishDir: string;
   readonly hasEarlierWork: boolean;
@@ -109,7 +116,7 @@ export class Workspace {
   #workflowFreeCommit: CommitId | null = null;
 
   constructor(context: WorkspaceContext) {
-    const { clone, executorDir, sessionDir, publishDir } = attemptPaths(context.root);
+    const { clone, executorDir, sessionDir, outputDir, publishDir } = attemptPaths(context.root);
     this.#context = context;
     const { point, mirror } = context;
     this.base = { branch: mirror.base.branch, commit: point.base };
@@ -123,6 +130,7 @@ export class Workspace {
     this.cwd = context.cwd;
     this.executorDir = executorDir;
     this.sessionDir = sessionDir;
+    this.outputDir = outputDir;
     this.publishDir = publishDir;
     this.hasEarlierWork = context.hasEarlierWork;
     this.filesChangedSinceSession = context.filesChangedSinceSession;
@@ -144,7 +152,7 @@ export class Workspace {
     return {
       clone: this.clone,
       repositoryName: cloneFolderName(this.#context.task.body.repository),
-      writableDirs: [this.executorDir, this.sessionDir],
+      writableDirs: [this.executorDir, this.sessionDir, this.outputDir],
       readableDirs: mirrors.map(({ dir }) => dir),
       stateDir: attemptPaths(this.#context.root).sandboxDir,
     };
@@ -155,10 +163,22 @@ export class Workspace {
     return describeCloneLimitations(this.#context.submodules, this.#context.usesLfs);
   }
 
-  /** Whether the peer has brought others' new commits and the work together in the files, without a commit. */
-  get hasNewCommitsInFiles(): boolean {
-    const { point } = this.#context;
-    return point.conflicting !== null || point.merged === this.tipAtStart;
+  /** Describes what the peer has merged into the files before the agent's start, without a commit. Null if nothing. */
+  async describeMerge(signal: AbortSignal): Promise<PendingMerge | null> {
+    const { point, conflicts, mirror } = this.#context;
+    const { conflicting } = point;
+    const commit = conflicting === null ? point.merged : this.tipAtStart;
+    if (commit === null) return null;
+    const branch = commit === this.tipAtStart ? this.base.branch : await this.findTargetBranch(signal);
+    const since = conflicting?.base ?? point.base;
+    const newCommits = await listNewCommits({ publishDir: mirror.dir, signal }, since, commit, conflicts).catch(
+      () => [],
+    );
+    return { branch, commit, conflicts, newCommits };
+  }
+
+  get hasLentFiles(): boolean {
+    return this.#lentFiles.length > 0;
   }
 
   get mirror(): MirrorHandle {
@@ -169,7 +189,7 @@ export class Workspace {
   async makeReadable(): Promise<void> {
     // Ignore errors: if the agent removed the folder, the next read reports the error.
     await chmod(this.#context.root, 0o700).catch(() => {});
-    await makeReadableForGit([this.clone, this.sessionDir], findSkippableFolders(this.view.files));
+    await makeReadableForGit([this.clone, this.sessionDir, this.outputDir], findSkippableFolders(this.view.files));
   }
 
   /** Returns the workspace's disk usage in bytes. */
@@ -193,7 +213,7 @@ export class Workspace {
       await rename(request.publishDir, this.publishDir);
       this.#parents = snapshot.parents;
       this.#workflowFreeCommit = snapshot.changesWorkflows ? null : snapshot.commit;
-      this.#excludedLeftovers = [...new Set([...this.#excludedLeftovers, ...snapshot.excludedPaths])];
+      this.#excludedLeftovers = snapshot.excludedPaths;
       return snapshot;
     });
   }
@@ -344,10 +364,11 @@ export class Workspace {
     const isSessionOnly = isPlanning(this.#context.task.body);
     return bundleWork(
       {
-        outputDir: folder,
+        bundleDir: folder,
         snapshotRequest: request,
         existingCommit,
         sessionDir: this.sessionDir,
+        outputDir: this.outputDir,
         isSessionOnly,
         syncMirror,
       },
@@ -469,6 +490,7 @@ export class Workspace {
       ...this.#pending,
       submodules: submodules.mirrorDirsByPath,
       review: this.reviewTrailer,
+      trustsCommits: this.#context.trustsCommits === true,
       artifacts: this.#artifacts,
       lentFiles: this.#lentFiles,
       signal,

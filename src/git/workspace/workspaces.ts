@@ -53,7 +53,7 @@ export interface OpenWorkspaceRequest extends Attempt {
    */
   readonly retainedTaskId: TaskId | null;
   /**
-   * Earlier, already published work on the same pull request. Only the agent's session (its saved conversation) is
+   * Earlier, already published work on the same pull request. Only the agent's session and output are
    * restored from it.
    */
   readonly publishedWork: SavedCheckpoint | null;
@@ -262,8 +262,8 @@ export class Workspaces {
   ): Promise<Workspace> {
     const { task, identity, remote, signal } = request;
     const { root, lease } = folder;
-    const { clone, executorDir, sessionDir, savedWorkDir } = attemptPaths(root);
-    for (const dir of [executorDir, sessionDir]) await mkdir(dir);
+    const { clone, executorDir, sessionDir, outputDir, savedWorkDir } = attemptPaths(root);
+    for (const dir of [executorDir, sessionDir, outputDir]) await mkdir(dir);
     const commitConventions = await readCommitConventions(mirror.base.commit, { gitDir: mirror.dir, signal });
     const title = request.formatSubject(commitConventions.recentSubjects);
     const retainedScratch = join(root, 'kept');
@@ -279,7 +279,11 @@ export class Workspaces {
     await removeFolder(retainedScratch);
     const files = base === mirror.base.commit ? tipFiles : await listTreeFiles(base, { gitDir: mirror.dir, signal });
     const hasLfs = files.some(isAttributesFile) && (await usesLfs(mirror.dir, base, signal));
-    const work = { hasMerge: hasMerge(point), apply: () => checkOutStartPoint(clone, point, startRequest) };
+    let conflicts: readonly string[] = [];
+    const apply = async (): Promise<void> => {
+      conflicts = await checkOutStartPoint(clone, point, startRequest);
+    };
+    const work = { hasMerge: hasMerge(point), apply };
     const view = await openView({
       root,
       lease,
@@ -324,6 +328,7 @@ export class Workspaces {
       title,
       commitConventions,
       filesChangedSinceSession,
+      conflicts,
       point,
       files,
       view,
@@ -375,7 +380,7 @@ async function findDefaultBranch({ base, branches }: Mirror, { task, remote, sig
   return found.originDefaultBranch ?? ['main', 'master'].find((name) => branches.has(name)) ?? found.defaultBranch;
 }
 
-/** Restores the session of earlier, published work. Returns the files that changed on the branch since then. */
+/** Restores the session and the output of published work. Returns the files that changed since that session. */
 async function restoreSession(
   root: string,
   { dir, base }: Mirror,
@@ -383,6 +388,7 @@ async function restoreSession(
   signal: AbortSignal,
 ) {
   await restoreCheckpoint(root, dir, publishedWork, signal);
+  if (!publishedWork.hasSession) return null;
   const { savedWorkDir: gitDir } = attemptPaths(root);
   return changedPaths(publishedWork.commit, base.commit, { gitDir, signal });
 }
@@ -395,12 +401,13 @@ async function restoreCheckpoint(
 ): Promise<RestoredWork> {
   const scratch = join(root, 'restored');
   await mkdir(scratch, { recursive: true });
-  const { savedWorkDir: gitDir, sessionDir } = attemptPaths(root);
+  const { savedWorkDir: gitDir, sessionDir, outputDir } = attemptPaths(root);
   const unpackRequest = {
     ...savedWork,
     gitDir,
     mirrorDir,
     sessionDir: savedWork.hasSession ? sessionDir : null,
+    outputDir,
     scratch,
     signal,
   };

@@ -218,7 +218,12 @@ export const errorJsonSchema = z.object({
   error: z.object({ code: z.enum(ControlErrorCodes), message: z.string(), candidates: z.array(z.string()).optional() }),
 });
 
-export const diffReplySchema = z.object({ diff: z.string(), truncated: z.boolean() });
+export const diffReplySchema = z.object({
+  diff: z.string(),
+  truncated: z.boolean(),
+  /** The agent's description in Markdown, with its pictures as `data:` URLs by the targets of their links. */
+  description: z.object({ text: z.string(), pictures: z.record(z.string(), z.string()) }).optional(),
+});
 
 export const pageLinkRequestSchema = z.strictObject({ write: z.boolean().default(false) });
 /** An older peer omits `write`, and its links only read. */

@@ -69,7 +69,7 @@ test('what others have pushed to the branch meanwhile is merged, because a perso
   pc.personPushes({ 'work.txt': 'first\n' }, 'lexer');
   const { job, head } = handOver({ continues: { branch: 'lexer', pull: null } });
   const theirs = pc.personPushes({ 'theirs.txt': 'theirs\n' }, 'lexer');
-  await pc.start(`grep -q 'Others have pushed' && ${writes}`, job).published();
+  await pc.start(`grep -q 'merged into your files' && ${writes}`, job).published();
   expect(person(pc.origin, 'log', '-1', '--format=%P', 'lexer^')).toBe(`${head} ${theirs}`);
   expect(person(pc.origin, 'show', '--format=', '--name-only', 'lexer')).toBe('b.txt');
 });

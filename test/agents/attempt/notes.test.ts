@@ -53,6 +53,16 @@ describe('what people say while a command works', () => {
     expect(heard(1)).toContain('Take the left one.');
   });
 
+  test('keeps the work unpublished if the agent fails before it has answered', async () => {
+    const verify = `touch '${file('testing')}'; ${until('tested')}`;
+    const attempt = pc.start("! grep -q 'left one' && echo b > b.txt", jobFor(pc.task({ verify })));
+    await attempt.said(`verifying: ${verify}`);
+    attempt.agents.deliverNote(attempt.job.run, left);
+    allow('tested');
+    await attempt.reports.wait('failed');
+    expect(attempt.reports.of('ready')).toEqual([]);
+  });
+
   test('is not promised once the work is finished', async () => {
     allow('end');
     const attempt = pc.start(listens());

@@ -1,9 +1,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { downloadAttachments, withPullDescription } from '../../../src/agents/attempt/attachments.ts';
-import { buildPrompt, formatOriginalTask } from '../../../src/agents/attempt/prompt.ts';
-import { findPullTemplate } from '../../../src/agents/attempt/pull-template.ts';
+import { downloadAttachments } from '../../../src/agents/attempt/attachments.ts';
+import { formatOriginalTask } from '../../../src/agents/prompt/prompt.ts';
+import { findPullTemplate } from '../../../src/agents/prompt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
 import { withSection } from '../../../src/forge/text/description.ts';
 import { createVerdict } from '../../../src/project/testing/verdict.ts';
@@ -28,14 +28,14 @@ test('the agent fills in the repository’s template for pull requests', async (
   expect(await findPullTemplate(folder.path)).toBeNull();
   writeFileSync(join(folder.path, 'docs/PULL_REQUEST_TEMPLATE.md'), '## Why');
   const template = await findPullTemplate(folder.path);
-  expect(buildPrompt(taskFor('/r'), { checkCommands: [], pullTemplate: template, hints: [] })).toContain(
+  expect(plainPromptOf(taskFor('/r'), { textDuty: { type: 'write', template } })).toContain(
     'Fill in the template `docs/PULL_REQUEST_TEMPLATE.md`',
   );
 });
 
 test('without one, it fills in that of the organization', () => {
-  const about = { checkCommands: [], pullTemplate: { text: '## Why\n' }, hints: [] };
-  expect(buildPrompt(taskFor('/r'), about)).toContain('<template>\n## Why\n</template>');
+  const about = { textDuty: { type: 'write', template: { text: '## Why\n' } } } as const;
+  expect(plainPromptOf(taskFor('/r'), about)).toContain('<template>\n## Why\n</template>');
 });
 
 test('the agent gets a person’s prompt as trusted instructions', () => {
@@ -85,11 +85,9 @@ test('a pull request closes its issue, and the agent’s summary triggers nothin
   const task = taskFor('/r', { source, title: 'Fix\nit, fixes #45' });
   const verdict = createVerdict('not-run', { reason: 'there are no tests' });
   const { title, body } = formatPullRequest(task, 2, head, { summary: 'done @everyone\n```\nCloses #1', verdict }, 0);
-  expect(title).toBe('Fix it, fixes #\u200B45');
+  expect(title).toBe('Fix it, fixes issue #45');
   expect(body.split('\n\n')[0]).toBe('Closes #7.');
-  expect(body).toContain(
-    '\n\n### Summary by the agent\n\ndone @\u200Beveryone\n\n```\nCloses #\u200B1\n```\n\n### Checks by the mesh\n\n',
-  );
+  expect(body).toContain('\n\n### Summary by the agent\n\ndone @\u200Beveryone\n\n```\nCloses #\u200B1\n```\n\n');
   expect(body).toContain('Not verified: there are no tests.');
   expect(body.endsWith(`task \`${task.id.slice(0, 8)}\`.`)).toBe(true);
 });
@@ -184,7 +182,7 @@ test('attached files reach the agent under their own names, and other links and 
   expect(readFileSync(join(files, 'file-1-crash.log'), 'utf8')).toBe('It broke.');
 });
 
-test('a follow-up knows the issue and the description of its pull request, both as data', async () => {
+test('a follow-up knows the issue of its pull request, as data', () => {
   const issue = { type: 'issue', number: 7, url: 'u', author: 'ann', labels: [] as string[] } as const;
   const origin = formatOriginalTask(taskFor('/r', { source: issue, title: 'Greet', prompt: 'Say hello.' }).body);
   const source = {
@@ -196,11 +194,29 @@ test('a follow-up knows the issue and the description of its pull request, both 
     threads: [] as number[],
     origin,
   } as const;
-  const forge = { fetchPullDescription: async () => 'feat: greet\n\nIt says hello now.<!-- unseen -->' };
-  const prompt = plainPromptOf(await withPullDescription(taskFor('/r', { source, prompt: 'Rename it.' }), forge));
-  expect(prompt).toMatch(
-    /Rename it\..*<issue-text-\w+>\nIssue #7: Greet\n\nSay hello\..*It says hello now\.\n<\/issue-text/s,
+  expect(plainPromptOf(taskFor('/r', { source, prompt: 'Rename it.' }))).toMatch(
+    /Rename it\..*<issue-text-\w+>\nIssue #7: Greet\n\nSay hello\.\n<\/issue-text/s,
   );
-  const ofFork = taskFor('/r', { source: { ...source, fork: { owner: 'o', name: 'n', branch: 'b' } } });
-  expect(await withPullDescription(ofFork, forge)).toBe(ofFork);
+});
+
+test('a description fits on GitHub when each of its parts is as long as it can be', () => {
+  const paths = Array.from({ length: 500 }, (_, index) => `test/a-long-name-${index}.js`);
+  const failure = {
+    command: 'npm test',
+    folder: '',
+    exitDescription: 'failed',
+    output: 'x'.repeat(99_000),
+    newFailures: paths,
+  };
+  const description = {
+    summary: '$ '.repeat(50_000),
+    verdict: createVerdict('failed', { failures: Array.from({ length: 5 }, () => failure) }),
+    review: { by: 'codex', remarks: 9, details: 'y'.repeat(30_000) },
+    leftOut: { files: ['.github/workflows/ci.yml'], patch: '+x\n'.repeat(6_000) },
+    weakenedTests: { deletedFiles: paths, filesWithNewSkips: paths },
+    strayPaths: paths,
+  };
+  const { body } = formatPullRequest(taskFor('/r', { source }), 1, head, description, 0);
+  expect(body.length).toBeLessThan(65_536);
+  expect(body).toMatch(/^Closes #7.*Not ready.*Reviewed by codex.*Deleted tests.*changes to workflows.*Made by/s);
 });

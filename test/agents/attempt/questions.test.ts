@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hasNothingToDo, parseQuestion } from '../../../src/agents/attempt/questions.ts';
+import { hasNothingToDo, parseQuestion } from '../../../src/agents/prompt/last-message.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -34,6 +34,19 @@ describe('a question', () => {
   );
 });
 
+describe('a long last message arrives whole', () => {
+  const options = Array.from({ length: 400 }, (_, index) => `- Option ${index + 1}`).join('\n');
+  const list = "seq -f '- Option %g' 400";
+
+  test.each([
+    [`${list}; echo 'QUESTION: Which one?'`, 'failed', `${options}\nWhich one?`],
+    [`${list}; echo 'Which one?'; exit 10`, 'failed', `${options}\nWhich one?`],
+    [`echo 'NOTHING TO DO: We could:'; ${list}`, 'done', `We could:\n${options}`],
+  ] as const)('%s', async (command, type, summary) => {
+    expect((await pc.start(command).reports.wait(type)).summary).toBe(summary);
+  });
+});
+
 describe('a plan', () => {
   const planOf = (command: string) =>
     pc.start(command, jobFor(pc.task({ source: { type: 'prompt', plan: 'wanted' } }))).reports.wait('failed');
@@ -60,7 +73,10 @@ describe('an agent that finds the work called off', () => {
     const command = `grep -q 'may call the work off' || exit 1; echo half > b.txt; echo '${answer}'`;
     const task = pc.task({ prompt: 'I will fix this myself', source: { type: 'prompt', ...(plan && { plan }) } });
     const { reports } = pc.start(command, jobFor(task));
-    expect(await reports.wait('done')).toMatchObject({ summary: answer, result: { commit: null, nothingToDo: true } });
+    expect(await reports.wait('done')).toMatchObject({
+      summary: 'You will fix this yourself.',
+      result: { commit: null, nothingToDo: true },
+    });
     expect(reports.of('ready')).toEqual([]);
   });
 

@@ -103,6 +103,6 @@ describe('a follow-up on a pull request', () => {
     const [before, after] = callsOf(cli).filter(({ prompt }) => prompt !== '');
     const id = before?.args[before.args.indexOf('--session-id') + 1];
     expect(after?.args).toEqual(expect.arrayContaining(['--resume', id]));
-    expect(after?.prompt).toContain('No file has changed since your last work on it.');
+    expect(after?.prompt).toMatch(/^There is more to do(?!.*Changed since)/);
   });
 });

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { markAsMeshRules } from '../../../src/agents/attempt/mesh-rules.ts';
+import { markAsMeshRules } from '../../../src/agents/prompt/mesh-rules.ts';
 import { findConversation } from '../../../src/cli/work/conversations/find.ts';
 import { exportConversation } from '../../../src/cli/work/conversations/transfer.ts';
 import type { Env } from '../../support/cli.ts';

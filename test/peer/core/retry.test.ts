@@ -198,6 +198,23 @@ describe('an agent that asks a question', () => {
     expect(job?.task.body.answers).toEqual([{ question: 'Which client?', answer: 'The new one.' }]);
   });
 
+  const nothing = { branch: 'b', commit: null, pullRequest: null, nothingToDo: true } as const;
+  it.each([asks, { type: 'done', result: nothing, costUsd: null } as const])(
+    'gets its whole message back with the reply ($type)',
+    (report) => {
+      const summary = Array.from({ length: 900 }, (_, index) => `Option ${index}.`).join(' ');
+      const world = new World(five, {
+        agent: ({ task }) => [[100, task.body.round === 1 ? { ...report, summary } : readyToPush]],
+      });
+      world.runFor(100);
+      const task = submitted(world, world.submit('alpha', { key }));
+      world.runFor(minutes);
+      const next = submitted(world, world.command('gamma', { type: 'retry', task, words: 'The last one.' }));
+      untilPhase(world, next, 'done');
+      expect(jobsOf(world, next)[0]?.task.body.answers).toMatchObject([{ message: summary, answer: 'The last one.' }]);
+    },
+  );
+
   it('goes on after an answer before tasks that already wait', () => {
     const started: string[] = [];
     const agent: AgentScript = ({ task: { body } }) => {

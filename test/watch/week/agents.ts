@@ -1,6 +1,6 @@
 import { Notes } from '../../../src/agents/attempt/notes.ts';
-import { formatTaskText } from '../../../src/agents/attempt/prompt.ts';
 import { type AttemptResult, failedResult, withSummary } from '../../../src/agents/attempt-result.ts';
+import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
 import { ExistingBranchPublisher } from '../../../src/agents/publish/existing-branch.ts';
 import { Grants } from '../../../src/agents/publish/grants.ts';
 import { NewBranchPublisher } from '../../../src/agents/publish/new-branch.ts';
@@ -121,6 +121,8 @@ export class Attempt {
       grants: this.grants,
       report: this.#report,
       getNewCommentIds: () => this.notes.commentIds,
+      getOutputDir: () => null,
+      hadSecrets: () => false,
       getCostUsd: () => null,
       getModels: () => [],
       backoffMs: [1_000, 5_000],

@@ -1,5 +1,5 @@
 /** The five rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
-import { formatTaskText } from '../../../src/agents/attempt/prompt.ts';
+import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
 import type { Notice } from '../../../src/daemon/notify/notice.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { notesWithText } from '../../../src/protocol/state.ts';

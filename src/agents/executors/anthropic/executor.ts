@@ -134,7 +134,7 @@ export class AnthropicExecutor implements Executor {
       prompt,
       followUp,
       cwd: sandboxCwd,
-      attachmentsDir: join(context.folder, attachmentsFolderName),
+      extraDirs: [join(context.folder, attachmentsFolderName), context.outputDir ?? []].flat(),
       sessionDir,
       turns: limits.turns,
       commandMs: Math.floor(limits.idleMs * commandTimeoutFraction),

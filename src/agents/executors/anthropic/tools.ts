@@ -22,12 +22,12 @@ export interface Toolset {
  * deny rule like `Bash(rm:*)` removes the whole tool.
  */
 export function createToolset(
-  { cwd, attachmentsDir, tools: allowedTools, disallowedTools, commandMs }: AgentRequest,
+  { cwd, extraDirs, tools: allowedTools, disallowedTools, commandMs }: AgentRequest,
   instructions: RepositoryInstructions,
 ): Toolset {
   const allowedNames = allowedTools === null ? null : new Set(allowedTools.map((name) => name.toLowerCase()));
   const deniedNames = new Set(disallowedTools.map((rule) => rule.replace(/\(.*/s, '').toLowerCase()));
-  const tools = betaAgentToolset20260401({ workdir: cwd, allowedRoots: [attachmentsDir, tmpdir()] })
+  const tools = betaAgentToolset20260401({ workdir: cwd, allowedRoots: [...extraDirs, tmpdir()] })
     .filter((tool) => (allowedNames === null || allowedNames.has(nameOf(tool))) && !deniedNames.has(nameOf(tool)))
     .map((tool) => (nameOf(tool) === 'bash' ? withRestart(withTimeout(tool, commandMs)) : tool))
     .map((tool) => (nameOf(tool) === 'read' ? withInstructions(tool, instructions) : tool));

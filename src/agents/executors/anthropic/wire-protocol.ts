@@ -18,7 +18,8 @@ export const agentRequestSchema = z.object({
   /** The message that continues the session in `sessionDir`. Null starts a new session. */
   followUp: z.string().nullable(),
   cwd: z.string(),
-  attachmentsDir: z.string(),
+  /** The folders outside the clone that the file tools reach. */
+  extraDirs: z.array(z.string()),
   sessionDir: z.string(),
   /** Maximum number of model calls. */
   turns: z.number(),

@@ -37,7 +37,7 @@ export async function buildCodexCommand(
   await writeFile(stdin, text);
   await symlink(await prepareSession(sessionDir, resumedId !== null), join(codexHome, 'sessions'));
   const access = await cli.setUpAccess(codexHome);
-  const sandboxConfig = isConfined || !cli.hasBuiltInSandbox ? noSandboxConfig : await builtInSandboxConfig(cwd);
+  const sandboxConfig = isConfined || !cli.hasBuiltInSandbox ? noSandboxConfig : await builtInSandboxConfig(context);
   await copySkills(context.personal ?? emptyPersonalConfig, join(codexHome, 'skills'));
   const isRepositoryTrusted = isConfined && access.sandboxNeeds.login === undefined;
   const config = { ...(await buildConfig(context, cli, isRepositoryTrusted)), ...sandboxConfig, ...access.config };
@@ -134,13 +134,13 @@ const noSandboxConfig = { sandbox_mode: 'danger-full-access' } as const;
  * Configures the CLI's built-in sandbox. The agent must be able to write and commit in its clone. Network access is on,
  * because even a test against a local server needs it.
  */
-async function builtInSandboxConfig(cwd: string) {
+async function builtInSandboxConfig({ cwd, outputDir }: ExecutorContext) {
   const root = await findRepositoryRoot(cwd);
   return {
     sandbox_mode: 'workspace-write',
     sandbox_workspace_write: {
       network_access: true,
-      writable_roots: [root, join(root, '.git')],
+      writable_roots: [root, join(root, '.git'), outputDir ?? []].flat(),
       // Keep the CLI's sandbox out of the shared /tmp, where it would leave empty folders such as `.git`. The agent has
       // a private TMPDIR instead.
       exclude_slash_tmp: true,

@@ -1,13 +1,13 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { z } from 'zod';
-import { isApproval, planLengthOf } from '../../../protocol/plan.ts';
+import { findSummary, isApproval, planLengthOf } from '../../../protocol/plan.ts';
 import { type ContinuedBranch, type Draft, draftOf, handoverOf, withEarlierWork } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
 import { shortTaskId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { promptKey } from '../../../protocol/values/task-key.ts';
 import { warnAboutRepeating } from '../../../view/follow-ups.ts';
-import { applyRetry } from '../../core/requests/next-round.ts';
+import { applyRetry, withMessage } from '../../core/requests/next-round.ts';
 import type { Reply, TaskView } from '../../core/step/io.ts';
 import type { PeerService } from '../../service.ts';
 import { ControlError } from '../errors.ts';
@@ -28,7 +28,7 @@ export interface RetryResult {
  * Lets the work go on, in whatever state it is (B4 in docs/handover.md):
  *
  * - An open task gets the user's text as a note.
- * - A failed task gets its next round, which continues the saved work.
+ * - A failed task gets its next round, which continues the saved work. So does a task that has only answered.
  * - Published work gets a round on the same branch. Only a retry of work that is no draft repeats it on a new branch.
  */
 export async function retryTask(service: PeerService, found: TaskView, request: RetryRequest): Promise<RetryResult> {
@@ -50,7 +50,7 @@ export async function retryTask(service: PeerService, found: TaskView, request: 
     if (reply !== null) return { reply };
     throw new ControlError('conflict', 'the task has just ended: try again');
   }
-  if (goesOn && state.phase.name === 'done') {
+  if (goesOn && state.phase.name === 'done' && !state.phase.result.nothingToDo) {
     if (openBranch === null) return { reply: { type: 'refused', reason: noBranchReason } };
     return { reply: await continueBranch(service, lineage, openBranch, request) };
   }
@@ -82,7 +82,7 @@ async function continueBranch(
   const origin = tasks.findLast(({ task }) => task.body.source.type !== 'pull');
   // The published work has dealt with the earlier answers.
   const { answers: _, ...earlierDraft } = origin ? draftOf(origin.task) : toPromptDraft(newest, continues);
-  const draft = withEarlierWork(applyRetry(earlierDraft, request), { continues });
+  const draft = withEarlierWork(withMessage(applyRetry(earlierDraft, request), findSummary(newest)), { continues });
   const reply = await service.sendCommand({ type: 'submit', draft, again: true });
   if (reply.type !== 'existing') return reply;
   return { type: 'refused', reason: `task ${reply.task.slice(0, 8)} works on the same request: answer that task` };

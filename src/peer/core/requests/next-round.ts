@@ -1,4 +1,4 @@
-import { findPlan } from '../../../protocol/plan.ts';
+import { findPlan, findSummary } from '../../../protocol/plan.ts';
 import {
   buildsOnEarlierWork,
   type Draft,
@@ -27,10 +27,24 @@ export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, q
   const draft = { ...draftOf(task), ...(trigger && source.type === 'issue' && { source: { ...source, trigger } }) };
   const plan = findPlan(entry);
   if (plan !== null && question !== null) return answerPlan(draft, command, question, plan, notesWithText(state));
-  if (state.phase.name === 'failed') return applyRetry(draft, command, question, notesWithText(state));
+  const message = (command.answer ?? command.words) === undefined ? null : findSummary(entry);
+  if (state.phase.name === 'failed')
+    return withMessage(applyRetry(draft, command, question, notesWithText(state)), message);
+  if (state.phase.name === 'done' && state.phase.result.nothingToDo)
+    return withMessage(applyRetry(draft, command), message);
   // Repeating finished work is new work, so it leaves the branch that it had added to.
   const isRepeat = state.phase.name === 'done' && handoverOf(draft) === null && buildsOnEarlierWork(draft);
   return applyRetry(isRepeat ? withEarlierWork(draft, {}) : draft, command);
+}
+
+/** Adds the agent's message to the user's reply, because the next agent may not have the conversation. */
+export function withMessage(draft: Draft, message: string | null): Draft {
+  if (message === null || draft.answers === undefined) return draft;
+  const lastIndex = draft.answers.length - 1;
+  const answers = draft.answers.map(({ message: _, ...entry }, index) =>
+    index < lastIndex ? entry : { ...entry, message: message.slice(0, Limits.plan) },
+  );
+  return { ...draft, answers };
 }
 
 /** Builds the round after a plan. Unless the user approves the plan, that round only presents a new one. */

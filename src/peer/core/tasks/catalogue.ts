@@ -354,6 +354,6 @@ export const endedWithoutResult = ({ phase }: TaskState): boolean =>
 const isSameHistoryEvent = (a: TaskHistoryEvent, b: TaskHistoryEvent): boolean =>
   a.at === b.at && a.by === b.by && a.event === b.event && a.detail === b.detail;
 
-/** Whether the task published its work and saved its agent session, so that the work can go on with it. */
+/** Whether the task published its work and saved its agent's session or output, so that the work can go on with it. */
 export const hasResumableSession = ({ phase, checkpoint }: TaskState): boolean =>
-  phase.name === 'done' && (checkpoint?.session ?? null) !== null;
+  phase.name === 'done' && checkpoint !== null && (checkpoint.session !== null || checkpoint.output === true);

@@ -111,7 +111,7 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
         ...(question !== undefined && { question: question.slice(0, Limits.question) }),
         ...(plan !== undefined && { planLength: plan.length }),
       };
-      return { outcome, costUsd: costUsd ?? fallbackCostUsd, text: plan };
+      return { outcome, costUsd: costUsd ?? fallbackCostUsd, text: plan ?? report.summary };
     }
     case 'refused':
       return { outcome: { type: 'refused', why: report.why }, costUsd: fallbackCostUsd };

@@ -1,0 +1,50 @@
+import { nullIfFailed } from '../../forge/errors.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import { isHandover, type Job } from '../../protocol/agent.ts';
+import { existingBranchOf } from '../../protocol/record.ts';
+import { noSandbox } from '../../sandbox/sandbox.ts';
+import { writePresentText } from '../description/present-text.ts';
+import { parseAgentSection } from '../description/section.ts';
+import { findPullTemplate } from '../prompt/pull-template.ts';
+import type { PromptContext, TextDuty } from '../prompt/rules.ts';
+import { findScreenshotCommand } from '../prompt/screenshot.ts';
+import type { AttemptTests } from '../testing/attempt-tests.ts';
+import type { AttemptResources } from './job-deps.ts';
+
+interface PromptDeps extends AttemptResources {
+  readonly job: Job;
+  readonly workspace: Workspace;
+  readonly tests: AttemptTests;
+  /** Why the forge rejected earlier commits. */
+  readonly forgeRejections: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+/** Gathers what the prompt says about a clone that is set up, and writes the file that it names. */
+export async function preparePromptContext(deps: PromptDeps): Promise<PromptContext> {
+  const { workspace, sandbox, tests, preflight, forgeRejections, signal } = deps;
+  return {
+    isConfined: sandbox.name !== noSandbox.name,
+    outputDir: workspace.outputDir,
+    textDuty: await prepareTextDuty(deps),
+    screenshotCommand: await findScreenshotCommand(sandbox),
+    merge: await workspace.describeMerge(signal),
+    checkCommands: tests.commandLines,
+    hints: [...workspace.agentHints, ...tests.setupNotes, ...preflight.promptNotes, ...forgeRejections],
+  };
+}
+
+async function prepareTextDuty({ job, workspace, forge, defaultPullTemplate }: PromptDeps): Promise<TextDuty> {
+  const branch = existingBranchOf(job.task.body);
+  if (!forge.opensPullRequests || branch?.pull === null) return { type: 'no-pull' };
+  if (branch === null) {
+    const template = await findPullTemplate(workspace.clone);
+    const text = template === null ? await defaultPullTemplate : null;
+    return { type: 'write', template: text === null ? template : { text } };
+  }
+  // The author of a fork is untrusted, and can edit the description after a maintainer has read it.
+  const request = branch.followUp?.fork === undefined ? forge.fetchPullText?.(branch.pull.number) : undefined;
+  const text = request === undefined ? null : await nullIfFailed(request);
+  await writePresentText(workspace.outputDir, text, workspace.hasEarlierWork && !isHandover(job));
+  return text === null ? { type: 'leave' } : { type: 'update', isEdited: parseAgentSection(text).isEdited };
+}

@@ -1,0 +1,94 @@
+/** Reads what an agent has left for reviewers in `PEER_OUTPUT_DIR`. Nothing in that folder is trusted. */
+import { lstat, realpath } from 'node:fs/promises';
+import { basename, dirname, join, normalize } from 'node:path';
+import { unescape as decodePercent } from 'node:querystring';
+import { messageOf } from '../../base/exit.ts';
+import { exists } from '../../base/files/inspect.ts';
+import { readRegularBytes } from '../../base/files/regular-file.ts';
+import { inlineCode } from '../../base/lines.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import { decodeText } from '../../base/user-input/text-file.ts';
+import type { Picture } from '../../forge/code-host.ts';
+import { findLinks } from '../../forge/text/rewrite.ts';
+
+export const textFileName = 'pull-request.md';
+export const maxPictures = 6;
+const maxPictureBytes = 5 * 1024 ** 2;
+const maxTextBytes = 1024 ** 2;
+
+export interface AgentOutput {
+  /** Null if the first line is not a title. */
+  readonly title: string | null;
+  /** Empty if the agent wrote none. */
+  readonly body: string;
+  /** By the target of their link in `body`. */
+  readonly pictures: ReadonlyMap<string, Picture>;
+  /** One sentence for each file that is left out. */
+  readonly notices: readonly string[];
+}
+
+export const noOutput: AgentOutput = { title: null, body: '', pictures: new Map(), notices: [] };
+
+export const formatLeftOut = (name: string, reason: string): string =>
+  `${inlineCode(name, 80)} is left out: ${reason}.`;
+
+export async function readOutput(folder: string): Promise<AgentOutput> {
+  if (!(await exists(join(folder, textFileName)))) return noOutput;
+  try {
+    const { text } = decodeText(await readInside(folder, textFileName, maxTextBytes), maxTextBytes);
+    const { title, body } = splitTitle(secrets.redact(text));
+    return { title, body, ...(await readLinkedPictures(folder, body)) };
+  } catch (error) {
+    return { ...noOutput, notices: [formatLeftOut(textFileName, messageOf(error))] };
+  }
+}
+
+export function splitTitle(text: string): Pick<AgentOutput, 'title' | 'body'> {
+  const [line = '', title = ''] = /^\s*#[ \t]+(.*)/.exec(text) ?? [];
+  return { title: title.trim() || null, body: text.slice(line.length).trim() };
+}
+
+async function readLinkedPictures(folder: string, body: string) {
+  const pictures = new Map<string, Picture>();
+  const notices: string[] = [];
+  const targets = findLinks(body)
+    .filter(({ isImage, target }) => !/^(?:\w+:|\/\/)/.test(target) && (isImage || /\.(?:png|jpe?g)$/i.test(target)))
+    .map(({ target }) => target);
+  for (const target of new Set(targets)) {
+    // An absolute path may be that of an earlier attempt.
+    const name = decodePercent(target).replace(/^(?:\$\{?PEER_OUTPUT_DIR\}?|\/.*\/output)\//, '');
+    try {
+      if (pictures.size === maxPictures) throw new Error(`a description has at most ${maxPictures} pictures`);
+      pictures.set(target, await readPicture(folder, name));
+    } catch (error) {
+      notices.push(formatLeftOut(name, messageOf(error)));
+    }
+  }
+  return { pictures, notices };
+}
+
+/** Throws an error that says why the file cannot be attached. */
+export async function readPicture(folder: string, path: string): Promise<Picture> {
+  const bytes = await readInside(folder, path, maxPictureBytes);
+  const content = bytes.toString('latin1');
+  const isPng = content.startsWith('\x89PNG\r\n\x1a\n');
+  if (!isPng && !content.startsWith('\xff\xd8\xff')) throw new Error('it is not a PNG or JPEG picture');
+  if (secrets.findInFileChunk(content).length > 0) throw new Error('it contains a secret');
+  const stem = basename(path)
+    .replace(/\.\w*$/, '')
+    .replaceAll(/[^\w-]+/g, '-')
+    .slice(0, 80);
+  return isPng ? { name: `${stem}.png`, type: 'image/png', bytes } : { name: `${stem}.jpg`, type: 'image/jpeg', bytes };
+}
+
+/** A link anywhere on the path could lead to a file that only the peer may read. */
+async function readInside(folder: string, name: string, maxBytes: number): Promise<Buffer> {
+  const path = join(await realpath(dirname(folder)), basename(folder), name);
+  const stats = /^(?:\.\.)?\//.test(normalize(name)) ? null : await lstat(path).catch(() => null);
+  if (stats === null) throw new Error('it is not in the output folder');
+  if ((await realpath(path).catch(() => null)) !== path) throw new Error('it is a link');
+  if (stats.size > maxBytes) throw new Error(`it is larger than ${maxBytes / 1024 ** 2} MB`);
+  const bytes = await readRegularBytes(path, maxBytes);
+  if (bytes === null) throw new Error('it is not a regular file');
+  return bytes;
+}

@@ -1,0 +1,107 @@
+import { limitList } from '../../base/console-text.ts';
+import { withRetries } from '../../base/retry.ts';
+import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import { nullIfFailed } from '../../forge/errors.ts';
+import type { Forge } from '../../forge/forge.ts';
+import { stripInvisible } from '../../forge/text/invisible.ts';
+import { type AgentOutput, formatLeftOut } from './output.ts';
+import { findShownPictures, type TextChange } from './present-text.ts';
+import {
+  type AgentSection,
+  formatAgentSection,
+  hashOf,
+  maxDescriptionLength,
+  maxTextLength,
+  parseAgentSection,
+  sanitizeToFit,
+  versionOf,
+} from './section.ts';
+
+export interface UpdateDeps {
+  readonly forge: Pick<Forge, 'fetchPullText' | 'updatePullText' | 'uploadPicture' | 'isPrivate'>;
+  /** Whether an agent of this work had lent files or passed secrets. No mask can read a picture. */
+  readonly hadSecrets: () => boolean;
+  /** The delay before each retry of a request to the forge. */
+  readonly backoffMs: readonly number[];
+  readonly signal: AbortSignal;
+}
+
+/** For the markers, with the addresses of the pictures. */
+const markerRoom = 2_000;
+
+export const toPullTitle = (title: string): string => sanitizeLineForForge(secrets.redact(stripInvisible(title)), 250);
+
+export const withNotices = (body: string, notices: readonly string[]): string =>
+  [body, ...limitList(notices, 10)].join('\n\n').trim();
+
+/**
+ * Puts the agent's title, text and pictures on a pull request. What a person has edited changes only if `isRequested`.
+ * Returns a sentence that says why the text stays, or null. A refusal never fails the work, which is already pushed.
+ */
+export async function updateText(
+  deps: UpdateDeps,
+  pull: number,
+  change: TextChange,
+  isRequested: boolean,
+): Promise<string | null> {
+  const { forge } = deps;
+  const stays = (reason: string): string => `The title and the description stay as they are: ${reason}.`;
+  const fetchSection = async () => {
+    const text = await tryRequest(deps, async () => forge.fetchPullText?.(pull));
+    return text ? parseAgentSection(text) : null;
+  };
+  const first = await fetchSection();
+  if (first === null) return stays('they could not be read');
+  if (first.isEdited && !isRequested) return stays('a person has edited them');
+  const uploaded =
+    change.body === '' || versionOf(first) !== change.version ? null : await uploadPictures(deps, pull, change, first);
+  // Uploads take time.
+  const present = uploaded?.uploads.size ? await fetchSection() : first;
+  if (present === null) return stays('they could not be read');
+  if (versionOf(present) !== change.version)
+    return present.isEdited ? stays('a person edited them while the agent worked') : null;
+  const { before, after, isMarked, isEdited } = present;
+  const room = Math.min(maxTextLength, maxDescriptionLength - markerRoom - before.length - after.length);
+  const title = change.title === null ? present.title : toPullTitle(change.title);
+  const text =
+    uploaded === null
+      ? present.text
+      : sanitizeToFit(withNotices(change.body, uploaded.notices), uploaded.addresses, room);
+  const section = isMarked
+    ? formatAgentSection({ title, text, uploads: (uploaded ?? present).uploads, isEdited })
+    : restoreLines(text, present.text);
+  const body = [before, section, after].filter(Boolean).join('\n\n');
+  const update = async () => forge.updatePullText?.(pull, { body, ...(title !== present.title && { title }) });
+  return (await tryRequest(deps, update)) === null ? stays('the server refused the change') : null;
+}
+
+const tryRequest = <T>({ backoffMs, signal }: UpdateDeps, request: () => Promise<T>): Promise<T | null> =>
+  nullIfFailed(withRetries(request, backoffMs, signal));
+
+/** In a person's own description, a line such as `Fixes #3` keeps its effect. */
+function restoreLines(text: string, original: string): string {
+  const lines = new Set(original.split('\n'));
+  return text.replaceAll(/^.+$/gm, (line) => (lines.has(stripInvisible(line)) ? stripInvisible(line) : line));
+}
+
+async function uploadPictures(deps: UpdateDeps, pull: number, output: AgentOutput, present: AgentSection) {
+  const { forge } = deps;
+  const addresses = findShownPictures(present.text);
+  const uploads = new Map<string, string>();
+  const notices = [...output.notices];
+  const mayUpload = !deps.hadSecrets() || (await tryRequest(deps, async () => forge.isPrivate?.())) === true;
+  const reason = mayUpload
+    ? 'the server refused the upload'
+    : 'the agent had access to secrets, and this repository is public';
+  for (const [target, picture] of output.pictures) {
+    const hash = hashOf(picture.bytes);
+    const upload = async () => (mayUpload ? forge.uploadPicture?.(pull, picture) : null);
+    const url = uploads.get(hash) ?? present.uploads.get(hash) ?? (await nullIfFailed(upload()));
+    if (url) {
+      addresses.set(target, url);
+      uploads.set(hash, url);
+    } else notices.push(formatLeftOut(picture.name, reason));
+  }
+  return { addresses, uploads, notices };
+}

@@ -1,0 +1,41 @@
+import { realpath } from 'node:fs/promises';
+import { delimiter } from 'node:path';
+import { shellQuote } from '../../base/console-text.ts';
+import { readFileHead } from '../../base/files/inspect.ts';
+import { isSystemPath } from '../../sandbox/files/system-files.ts';
+import { findExecutable } from '../../sandbox/processes/search-path.ts';
+import { noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
+
+const browsers = [
+  'chromium',
+  'chromium-browser',
+  'google-chrome',
+  'microsoft-edge',
+  '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome',
+];
+
+/** Returns a command that takes a screenshot of the address after it, or null if no browser runs in this sandbox. */
+export async function findScreenshotCommand(
+  sandbox: Pick<Sandbox, 'name' | 'isInPlace'>,
+  searchPath = process.env.PATH ?? '',
+): Promise<string | null> {
+  const isConfined = sandbox.name !== noSandbox.name;
+  // sandbox-runtime denies the sockets and services that Chromium needs.
+  if (isConfined && sandbox.isInPlace) return null;
+  for (const name of browsers) {
+    const file = await findExecutable(searchPath.split(delimiter), name);
+    const path = file && (await realpath(file));
+    if (path === null || (isConfined && !isSystemPath(path))) continue;
+    // Ubuntu's Chromium is a snap, which neither starts in a sandbox nor writes to hidden folders.
+    if (/\bsnap\b/.test(`${path} ${await readFileHead(path)}`)) continue;
+    return [
+      shellQuote(path),
+      '--headless',
+      // Chromium's own sandbox does not start inside ours, or as root.
+      ...(isConfined || process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+      '--log-level=3 --hide-scrollbars --virtual-time-budget=3000 --user-data-dir="$(mktemp -d)"',
+      '--window-size=1280,800 --screenshot="$PEER_OUTPUT_DIR/after.png"',
+    ].join(' ');
+  }
+  return null;
+}

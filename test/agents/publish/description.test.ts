@@ -1,0 +1,160 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { secrets } from '../../../src/base/secrets/secrets.ts';
+import { ForgeError } from '../../../src/forge/errors.ts';
+import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
+import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
+import { type Attempt, asModel, usePc, validMs } from '../pc.ts';
+import { jobFor, savedWork } from '../support.ts';
+
+const pc = usePc();
+beforeEach(() => pc.opensPullRequests());
+
+const file = '"$PEER_OUTPUT_DIR/pull-request.md"';
+const describes = (text: string): string => `printf '%s' '${text}' > ${file}`;
+const draws = (name: string, content = name): string =>
+  String.raw`printf '\211PNG\r\n\032\n${content}' > "$PEER_OUTPUT_DIR/${name}"`;
+const showsCart = `echo b > b.txt; ${draws('cart.png')}; ${describes('# Show the cart\n\nIt is blue.\n\n![Cart](cart.png)')}; echo Chatter.`;
+const shownCart = 'It is blue.\n\n![Cart](https://forge.example/pictures/1)';
+const pull = () => pc.forge.pulls[0] ?? expect.unreachable();
+const key = `sk-proj-${'OUTPUT7'.repeat(5)}`;
+
+describe('pull-request.md', () => {
+  test('gives the title, the text and the pictures that it links to', async () => {
+    const { job, published } = pc.start(`${showsCart}; ${draws('other.png')}`);
+    await published();
+    expect(pull()).toMatchObject({ title: 'Show the cart', body: expect.stringContaining(shownCart) });
+    expect(pull().body).not.toContain('Chatter');
+    expect(pc.forge.uploads).toMatchObject([{ name: 'cart.png', type: 'image/png' }]);
+    expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
+  });
+
+  test('carries no secret, and nothing in it acts', async () => {
+    secrets.registerVariables({ SHOP_KEY: key });
+    const text = `\uFEFF# Fixes #4 ${key}\r\n\r\nCloses #5 @all [skip ci] ![x](https://example.org/x.png) <img src=x>\r\n\`\`\`\r\n${key}\r\n<!-- issue-mesh:text-end -->`;
+    const { published, reports } = pc.start(`echo b > b.txt; ${describes(text)}`);
+    await published();
+    expect(pull().title).toBe('Fixes issue #4 ***');
+    expect(pull().body).not.toMatch(/OUTPUT7|Closes #5|@all|\[skip ci|example\.org|<img/);
+    expect(pull().body.match(/^<!-- issue-mesh:text-end/gm)).toHaveLength(1);
+    expect(reports.lastCheckpoint?.output).toBeUndefined();
+  });
+
+  test('names each file that is left out', async () => {
+    const good = [1, 2, 3, 4, 5, 6, 7].map((number) => `${number}.png`);
+    const links = ['big.png', 'link.png', 'here/1.png', 'text.png', '../x.png', ...good].map((name) => `![](${name})`);
+    const others =
+      'cd "$PEER_OUTPUT_DIR"; head -c 6000000 /dev/zero > big.png; ln -s 1.png link.png; ln -s . here; echo x > text.png; cp 1.png ../x.png';
+    pc.forge.failures.push({ by: 'upload', error: new ForgeError('not-found', 'no', 'none', 404) });
+    await pc
+      .start(['echo b > b.txt', ...good.map((name) => draws(name)), others, describes(links.join(' '))].join('; '))
+      .published();
+    expect(pc.forge.uploads).toHaveLength(5);
+    expect(pull().body.match(/.* is left out.*/g)).toEqual([
+      '`big.png` is left out: it is larger than 5 MB.',
+      '`link.png` is left out: it is a link.',
+      '`here/1.png` is left out: it is a link.',
+      '`text.png` is left out: it is not a PNG or JPEG picture.',
+      '`../x.png` is left out: it is not in the output folder.',
+      '`7.png` is left out: a description has at most 6 pictures.',
+      '`1.png` is left out: the server refused the upload.',
+    ]);
+  });
+
+  test.each([
+    ['private', shownCart],
+    ['public', 'the agent had access to secrets, and this repository is public'],
+  ])('of an agent with secrets is published in a %s repository by the next attempt', async (visibility, text) => {
+    pc.forge.isPublic = visibility === 'public';
+    const first = pc.start(showsCart, jobFor(pc.task()), { sandboxes: { ...noSandboxFactory, passesSecrets: true } });
+    const { commit, expectedTip } = await first.reports.wait('ready');
+    first.agents.publish(first.job.run, 'push', validMs);
+    await first.reports.wait('ready', 2);
+    const saved = savedWork(first.job.task, await first.handedOver());
+    await pc.start(asModel('exit 1'), { ...jobFor(first.job.task, 2, { commit, expectedTip }), saved }).answered();
+    expect(pull()).toMatchObject({ title: 'Show the cart', body: expect.stringContaining(text) });
+    expect(pc.forge.uploads).toHaveLength(pc.forge.isPublic ? 0 : 1);
+  });
+});
+
+describe('a follow-up', () => {
+  let first: Attempt;
+  beforeEach(async () => {
+    first = pc.start(showsCart);
+    await first.published();
+  });
+
+  function followUp(command: string, why: 'reviews' | 'checks' = 'reviews', changes: Partial<TaskBody> = {}): Attempt {
+    const { task } = first.job;
+    const source = { type: 'pull', number: 1, url: 'u', branch: resultBranchOf(task), why } as const;
+    const savedSession = savedWork(task, first.reports.lastCheckpoint) ?? undefined;
+    const title = 'Answer the comments on #1: Show the cart';
+    return pc.start(
+      command,
+      jobFor(
+        pc.task({ title, source: { ...source, threads: why === 'reviews' ? [5] : [] }, savedSession, ...changes }),
+      ),
+    );
+  }
+  const personEdits = () =>
+    pc.forge.updatePullText(1, { body: pull().body.replace('blue.', 'navy.<!-- unseen -->').replaceAll('\n', '\r\n') });
+
+  test('gets the present text, and changes it without a commit or a second upload', async () => {
+    await followUp(`cp ${file} ${pc.folder}/given; ${describes('# Show the basket\n\n![New](cart.png)')}`).answered();
+    expect(readFileSync(join(pc.folder, 'given'), 'utf8')).toBe(
+      '# Show the cart\n\nIt is blue.\n\n![Cart](cart.png)\n',
+    );
+    expect(pull().title).toBe('Show the basket');
+    expect(pull().body).toMatch(/-->\n\n!\[New\]\(\S+pictures\/1\)\n\n<!--.*Not verified.*Made by/s);
+    expect([pc.forge.pushes.length, pc.forge.uploads.length]).toEqual([1, 1]);
+  });
+
+  test('replaces a picture that is taken again, and has a commit subject of its own', async () => {
+    await followUp(`echo c > c.txt; ${draws('cart.png', 'new')}`, 'checks').answered();
+    expect(pull().body).toContain('![Cart](https://forge.example/pictures/2)');
+    expect(pc.onBranch(first.job.task, 'log', '-1', '--format=%s')).toBe('Make the checks pass');
+  });
+
+  test.each([
+    ['checks', 'navy'],
+    ['reviews', 'red'],
+  ] as const)('for %s leaves a person’s text %s', async (why, colour) => {
+    await personEdits();
+    await followUp(
+      `grep -q 'only if you are asked' && ! grep unseen ${file} && echo c > c.txt && ${describes('It is red.')}`,
+      why,
+    ).answered();
+    expect(pull().body).toContain(`It is ${colour}.`);
+  });
+
+  test('keeps what a person edits meanwhile, and says so', async () => {
+    const attempt = followUp(
+      `${describes('It is red.')}; echo waiting; until test -e ${pc.folder}/go; do sleep 0.05; done`,
+    );
+    await attempt.said('waiting');
+    await personEdits();
+    writeFileSync(join(pc.folder, 'go'), '');
+    await attempt.answered();
+    expect(pull().body).toContain('It is navy.');
+    expect(pc.forge.replies.at(-1)?.body).toContain('a person edited them while the agent worked');
+  });
+
+  test('keeps the closing words of a person’s own description, and adds none', async () => {
+    await pc.forge.updatePullText(1, { body: 'Mine.\n\nFixes #3' });
+    await followUp(`echo 'Fixes #4' >> ${file}`).answered();
+    expect(pull().body).toBe('Mine.\n\nFixes #3\nFixes #\u200B4');
+  });
+
+  test('posts only the last reply after a fix round', async () => {
+    const command = String.raw`if rm bad; then printf 'Oops.\nREPLY 5\nSecond.'; else touch bad c; printf 'REPLY 5\nFirst.'; fi`;
+    await followUp(command, 'reviews', { verify: 'test ! -f bad' }).answered();
+    expect(pc.forge.replies).toMatchObject([{ body: expect.stringMatching(/^Second\.\n\n<!--/) }]);
+  });
+});
+
+test('a fix round adds nothing to a summary', async () => {
+  const command = 'if test -f bad; then rm bad; echo Oops.; else touch bad c; echo Adds c.; fi';
+  await pc.start(command, jobFor(pc.task({ verify: 'test ! -f bad' }))).published();
+  expect(pull().body).toContain('Adds c.\n\n<!--');
+});

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { asModel, usePc } from '../pc.ts';
+
+const pc = usePc();
+const commits =
+  'mkdir shots; touch repro.mjs shots/1.png b.txt; echo repro >> a.txt; git commit -qam Change; echo Changes a.';
+
+test.each([
+  ['ignores the question', 'echo NOTHING TO DO: scratch', ['a.txt'], 'b.txt\nrepro.mjs\nshots/'],
+  ['sorts them out', 'rm -r shots repro.mjs; git add .; git commit -qm More', ['a.txt', 'b.txt'], undefined],
+  ['makes more', 'git clean -qfd; touch more; exit 1', ['a.txt'], 'more'],
+])('an agent that leaves new files beside its commit is asked once, and %s', async (_, then, files, listed) => {
+  pc.opensPullRequests();
+  const { job, published, log } = pc.start(
+    asModel(`if grep -q 'not in your commit: .b.txt'; then ${then}; else ${commits}; fi`),
+  );
+  await published();
+  const body = pc.forge.pulls[0]?.body ?? '';
+  expect(pc.filesOf(job.task)).toEqual(files);
+  expect(/Not included.*```text\n(.*)\n```/s.exec(body)?.[1]).toBe(listed);
+  expect(body).toContain('Changes a.\n\n<!--');
+  expect((await log()).match(/is asked about files/g)).toHaveLength(1);
+});
+
+test('what an agent commits is published, whatever it looks like, with one co-author', async () => {
+  const trailer = 'Co-Authored-By: Claude Sonnet 5 <noreply@anthropic.com>';
+  const { job, published } = pc.start(asModel(`touch b.txt x.log; git add -f .; git commit -qm Add -m '${trailer}'`));
+  await published();
+  expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt', 'x.log']);
+  expect(pc.onBranch(job.task, 'log', '-1', '--format=%B').match(/.*anthropic.*/g)).toEqual([
+    'Co-authored-by: Claude <noreply@anthropic.com>',
+  ]);
+});
