@@ -123,7 +123,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
 }
 
 /** A harmless change behaves like the starting commit, so the runs are compared with themselves. */
-async function predict(rehearsal: Rehearsal): Promise<DryRunResult> {
+export async function predict(rehearsal: Rehearsal): Promise<DryRunResult & { readonly verdict: Verdict }> {
   const view = await rehearseTests(rehearsal);
   const planned = planRehearsal(rehearsal, view.plan.checks);
   const { jobRuns, skipped } = await rehearseJobs(rehearsal, planned.jobs, view.durationMs);

@@ -301,6 +301,8 @@ const draftShape = {
    * Whether changes to CI workflows may be published. Off by default, because workflows run before anyone reviews them.
    */
   allowWorkflows: z.boolean().optional(),
+  /** Set by `peer doctor --fix`. The task may publish `.peer/checks.yml`, and is to change nothing else. */
+  writesChecks: z.boolean().optional(),
   /**
    * The model that the user requested. If absent, the settings of the worker's PC and of the specialist (the agent's
    * role) decide.

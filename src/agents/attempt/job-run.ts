@@ -114,6 +114,10 @@ export class JobRun {
     return finalResult;
   }
 
+  get restOfRehearsal() {
+    return this.#tests?.restOfRehearsal ?? null;
+  }
+
   /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
   get #isHandingOver(): boolean {
     return this.#stopReason === 'draining' || this.#stopReason === 'quota';

@@ -12,7 +12,7 @@ import type {
   RepositoryFitness,
   StopReason,
 } from '../../protocol/agent.ts';
-import type { Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/record.ts';
 import type { RunId, TaskId } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import type { ReviewUpdate } from '../../protocol/values/review.ts';
@@ -22,6 +22,7 @@ import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { ReviewRequestHandler } from '../review/ports.ts';
 import { reviewForPeer } from '../review/review-for-peer.ts';
+import { IdleRehearsals } from '../testing/idle-rehearsals.ts';
 import { createJobDeps, type JobDeps } from './job-deps.ts';
 import { JobRun } from './job-run.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
@@ -38,6 +39,7 @@ export class Runner implements AgentRunner {
   #cleanupPromise: Promise<void> | null = null;
   /** The reviews that this PC is currently running on behalf of other PCs. */
   readonly #reviews = new Map<Promise<ReviewUpdate>, AbortController>();
+  readonly #idleRehearsals = new IdleRehearsals();
   #isClosing = false;
   #logsPrunedAt = 0;
 
@@ -71,6 +73,8 @@ export class Runner implements AgentRunner {
     const jobRun = new JobRun(job, { ...this.#deps, executor }, report);
     const completion = this.#runAfterCleanup(jobRun).then((result) => {
       this.#activeJobs.delete(job.run);
+      this.#idleRehearsals.set(formatRepository(job.task.body.repository), jobRun.restOfRehearsal);
+      if (this.#activeJobs.size === 0 && !this.#isClosing) this.#idleRehearsals.resume();
       report(result);
     });
     this.#activeJobs.set(job.run, { job: jobRun, completion });
@@ -131,6 +135,7 @@ export class Runner implements AgentRunner {
     this.#isClosing = true;
     for (const controller of this.#reviews.values()) controller.abort();
     for (const { job } of this.#activeJobs.values()) job.stop('superseded');
+    await this.#idleRehearsals.pause();
     await Promise.allSettled(this.#reviews.keys());
     await Promise.all([...this.#activeJobs.values()].map(({ completion }) => completion));
     await this.#cleanupPromise?.catch(() => {});
@@ -139,7 +144,7 @@ export class Runner implements AgentRunner {
 
   async #runAfterCleanup(jobRun: JobRun) {
     try {
-      await this.#cleanupDone;
+      await Promise.all([this.#cleanupDone, this.#idleRehearsals.pause()]);
       return await jobRun.run();
     } catch (error) {
       return errorToAttemptResult(error, null);

@@ -25,7 +25,7 @@ import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { cannotTestCause } from '../attempt-result.ts';
 import { projectSettingsFor } from './project-settings.ts';
 import { formatSetupLogLines, formatSetupNotes } from './setup-text.ts';
-import { type ChangeUnderTest, type TestContext, Verifier } from './verifier.ts';
+import { type ChangeUnderTest, type RestOfRehearsal, type TestContext, Verifier } from './verifier.ts';
 import { toCheckoutOptions, withSetupDeadline } from './views.ts';
 import { WorkflowReader } from './workflow-reader.ts';
 
@@ -207,6 +207,10 @@ export class AttemptTests {
       : [
           `These jobs of the repository's CI also run on your commit: ${list.join(', ')}. If the repository has a formatter, run it.`,
         ];
+  }
+
+  get restOfRehearsal(): RestOfRehearsal | null {
+    return this.#context.signal.aborted ? null : this.#verifier.restOfRehearsal;
   }
 
   async hasCommitHook(): Promise<boolean> {

@@ -21,10 +21,13 @@ import { verifyChange } from '../../project/testing/verify-change.ts';
 import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
-import { type ViewContext, withCheckout } from './views.ts';
+import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
+import { toEnvironment, type ViewContext, withCheckout } from './views.ts';
 import type { WorkflowReader } from './workflow-reader.ts';
 
 export interface TestContext extends ViewContext, StepDeps {}
+
+export type RestOfRehearsal = (signal: AbortSignal) => Promise<void>;
 
 /** A commit by the agent. */
 export interface ChangeUnderTest {
@@ -43,6 +46,8 @@ export interface ChangeUnderTest {
  * checkout, in sandboxes that the agent has never used. `verify-change.ts` has the rules.
  */
 export class Verifier {
+  /** Set if the rehearsal was stopped before its end. It needs nothing of the attempt's own folder. */
+  restOfRehearsal: RestOfRehearsal | null = null;
   readonly #context: TestContext;
   readonly #agentCheckout: Checkout;
   readonly #workflows: WorkflowReader;
@@ -72,27 +77,35 @@ export class Verifier {
   ): Promise<readonly string[]> {
     const { task, onEvent } = this.#context;
     const start = await this.#getStart();
-    const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
-    const deadline = { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs }), signal };
     const { isConfined } = this.#agentCheckout.shell;
-    const rehearsal = { start, deadline, workflowJobs, isConfined, changedPaths: [`${this.#folder}/`] };
-    const ids = checks.flatMap(({ id, kind }) => (kind === 'test' && !start.recall(id)?.isCurrent ? [id] : []));
-    const findUnknownJobs = () =>
-      planRehearsal(rehearsal, checks).jobs.filter((job) => isCold || !isRehearsed(job, start));
+    const request = { start, workflowJobs, isConfined, changedPaths: [`${this.#folder}/`] };
+    const listJobs = () => planRehearsal(request, checks).jobs;
+    if (isCold && canRun) for (const job of listJobs()) start.rememberJob(job, { rehearsedFor: undefined });
+    const findUnknownIds = () =>
+      checks.flatMap(({ id, kind }) => (kind === 'test' && !start.recall(id)?.isCurrent ? [id] : []));
+    const findUnknownJobs = () => listJobs().filter((job) => !isRehearsed(job, start));
+    const rehearse: RestOfRehearsal = async (signal) => {
+      const remainingLimits = () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs });
+      const rehearsal = { ...request, deadline: { remainingLimits, signal } };
+      const ids = findUnknownIds();
+      const view = ids.length === 0 ? null : await rehearseTests(rehearsal, ids);
+      await rehearseJobs(rehearsal, findUnknownJobs(), view?.durationMs ?? 0);
+    };
+    const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
     const log = (line: string): void => onEvent({ type: 'output', line: `the rehearsal ${line}` });
-    const rehearse = async (): Promise<void> => {
+    const rehearseBesideAgent = async (): Promise<void> => {
       // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
       await nextTurn();
       log('has started');
-      const view = ids.length === 0 ? null : await rehearseTests(rehearsal, ids);
-      await rehearseJobs(rehearsal, findUnknownJobs(), view?.durationMs ?? 0);
+      await rehearse(signal);
       log('has ended');
     };
-    if (canRun && ids.length + findUnknownJobs().length > 0)
-      this.#rehearsal = rehearse().catch((error: unknown) =>
-        log(signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`),
-      );
-    const jobs = planRehearsal(rehearsal, checks).jobs.filter(({ id }) => workflowJobs.some((job) => job.id === id));
+    if (canRun && findUnknownIds().length + findUnknownJobs().length > 0)
+      this.#rehearsal = rehearseBesideAgent().catch((error: unknown) => {
+        if (signal.aborted) this.restOfRehearsal = rehearse;
+        log(signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`);
+      });
+    const jobs = listJobs().filter(({ id }) => workflowJobs.some((job) => job.id === id));
     return [...new Set(jobs.map(({ group }) => group))];
   }
 
@@ -106,6 +119,8 @@ export class Verifier {
     await this.stopRehearsal();
     const { plan, target } = change;
     if (plan === null) return createVerdict('not-run', { reason: 'it is switched off for this repository' });
+    if (this.#context.task.body.writesChecks || changesOnlyChecksFile(change.changedPaths))
+      return this.#verifyChecksFile(change, deadline);
     if (!change.hasChecks && extraLints.length === 0)
       return computeVerdict({ plan, runs: [], jobRuns: [], baseRuns: new Map() });
     const revision = this.#toRevision(target, '');
@@ -129,6 +144,14 @@ export class Verifier {
     const hidesFailure = this.#hasFailed && verdict.problem?.code === 'removed';
     this.#hasFailed ||= verdict.type === 'failed';
     return hidesFailure ? { ...verdict, type: 'failed' } : verdict;
+  }
+
+  #verifyChecksFile(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
+    const environment = toEnvironment(this.#context, change.workflowJobs);
+    const revision = this.#toRevision(change.target, '', async () => environment);
+    const withCheckout: Revision['withCheckout'] = ({ signal }, action) => revision.withCheckout({ signal }, action);
+    const { isConfined } = this.#agentCheckout.shell;
+    return verifyChecksFile({ ...revision, withCheckout }, environment, { ...change, isConfined, deadline });
   }
 
   async #seemsToDropTests({ target, changedPaths }: ChangeUnderTest, signal: AbortSignal): Promise<boolean> {
@@ -156,19 +179,20 @@ export class Verifier {
     return relative(this.#context.workspace.clone, this.#context.workspace.cwd);
   }
 
-  #toRevision(target: ViewTarget, logPrefix: string): Revision {
+  #toRevision(target: ViewTarget, logPrefix: string, readEnvironment = this.#workflows.readEnvironment): Revision {
     const { workspace, onEvent } = this.#context;
     const at = {
       ...target,
       folder: this.#folder,
       logPrefix,
-      readEnvironment: this.#workflows.readEnvironment,
+      readEnvironment,
       ...(target.source && { before: this.#agentCheckout.initialState }),
     };
     // People watch the agent meanwhile, and its output fills the log. So the rehearsal only logs its commands.
     const quiet = {
       ...this.#context,
       processTagPrefix: this.#context.rehearsalTagPrefix,
+      openSandbox: () => this.#context.sandboxes.open((line) => onEvent({ type: 'output', line })),
       onEvent: () => {},
       reportProgress: (line: string) => onEvent({ type: 'output', line }),
     };

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { ExitCodes } from '../../base/exit.ts';
+import { ExitCodes, usageError } from '../../base/exit.ts';
 import type { Check } from '../../daemon/checks/finding.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -8,50 +8,75 @@ import { withProgress } from '../output/progress.ts';
 import { formatTable } from '../output/table.ts';
 import { mergeWithSavedOptions } from '../start/last-options.ts';
 
+interface DoctorFlags {
+  readonly json?: boolean;
+  readonly repo?: string;
+  readonly fix?: boolean;
+}
+
 export function addDoctorCommand(program: Command, context: Context): void {
   program
     .command('doctor')
     .description('check the setup of this PC and say how to fix problems')
     .option('--repo <repository>', 'clone, install and test it as a task would, without an agent')
+    .option('--fix', 'if its tests do not work, let an agent write .peer/checks.yml')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
-      '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n\nThe exit code is 1 if a check is BAD, else 0.',
+      '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n  peer doctor --repo acme/widgets --fix\n\nThe exit code is 1 if a check is BAD, else 0. If --fix starts a task, it goes\non as `peer run` does, with its output and exit codes.',
     )
-    .action(async ({ json, repo }: { readonly json?: boolean; readonly repo?: string }) => {
-      const { checks, settings, advice } = await runChecks(context, repo);
+    .action(async ({ json, repo, fix = false }: DoctorFlags) => {
+      if (fix && repo === undefined)
+        throw usageError('--fix needs --repo, such as `peer doctor --repo acme/widgets --fix`');
+      const { checks, settings, advice, fixPrompt } = await runChecks(context, repo, fix);
       const isHealthy = checks.every(({ state }) => state !== 'bad');
       const rows = checks.map(({ state, name, detail }) => [stateLabels[state], name, detail]);
       const layout = { terminalWidth: context.columns, overflow: 'wrap' } as const;
+      const startsTask = fix && repo !== undefined && fixPrompt !== null;
       // Pass `columns: null` to skip wrapping: the table already fits the terminal.
       print<'doctor'>(
-        { ...context, columns: null },
-        json,
+        { ...context, columns: null, ...(startsTask && { out: context.err }) },
+        json && !startsTask,
         { ok: isHealthy, checks, ...(settings && { settings }) },
         formatTable(['', 'CHECK', 'FOUND'], rows, layout) + advice,
       );
-      if (!isHealthy) context.setExitCode(ExitCodes.failed);
+      if (startsTask) {
+        const { run } = await import('../run/run.ts');
+        const flags = {
+          repo,
+          prompt: [fixPrompt],
+          priority: 'normal',
+          writesChecks: true,
+          json: json === true,
+        } as const;
+        await run(context, flags, () => loadSavedStartFlags(context));
+      } else if (!isHealthy) context.setExitCode(ExitCodes.failed);
     });
 }
 
 /**
  * Checks this PC, or dry-runs `repo` if given. `settings` holds the lines that the user should add to the config file.
  */
-async function runChecks(context: Context, repo: string | undefined) {
+async function runChecks(context: Context, repo: string | undefined, fix: boolean) {
   const flags = await loadSavedStartFlags(context);
   if (repo === undefined) {
     const { runDoctorChecks } = await import('../doctor.ts');
     const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
-    return { checks, settings: null, advice: '' };
+    return { checks, settings: null, advice: '', fixPrompt: null };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
-  const { checks, settings, config: configPath } = await dryRunRepository(context, repo, flags);
+  const { checks, settings, config: configPath, isVerified, fixPrompt } = await dryRunRepository(context, repo, flags);
   const settingsText = settings.map((line) => `\n  ${line}`).join(',');
-  return {
-    checks,
-    settings,
-    advice: settingsText && `\n\nTo fix this, add to ${configPath}, then restart the peer:${settingsText}`,
-  };
+  const advice = [
+    settingsText && `To fix this, add to ${configPath}, then restart the peer:${settingsText}`,
+    !fix &&
+      fixPrompt !== null &&
+      'If the tests lack a service, a variable or a step, add --fix: an agent then writes .peer/checks.yml.',
+    fix &&
+      fixPrompt === null &&
+      `No task was started: ${isVerified ? 'the tests work already' : 'the cause is on this PC'}.`,
+  ];
+  return { checks, settings, fixPrompt, advice: advice.map((text) => (text ? `\n\n${text}` : '')).join('') };
 }
 
 /** Loads the flags that the last `peer start` saved. A `peer start` without arguments reuses them. */

@@ -25,6 +25,7 @@ import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import type { Context } from '../context.ts';
 import { orderChecks, summarizeDryRun } from './checks.ts';
+import { buildFixPrompt } from './fix-prompt.ts';
 
 const timeLimits = { wallMs: defaultTaskTimeoutMs, idleMs: defaultIdleTimeoutMs };
 /** How many trailing lines of a failed command's output are shown. */
@@ -88,11 +89,14 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
     const broken = listEnvironment(dryRunResult.environment).find(({ tail }) => tail);
     if (broken?.tail)
       err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
-    return {
-      checks: orderChecks(checks, dryRunResult).concat(summary.checks),
-      settings: summary.settings,
-      config: home.config,
-    };
+    const allChecks = [...orderChecks(checks, dryRunResult), ...summary.checks];
+    const { verdict, environment } = dryRunResult;
+    // No file of the repository gives this PC a sandbox or a server, or overrides its own test command.
+    const hasOwnCommand = projectSettingsFor(repository, options).verify !== null;
+    const isPcAtFault = !isSandboxed || hasOwnCommand || environment.services.some(({ type }) => type === 'failed');
+    const isVerified = verdict?.type === 'passed';
+    const fixPrompt = verdict === null || isVerified || isPcAtFault ? null : buildFixPrompt(allChecks, verdict);
+    return { checks: allChecks, settings: summary.settings, config: home.config, isVerified, fixPrompt };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     if (sandboxes.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);

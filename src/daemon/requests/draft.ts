@@ -39,6 +39,7 @@ export interface TaskOptions {
   /** Whether the agent presents a plan first. */
   readonly plan?: boolean;
   readonly allowWorkflows?: boolean;
+  readonly writesChecks?: boolean;
   readonly model?: string;
   /** Whether to include issue comments by users without write access. */
   readonly allComments?: boolean;
@@ -271,6 +272,7 @@ export async function buildDraft(
     ...(needsPlan && { source: withPlan(content.source, 'wanted') }),
     ...(pullRequestLabels.length > 0 && { labels: [...pullRequestLabels] }),
     ...(flags.model !== undefined && { model: flags.model }),
+    ...(flags.writesChecks && { writesChecks: true }),
     base: flags.base ?? null,
     path: flags.path ?? null,
     verify: flags.verify ?? null,

@@ -75,10 +75,12 @@ export type PublishableCommit =
 export async function excludeWorkflowChanges(
   request: SnapshotRequest,
   { commit, parents }: CommittedWork,
+  writesChecks = false,
 ): Promise<PublishableCommit> {
   const { clone, publishDir: gitDir, scratch, remoteBase, signal } = request;
   const options: GitOptions = { gitDir, signal };
-  const files = await listChangedWorkflows(parents, commit, options);
+  const changed = await listChangedWorkflows(parents, commit, options);
+  const files = changed.filter((path) => !(writesChecks && path === checksFile));
   if (files.length === 0) return { commit, excludedChanges: null };
   const indexOptions = withWorkTree(options, clone, join(scratch, 'workflows-index'));
   await git(['read-tree', commit], indexOptions);

@@ -287,6 +287,7 @@ export class Workspace {
       excludeWorkflowChanges(
         { ...this.#snapshotRequest(scratch, signal), publishDir: this.publishDir },
         this.#toCommittedWork(commit),
+        this.#context.task.body.writesChecks,
       ),
     );
     if (result.excludedChanges === null) this.#workflowFreeCommit = result.commit;

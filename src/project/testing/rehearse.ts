@@ -40,7 +40,9 @@ export async function rehearseJobs({ start, deadline }: Rehearsal, jobs: readonl
   const endsAt = performance.now() + 2 * coldFactor * allowanceMs;
   const jobRuns: JobRun[] = [];
   const skipped: SkippedCheck[] = [];
-  for (const job of jobs) {
+  // The agent may end at any moment, so slow jobs come last.
+  const durationOf = (job: CheckJob): number => start.recallJob(job).durationMs ?? 0;
+  for (const job of jobs.toSorted((a, b) => durationOf(a) - durationOf(b))) {
     if (performance.now() > endsAt) {
       skipped.push({ name: job.name, folder: job.folder, result: 'not-run', cause: { code: 'too-slow', subject: '' } });
       continue;

@@ -1,10 +1,12 @@
 import { once } from 'node:events';
+import { globSync, readFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { defaultSetup, type SetupSettings } from '../../../src/project/settings.ts';
 import { alive, jobFor } from '../../agents/support.ts';
 import { sandboxesFor } from '../../sandbox/support.ts';
+import { waitFor } from '../../support/wait.ts';
 import { writeTree } from '../support.ts';
 import { job, suite, workflow } from '../testing/repository.ts';
 import { useVerify } from '../testing/support.ts';
@@ -84,6 +86,37 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     pc.personPushes(shop());
     const { reports } = pc.start('true', { ...jobFor(pc.task()), mustTest: true });
     expect((await reports.wait('refused')).why).toEqual({ code: 'cannot-test', command: 'make test with postgres' });
+  });
+
+  test('gets a .peer/checks.yml only from the task for it, which tries the file and hands back its faults', async () => {
+    const { '.github/workflows/ci.yml': checks = '', ...files }: Record<string, string> = shop();
+    pc.personPushes({ ...files, 'right.yml': checks });
+    const agent = `mkdir -p .peer; if grep -q 'line 1'; then cp right.yml .peer/checks.yml; else echo 'job:' > .peer/checks.yml; fi`;
+    const options = { sandboxes: await sandboxesFor(pc.home) };
+    const fixing = pc.start(agent, jobFor(pc.task({ writesChecks: true })), options);
+    expect(await fixing.published()).toMatchObject({ verified: true, testCounts: [2] });
+    expect(pc.fileOf(fixing.job.task, '.peer/checks.yml')).toBe(checks);
+    await fixing.agents.close();
+    const other = pc.start(`${agent}; echo b > b.txt`, jobFor(pc.task({ title: 'Other' })), options);
+    await other.published();
+    expect(pc.filesOf(other.job.task)).not.toContain('.peer/checks.yml');
+  });
+
+  test('has its rehearsal finished when the PC is idle', async () => {
+    // On the starting commit, the job waits for a server that answers only after the task.
+    let isDone = false;
+    await using server = createServer((client) => (isDone ? client.end() : client.resume()));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    pc.personPushes({ ...suite, ...workflow({ slow: job([`[ -e seen.txt ] || cat < /dev/tcp/127.0.0.1/${port}`]) }) });
+    const { log } = await work('echo a', {}, [`localhost:${port}`]);
+    isDone = true;
+    expect(log).toContain('the rehearsal was stopped');
+    const readMemory = () =>
+      globSync(join(pc.home, 'checks', '*.json'))
+        .map((file) => readFileSync(file, 'utf8'))
+        .join();
+    await waitFor('the job is rehearsed', () => readMemory().includes('"rehearsedFor":"any"'), readMemory);
   });
 
   test('keeps a lent .env for the tests, and a job may still write its own', async () => {
