@@ -35,17 +35,22 @@ export async function commentToAgent(runs: number): Promise<readonly Figure[]> {
 
   const measure = async (name: string, aim: number): Promise<readonly Figure[]> => {
     const times: number[] = [];
+    const writtenTimes: number[] = [];
     for (let run = 0; run < runs; run += 1) {
       // The comments must not keep step with the polls.
       await delay((5_000 * (run + 1)) / runs);
       const writtenAt = Date.now();
+      writtenTimes.push(writtenAt);
       const id = await repository.comment(number, '/peer Greet once more.');
       const reply = await until('the reply', async () =>
         (await repository.comments(number)).find(({ body }) => body.includes(`#issuecomment-${id})`)),
       );
       times.push(Number(/Began at (\d+)/.exec(reply.body)?.[1]) - writtenAt);
     }
+    const taskTimes = (await peer.status()).tasks.map(({ createdAt }) => Date.parse(createdAt));
+    const untilTask = writtenTimes.map((at) => Math.min(...taskTimes.filter((time) => time >= at)) - at);
     return [
+      figure(`comment → task, ${name}, p50`, quantile(untilTask, 0.5), 'ms'),
       figure(`comment → agent, ${name}, p50`, quantile(times, 0.5), 'ms', aim),
       figure(`comment → agent, ${name}, worst of ${runs}`, quantile(times, 1), 'ms'),
     ];

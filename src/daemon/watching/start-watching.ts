@@ -10,6 +10,7 @@ import type { WatchService } from '../../peer/control/watches.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { endTimeOf } from '../../protocol/state.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
@@ -81,8 +82,12 @@ export function startWatching(
         }),
     });
   let watcher = hasLogin() ? createWatcher() : null;
-  const unsubscribe = service.subscribe(({ type }) => {
-    if (type === 'watches') watcher?.refresh();
+  const unsubscribe = service.subscribe((event) => {
+    if (event.type === 'watches') watcher?.refresh();
+    const view = watcher !== null && event.type === 'task' ? service.view().task(event.task) : null;
+    if (view?.task.body.repository.type !== 'github') return;
+    const endedAt = endTimeOf(view.task.body, view.state);
+    if (endedAt !== null) watcher?.noteTaskEnd(watchKeyOf(view.task.body.repository), endedAt);
   });
   const pollUnwatchedPulls = unwatchedPullsPoll(service, watchedIssues, server, clock.now);
   const schedules = watchSchedules(context, service, server);

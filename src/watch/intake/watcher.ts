@@ -70,6 +70,8 @@ interface WatchState {
   isPollRequested: boolean;
   /** When the last such poll began. */
   requestedPollAt: number;
+  /** When the last task in the repository ended. */
+  taskEndedAt: number;
   cancelTimer: () => void;
 }
 
@@ -111,6 +113,7 @@ export class Watcher {
           isCycleRunning: false,
           isPollRequested: false,
           requestedPollAt: 0,
+          taskEndedAt: 0,
           cancelTimer: () => {},
         };
         this.#states.set(key, state);
@@ -154,6 +157,15 @@ export class Watcher {
       if (!(error instanceof ForgeError)) throw error;
     }
     return true;
+  }
+
+  /** Starts the fast polls with a task's result, which the next slow poll would find up to 30 s later. */
+  noteTaskEnd(key: WatchKey, at: WallMs): void {
+    const state = this.#states.get(key);
+    if (state === undefined || this.#isClosed) return;
+    const delayMs = this.#pollIntervalMs(state);
+    state.taskEndedAt = Math.max(state.taskEndedAt, at);
+    if (this.#pollIntervalMs(state) < delayMs) this.#schedule(key, state, this.#nextDelayMs(state));
   }
 
   close(): void {
@@ -251,7 +263,8 @@ export class Watcher {
   #pollIntervalMs(state: WatchState): number {
     const { server, clock } = this.#options;
     const active = [...this.#states.values()].filter(
-      ({ isPoller, repositoryWatcher }) => isPoller && clock.now() - repositoryWatcher.activeAt < activePeriodMs,
+      ({ isPoller, repositoryWatcher, taskEndedAt }) =>
+        isPoller && clock.now() - Math.max(repositoryWatcher.activeAt, taskEndedAt) < activePeriodMs,
     );
     const { remaining = 1, limit = 1 } = server.quota?.latestRateLimit ?? {};
     if (!active.includes(state) || remaining < limit * minQuotaForFastPolls) return pollIntervalMs;

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { progressMarker } from '../../../src/forge/text/marker.ts';
+import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { WatchedWorld } from './watched-world.ts';
 
 const minute = 60_000;
@@ -65,6 +66,17 @@ describe('after the mesh has written a comment', () => {
     }
     expect(counts).toEqual([2, 0, 0, 0, 2, 0]);
   });
+});
+
+test('the end of a task starts the fast polls, without waiting for a slow one', async () => {
+  await using world = await WatchedWorld.start();
+  const watcher = world.watcher('alpha');
+  await world.clock.pass(minute);
+  watcher.noteTaskEnd(watchKeyOf({ owner: 'acme', name: 'widgets' }), world.clock.now());
+  world.github.comment(1, 'anna', '/peer');
+  await world.clock.pass(5_000);
+  expect(world.started).toEqual({ '#1': 1 });
+  watcher.close();
 });
 
 test('a label and a comment start work within 30 s and only once, and get a reaction', async () => {
