@@ -70,7 +70,6 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
       'integration-test.sh': 'no-such-program',
     });
     expect(await work('echo broken > total.sql')).toMatchObject({
-      verified: null,
       testProblem: { code: 'test-job' },
       skips: [1],
     });

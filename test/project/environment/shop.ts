@@ -15,7 +15,7 @@ export const shop = ({ port = 5432, steps = ['sh migrate.sh', 'make test'], env 
 [ -n "$DATABASE_URL" ] || { echo 'ok total # SKIP'; exit; }
 [ "$(psql -XAtq -c 'insert into orders values (2), (3)' -f total.sql "$DATABASE_URL")" = 5 ] && echo ok total`,
   ...workflow({
-    ci: job(steps, {
+    test: job(steps, {
       services: {
         db: {
           image: 'postgres',
