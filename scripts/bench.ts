@@ -6,6 +6,7 @@
  */
 import { parseArgs } from 'node:util';
 import { run } from '../test/sim/run.ts';
+import { applicationTasks } from './bench/application.ts';
 import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
 import { baseline, type Figure, failover, idleTraffic, latencies, throughput } from './bench/figures.ts';
@@ -40,6 +41,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['all tasks at once', () => throughput(quick ? 200 : 1_000)],
   ['a real task', () => realTask(quick ? 3 : 10, quick ? null : { rounds: 3, commits: 10 })],
   ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
+  ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
   ['a worker killed', () => failover('SIGKILL', quick ? 2 : 30)],

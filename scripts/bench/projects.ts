@@ -8,6 +8,8 @@ export interface BenchProject {
   /** The source files that somebody else and the agent change. Each gets a `//` comment. */
   readonly movedFile: string;
   readonly editedFile: string;
+  /** The agent then gets a migrated database too, which the job by hand does not include. */
+  readonly hasServices?: true;
 }
 
 export type GeneratedProject = BenchProject & { readonly files: Readonly<Record<string, string>> };
