@@ -45,7 +45,7 @@ test.for<[image: string, port: number, service: object, query: string]>([
     { environment: { POSTGRES_USER: 'ann', POSTGRES_PASSWORD: 'pw' } },
     `psql -Atc "create extension vector; select * from seeded; select 'a' < 'B'" postgres://ann:pw@db:4000/ann | grep -x t && ! psql -l postgres://ann:no@db:4000`,
   ],
-  ['mysql:8.4', 3306, mysql, mysqlQuery],
+  ['mysql:8.4', 3306, mysql, mysqlQuery.replaceAll('mysql ', 'mysql --loose-ssl-mode=disabled ')],
   ['mariadb', 3306, mysql, mysqlQuery],
   ['redis', 6379, redis, redisQuery],
   ['valkey/valkey', 6379, redis, redisQuery],

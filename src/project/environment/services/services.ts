@@ -62,7 +62,9 @@ export class Services {
 
   /** Finds or installs the servers, and says how each would start. An install may need their `pg_config`. */
   async provide(services: readonly DeclaredService[], signal: AbortSignal): Promise<readonly ServiceStatus[]> {
-    return Promise.all(services.map((service) => this.#provide(service, findServiceKind(service), signal)));
+    return Promise.all(
+      [...new Set(services)].map((service) => this.#provide(service, findServiceKind(service), signal)),
+    );
   }
 
   async #provide(service: DeclaredService, kind: ServiceKind | undefined, signal: AbortSignal): Promise<ServiceStatus> {

@@ -4,7 +4,7 @@ type Variables = Readonly<Record<string, string>>;
 
 /**
  * How the peer runs what an image would. The scripts run in `sh`, in an empty folder, with `$PORT` and `variables`. They
- * reach the server only through its Unix socket, because nothing else can be behind that.
+ * probe and change the server through its Unix socket, because nothing else can be behind that.
  */
 export interface ServiceKind {
   readonly title: string;
@@ -85,7 +85,13 @@ function mysqlVariables({ env }: DeclaredService): Variables {
     hasUser && database && `grant all on ${name}.* to ${quote(user)}@'%'`,
     `alter user root@localhost identified by ${quote(rootPassword)}`,
   ];
-  return { SQL: statements.filter(Boolean).join(';\n'), MYSQL_DATABASE: database, MYSQL_ROOT_PASSWORD: rootPassword };
+  return {
+    SQL: statements.filter(Boolean).join(';\n'),
+    MYSQL_DATABASE: database,
+    MYSQL_ROOT_PASSWORD: rootPassword,
+    MYSQL_USER: hasUser ? user : '',
+    MYSQL_PASSWORD: read('PASSWORD'),
+  };
 }
 
 /** The data is thrown away, so nothing needs to reach the disk. */
@@ -99,7 +105,11 @@ const mysqlFamily = (server: string, client: string, options: string) => ({
   variables: mysqlVariables,
   start: `${server} ${mysqlOptions} --socket="$PWD/socket" --port="$PORT" --skip-name-resolve --skip-log-bin ${options}`,
   probe: `${client} --no-defaults -S socket -u root -e 'select 1'`,
+  // MySQL accepts a password without TLS only after that user's first login. In CI, the health check makes it.
   configure: `${client} --no-defaults -S socket -u root -e "$SQL"
+log_in() { MYSQL_PWD="$2" ${client} --no-defaults -h 127.0.0.1 -P "$PORT" -u "$1" -e 'do 1'; }
+log_in root "$MYSQL_ROOT_PASSWORD"
+[ -z "$MYSQL_USER" ] || log_in "$MYSQL_USER" "$MYSQL_PASSWORD"
 export MYSQL_UNIX_PORT="$PWD/socket" MYSQL_PWD="$MYSQL_ROOT_PASSWORD"`,
   runSql: `${client} --no-defaults -u root --database="$MYSQL_DATABASE"`,
 });
