@@ -6,7 +6,7 @@ import { oneLine } from '../base/lines.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../ecosystems/ecosystem.ts';
 import { make } from '../ecosystems/table.ts';
-import { Tree } from '../ecosystems/tree.ts';
+import { isInFolder, Tree } from '../ecosystems/tree.ts';
 import type { SaveRequest } from '../git/base/base.ts';
 import type { View } from '../git/base/view.ts';
 import type { LentFile } from '../git/commit/checks/leaks.ts';
@@ -16,7 +16,7 @@ import { noSandbox, type Sandbox } from '../sandbox/sandbox.ts';
 import type { Environment } from './environment/environment.ts';
 import type { Programs } from './environment/programs.ts';
 import { Services } from './environment/services/services.ts';
-import { findTestJob } from './environment/test-job.ts';
+import { declaresAnything, findTestJob } from './environment/test-job.ts';
 import { findToolRequests } from './environment/tools/requests.ts';
 import { type Toolchain, withToolchain } from './environment/tools/toolchain.ts';
 import { ViewEnvironment } from './environment/view-environment.ts';
@@ -199,6 +199,20 @@ export class Checkout {
   /** The clone's path, as commands see it. */
   get commandsCloneDir(): string {
     return this.sandbox.toSandboxPath(this.tree.clone, this.#options.paths);
+  }
+
+  /** What stands for the change before there is one: the task's folder, and the applications in it. */
+  get taskPaths(): readonly string[] {
+    const { folder } = this.#options;
+    const applications = this.projects.filter((project) => {
+      if (!isInFolder(project.tree.folder, folder)) return false;
+      const testJob = findTestJob(this.environment.declared.testJobs, project);
+      if (testJob === undefined) return false;
+      return testJob.command.folder === project.tree.folder
+        ? declaresAnything(testJob)
+        : testJob.job.services.length > 0;
+    });
+    return [...new Set([folder, ...applications.map(({ tree }) => tree.folder)])].map((one) => `${one}/`);
   }
 
   get lentPaths(): readonly string[] {

@@ -11,7 +11,7 @@ import { declaresAnything, isSameCommand } from '../../project/environment/test-
 import { withToolchain } from '../../project/environment/tools/toolchain.ts';
 import { toActivationScript, withTestShell } from '../../project/environment/variables.ts';
 import type { Deadline } from '../../project/shell/shell.ts';
-import { type Check, formatWithFolder } from '../../project/testing/check.ts';
+import type { Check } from '../../project/testing/check.ts';
 import { commandNotFoundCode } from '../../project/testing/judge.ts';
 import { toCheck } from '../../project/testing/plan.ts';
 import { canRunCi } from '../../project/testing/plan-jobs.ts';
@@ -73,7 +73,7 @@ export class AttemptTests {
     const workflowJobs = checkout.detectsChecks ? (await workflows.readStart()).jobs : [];
     const runsCi = canRunCi({ workflowJobs, isConfined: checkout.shell.isConfined });
     const plan = await checkout.planChecks({
-      changedPaths: [`${folder}/`],
+      changedPaths: checkout.taskPaths,
       findings: await tests.#verifier.recallFindings(),
     });
     tests.#initialChecks = plan?.checks.filter(({ kind }) => kind === 'test' || !runsCi) ?? [];
@@ -83,18 +83,23 @@ export class AttemptTests {
 
   /** The projects' own checks as shell lines, for the agent's prompt. */
   get commandLines(): readonly string[] {
-    const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
-    const lines = this.#initialChecks.map(({ command: { name, folder, promptLine = name } }) => {
-      const [line, path] = [clip(promptLine, 1_000), relative(cwd, folder)];
-      const first = [
-        ...(this.#shellFile === null ? [] : [`. ${quotePath(this.#shellFile)}`]),
-        ...(path === '' ? [] : [`cd ${quotePath(path)}`]),
-      ];
-      if (first.length === 0) return line;
-      return line.includes('\n') ? [...first, line].join('\n') : `(${[...first, line].join(' && ')})`;
-    });
+    const lines = this.#initialChecks.map(({ command: { name, folder, promptLine = name } }) =>
+      this.#toPromptLine(promptLine, folder),
+    );
     // The project's tests come last.
     return [...new Set(lines)].slice(-maxPromptLines);
+  }
+
+  /** Returns a line that works as typed in the agent's shell. */
+  #toPromptLine(command: string, folder: string): string {
+    const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
+    const [line, path] = [clip(command, 1_000), relative(cwd, folder)];
+    const first = [
+      ...(this.#shellFile === null ? [] : [`. ${quotePath(this.#shellFile)}`]),
+      ...(path === '' ? [] : [`cd ${quotePath(path)}`]),
+    ];
+    if (first.length === 0) return line;
+    return line.includes('\n') ? [...first, line].join('\n') : `(${[...first, line].join(' && ')})`;
   }
 
   /** Checks that this PC has the programs and servers that the project's tests need. Throws if any is missing. */
@@ -174,7 +179,7 @@ export class AttemptTests {
       .filter(({ ciCommand, testJob, command }) => ciCommand === 'spare' && !isSameCommand(testJob.command, command))
       .map(
         ({ testJob: { command } }) =>
-          `CI runs the tests with ${formatWithFolder(inlineCode(command.text, 200), command.folder)}.`,
+          `If the test command does not work here, use that of CI: ${inlineCode(this.#toPromptLine(command.text, command.folder), 1_500)}.`,
       );
     return [...(line === null ? [] : [line + advice]), ...spareNotes];
   }

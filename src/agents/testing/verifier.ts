@@ -78,7 +78,7 @@ export class Verifier {
     const { task, onEvent } = this.#context;
     const start = await this.#getStart();
     const { isConfined } = this.#agentCheckout.shell;
-    const request = { start, workflowJobs, isConfined, changedPaths: [`${this.#folder}/`] };
+    const request = { start, workflowJobs, isConfined, changedPaths: this.#agentCheckout.taskPaths };
     const listJobs = () => planRehearsal(request, checks).jobs;
     if (isCold && canRun) for (const job of listJobs()) start.rememberJob(job, { rehearsedFor: undefined });
     const findUnknownIds = () =>

@@ -99,6 +99,8 @@ export class Gateway {
   }
 
   async #resolve(host: string): Promise<string | null> {
+    // Some resolvers skip the hosts file (RFC 6761, 6.3).
+    if (host === 'localhost') return '127.0.0.1';
     const ports = this.#allowList.portsOf(host);
     if (ports.length === 0 && !this.#options.publicAccess.isOpen) {
       this.#options.onDenied(host, new DeniedError('it is not on the allow-list', host));

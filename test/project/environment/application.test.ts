@@ -75,6 +75,20 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     });
   });
 
+  test('in a subfolder has its database for the agent, also beside other tests at the top', async () => {
+    const { '.github/workflows/ci.yml': ci = '', ...files }: Record<string, string> = shop({
+      steps: ['cd api && sh migrate.sh && npm test'],
+    });
+    const api = Object.entries({ ...files, 'package.json': '{"scripts":{"test":"sh test.sh"}}' }).map(
+      ([path, text]) => [`api/${path}`, text],
+    );
+    pc.personPushes({ ...Object.fromEntries(api), '.github/workflows/ci.yml': ci, 'test_top.py': 'import unittest' });
+    const { seen } = await work(
+      `cd api; sh test.sh; node -e 'dns.resolve4("localhost", (_, all) => console.log(all[0]))'`,
+    );
+    expect(seen).toBe('ok loads\nok total\n127.0.0.1');
+  });
+
   test('gets no server from the peer if the PC has its own setup', async () => {
     pc.personPushes(shop());
     const { seen } = await work('pg_isready -h localhost; true', { commands: { [pc.origin]: 'true' } });
