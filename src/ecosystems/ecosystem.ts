@@ -58,15 +58,19 @@ export interface Ecosystem {
   /** Set if tests usually stand inside the sources too. */
   readonly hasInlineTests?: true;
   /**
-   * The summary lines of its test runners, which share no machine-readable format. The group `tests` counts tests, `one`
-   * is a single test, and each other group counts those that did not pass.
+   * The summary lines of its test runners, which share no machine-readable format. The group `tests` counts tests. Of
+   * those, `failed` and `errors` have failed, and each other group was skipped. An empty group is one test.
    */
   readonly summaryLines?: readonly RegExp[];
   /**
-   * The lines about skipped tests, for runners whose summary line has no group `skipped`. A line without that group is one
-   * test. A runner that prints a summary, and none of these, has skipped nothing.
+   * The lines about skipped tests, for runners whose summary counts only those that pass. All groups add up. A
+   * runner that prints a summary, and none of these, has skipped nothing. An expected failure counts as skipped.
    */
   readonly skipLines?: readonly RegExp[];
+  /** The same for failed tests. */
+  readonly failLines?: readonly RegExp[];
+  /** Its group has a mark for each test, as in `..F.s`. The marks count only if the runner prints no summary. */
+  readonly progressLine?: RegExp;
   /** Matches a line that shows that tests have run, but not how many. */
   readonly uncountedLine?: RegExp;
   /** Maps each lock file to the manifest that it is generated from. */

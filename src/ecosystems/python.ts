@@ -45,11 +45,16 @@ export const python: Ecosystem = {
   homeCaches: ['.local/share/uv/python'],
   summaryLines: [
     // pytest; unittest, which reports the tests that did not pass on a second line
-    /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,
+    /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:x?failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,
     /^Ran (?<tests>\d+) tests? in /,
-    /^(?:OK|FAILED) \((?=\w+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?/,
+    /^(?:OK|FAILED) \((?=[\w ]+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?[, ]*(?:expected failures=(?<expected>\d+))?/,
   ],
-  skipLines: [/^[= ]*(?:\d+ \w+, )*(?<skipped>\d+) skipped.* in [\d.]+s/],
+  skipLines: [
+    /^(?=[= ]*\d+ \w+(?:, \d+ [\w ]+)* in [\d.]+s)(?:.*\b(?<skipped>\d+) skipped)?(?:.*\b(?<expected>\d+) xfailed)?/,
+  ],
+  failLines: [/^[= ]*(?=\d+ (?:failed|passed).* in [\d.]+s)(?:(?<failed>\d+) failed)?(?:.* (?<errors>\d+) error)?/],
+  // `pytest -qq`
+  progressLine: /^([.sxXFER]+) \[ ?\d+%\]$/,
   installed: ['.pdm-build', '.venv', '*.egg-info'],
   caches: ['.tox', '.nox', '.mypy_cache', '.ruff_cache'],
   isImplicitRootProject: (root) => root.pathsMatching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,

@@ -33,6 +33,7 @@ const rust: Ecosystem = {
   homeCaches: ['.cargo/registry', '.cargo/git'],
   summaryLines: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
   skipLines: [/(?:^test result:|\d+ tests? run:) .* (?<skipped>\d+) (?:ignored|skipped)/],
+  failLines: [/(?:^test result:|\d+ tests? run:) .* (?<failed>\d+) failed/],
   caches: ['target'],
   isSeparateProject: async (inner, outer) => {
     const workspace = await readCargoWorkspace(outer);
@@ -49,21 +50,6 @@ const rust: Ecosystem = {
   ],
 };
 
-/**
- * Only `go test -v` tells how many tests pass or are skipped. This filter counts them, and drops what they print. The
- * last line of its input is the exit code.
- */
-const goTestLine = String.raw`{ go test -v ./...; echo "exit $?"; } | awk '
-  function flush(  name) { for (name in said) printf "%s", said[name]; split("", said); test = "" }
-  /^=== / { test = $3; next }
-  /^ *--- (PASS|SKIP): / { passed += $2 == "PASS:"; skipped += $2 == "SKIP:"; delete said[$3]; test = ""; next }
-  /^ *--- FAIL: / { printf "%s\n%s", $0, said[$3]; delete said[$3]; test = ""; next }
-  /^(ok  |\?   )\t/ { split("", said) }
-  /^(ok  |\?   |FAIL)\t/ { flush(); print; fflush(); next }
-  /^exit [0-9]+$/ { code = $2; next }
-  { said[test] = said[test] $0 "\n" }
-  END { flush(); print "go test: " passed + 0 " passed, " skipped + 0 " skipped"; exit code == "" ? 1 : code }'`;
-
 const go: Ecosystem = {
   name: 'Go',
   markerFilePattern: /^go\.mod$/,
@@ -71,8 +57,10 @@ const go: Ecosystem = {
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
   testFiles: /_test\.go$|(?:^|\/)testdata\//,
   homeCaches: ['go/pkg/mod'],
-  summaryLines: [/^\s*--- (?:PASS: (?<one>)|SKIP: )/, /^go test: (?<tests>\d+) passed, /],
-  skipLines: [/^\s*--- SKIP: /, /^go test: \d+ passed, (?<skipped>\d+) skipped$/],
+  // A Makefile or a job may run `go test` without `-json`.
+  summaryLines: [/^--- (?:PASS: (?<tests>)|SKIP: )/],
+  skipLines: [/^--- SKIP: (?<skipped>)/],
+  failLines: [/^--- FAIL: (?<failed>)/],
   uncountedLine: /^(?:ok|FAIL) +\S+ (?:\(cached\)|[\d.]+s)(?!.*\[no tests to run\])/,
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
@@ -91,7 +79,7 @@ const go: Ecosystem = {
   // Run `go test` even without test files, because it still compiles the code.
   findSuites: async (project) => [
     {
-      ...createCommand(project, 'go test ./...', goTestLine),
+      ...createCommand(project, 'go test ./...', 'go test -json ./...'),
       ...(project.pathsMatching(/_test\.go$/).length === 0 && {
         // It fails in a module without packages, such as one that only pins tools.
         noTestsCheck: '[ $code = 0 ] || { packages=$(go list ./...) && [ -z "$packages" ]; }',
@@ -124,7 +112,7 @@ const maven: Ecosystem = {
   testFiles: jvmTestPattern,
   homeCaches: ['.m2/repository', '.m2/wrapper'],
   summaryLines: [
-    /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)$/,
+    /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)(?:, Flakes: \d+)?$/,
   ],
   findInstallCommand: async (project) =>
     compiling(createJvmCommand(project, 'mvn', 'mvnw', 'test-compile', '--batch-mode --quiet')),
@@ -172,8 +160,12 @@ const cmake: Ecosystem = {
   sources: /\.(?:c|cc|cpp|cxx|h|hh|hpp)$/,
   inputs: /(?:^|\/)CMakeLists\.txt$|\.cmake$/,
   testFiles: /(?:^|[/_])(?:unit)?tests?\.(?:c|cc|cpp|cxx)$/,
-  summaryLines: [/^\d+% tests passed, (?<failed>\d+) tests? failed out of (?<tests>\d+)/],
-  skipLines: [/^\d+ - .* \((?:Skipped|Disabled)\)/],
+  // The total includes the skipped tests, but not the disabled ones.
+  summaryLines: [
+    /^\d+% tests passed(?:, (?<failed>\d+) tests? failed)? out of (?<tests>\d+)/,
+    /^\d+ - .* \(Skipped\)(?<skipped>)/,
+  ],
+  skipLines: [/^\d+ - .* \(Disabled\)(?<skipped>)/],
   findInstallCommand: noInstall,
   findSuites: async (project, _, unbuiltPaths) => {
     const cmakeFiles = ['CMakeLists.txt', ...project.pathsMatching(/\/CMakeLists\.txt$|\.cmake$/)];
@@ -235,7 +227,7 @@ const php: Ecosystem = {
   lockFiles: { 'composer.lock': 'composer.json' },
   summaryLines: [
     /^OK \((?<tests>\d+) tests?,/,
-    /^Tests: (?<tests>\d+), Assertions: \d+(?:.*Skipped: (?<skipped>\d+))?/,
+    /^Tests: (?<tests>\d+), Assertions: \d+(?:, Errors: (?<errors>\d+))?(?:, Failures: (?<failed>\d+))?(?:.*Skipped: (?<skipped>\d+))?(?:.*Incomplete: (?<incomplete>\d+))?/,
   ],
   installed: ['vendor'],
   isSeparateProject: async (inner) => inner.has('composer.lock'),
@@ -267,6 +259,7 @@ const dotnet: Ecosystem = {
   homeCaches: ['.nuget/packages'],
   summaryLines: [/! +- Failed: +\d+, Passed: +(?<tests>\d+)/],
   skipLines: [/! +- Failed: .* Skipped: +(?<skipped>\d+)/],
+  failLines: [/! +- Failed: +(?<failed>\d+)/],
   testsAllProjects: true,
   findInstallCommand: async (project) =>
     createCommand(project, 'dotnet restore', `dotnet restore ${findDotnetTarget(project)}`),

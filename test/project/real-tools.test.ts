@@ -123,6 +123,20 @@ test("Go's suite counts the tests that pass, and those that skip themselves", as
   expect(runs.at(-1)?.tests, printed).toMatchObject({ passed: 1, skipped: 1 });
 });
 
+test("Go's suite shows only what fails, and no test's output changes its count", async ({ skip }) => {
+  skip((await findSearchPath(samples.Go as Sample)) !== searchPaths[0], 'it needs go');
+  const source = `package a
+import "testing"
+func TestA(t *testing.T) { print("chatter without a newline") }
+func TestB(t *testing.T) { println("12 passing"); t.Error("it is wrong") }
+`;
+  const files = { 'go.mod': 'module a\ngo 1.19\n', 'a_test.go': source, 'b/b_test.go': 'package b\nvar b = c\n' };
+  const { runs, printed } = await prepare(files)();
+  expect(runs.at(-1)?.tests, printed).toEqual({ ecosystems: ['Go'], passed: 1, skipped: 0, failed: 1 });
+  for (const text of ['it is wrong', '--- FAIL: TestB', 'undefined: c']) expect(printed).toContain(text);
+  expect(printed).not.toMatch(/chatter|"Action"/);
+});
+
 test('the Makefile of a uv project runs through uv', async ({ skip }) => {
   const sample = samples.uv as Sample;
   const path = await findSearchPath(sample);

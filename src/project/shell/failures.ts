@@ -1,7 +1,11 @@
 import { createHash } from 'node:crypto';
 
+/** Raise it when the same output gets another summary. Remembered summaries are then no longer compared with new ones. */
+export const summaryVersion = 2;
+
 /** The output of a failed run, normalized for comparison with another run. */
 export interface FailureSummary {
+  readonly version: typeof summaryVersion;
   /** The failure lines as they were printed, grouped by their normalized text. */
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
   /** Hash of the whole output, with durations and temporary paths removed. */
@@ -42,6 +46,20 @@ const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|d
 const tempPathPattern = /\/tmp\/\S+/g;
 const maxFailureLines = 5_000;
 
+/** A number that is not part of a word such as `ipv6`, or an address or a hash. */
+const numberPattern = /\b(?:0x[\da-f]+|[\da-f]{7,}\b|\d+)|\d{4,}/g;
+/** Where a line is known to hold a test's name. ESLint's `✖ 3 problems` does not. */
+const testNamePattern =
+  /(?<=^(?:not ok \d+|--- FAIL:|[✖✗✘×●]|\(fail\)|\d+\)|FAIL \S+ >) )(?!\d+ problems? ).*|(?<=^(?:FAILED|ERROR) )\S+::\S+/;
+
+/** A change shifts line numbers and the numbers of tests. Those in a name stay: `returns 404` is not `returns 500`. */
+function toKey(line: string, bare: string): string {
+  const numbersInName = testNamePattern.exec(bare)?.[0].match(/(?<![\w:])\d{1,3}\b/g) ?? [];
+  return [line.replaceAll(numberPattern, '0'), ...numbersInName].join(' ');
+}
+
+const normalize = (line: string): string => line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
+
 export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
   readonly #hash = createHash('sha256');
@@ -49,21 +67,22 @@ export class FailureCollector {
   #hasLocation = false;
   #hasFailedDownload = false;
 
-  /** `line` has no control characters, and single spaces. */
-  push(line: string): void {
-    if (installedFilePattern.test(line)) return;
+  /** `line` has no control characters, and single spaces. `bare` is the same without a monorepo tool's prefix. */
+  push(line: string, bare: string): void {
+    // What looks like a prefix may be the tool's own word, as in Prettier's `[warn] a.js`.
+    const matches = (pattern: RegExp): boolean => pattern.test(bare) || pattern.test(line);
+    if (matches(installedFilePattern)) return;
     // Go reports it at the line of the import. A warning or a retry is not the end of a download.
-    if (remoteUrlPattern.test(line) && brokenConnectionPattern.test(line) && !/\bwarn|retrying/i.test(line)) {
+    if (matches(remoteUrlPattern) && brokenConnectionPattern.test(line) && !/\bwarn|retrying/i.test(line)) {
       this.#hasFailedDownload = true;
-      if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(line)) return;
+      if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(bare)) return;
     }
-    this.#hasLocation ||= locationPattern.test(line);
-    const normalized = line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
+    this.#hasLocation ||= matches(locationPattern);
+    const normalized = normalize(line);
     this.#hash.update(`${normalized}\n`);
-    if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some((pattern) => pattern.test(line))) return;
+    if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some(matches)) return;
     this.#failureLineCount += 1;
-    // Replace all numbers with 0, because a code change shifts line numbers and test numbers.
-    const key = normalized.replaceAll(/\d+/g, '0');
+    const key = toKey(normalized, normalize(bare));
     const linesForKey = this.#lines.get(key) ?? [];
     linesForKey.push(line);
     this.#lines.set(key, linesForKey);
@@ -71,6 +90,7 @@ export class FailureCollector {
 
   end(): FailureSummary {
     return {
+      version: summaryVersion,
       failureLines: this.#lines,
       digest: this.#hash.digest('hex'),
       hasLocation: this.#hasLocation,

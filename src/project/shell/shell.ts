@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { oneLine, stripControlCharacters } from '../../base/lines.ts';
+import { stripControlCharacters } from '../../base/lines.ts';
 import { run } from '../../base/run.ts';
 import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { tryRemoveFolder } from '../../git/folders.ts';
@@ -18,10 +18,11 @@ import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import { suspend } from '../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
-import { FailureCollector, type FailureSummary } from './failures.ts';
+import type { FailureSummary } from './failures.ts';
 import { ObstacleFinder } from './obstacles.ts';
+import { OutputReader } from './output-reader.ts';
 import { Tail } from './tail.ts';
-import { type TestCount, TestCounter } from './test-count.ts';
+import type { TestCount } from './test-count.ts';
 
 /** Characters of output to keep: enough to show the failure, and small enough for an agent's context. */
 const maxTailLength = 8 * 1024;
@@ -167,12 +168,13 @@ export class Shell {
         cwd: join(paths.clone, command.folder),
         // Without CI=true, some tools prompt for input or start in watch mode. Python's bytecode goes stale if a file
         // changes within a second and keeps its size, so only installers write it. A service has no TERM, and
-        // `tput` fails without one.
+        // `tput` fails without one. Nx would hide the output of the tasks that pass, and so their counts.
         env: {
           TERM: 'dumb',
           ...buildAgentEnvironment(this.#tempDir ?? '/tmp'),
           CI: 'true',
           PYTHONDONTWRITEBYTECODE: '1',
+          NX_DEFAULT_OUTPUT_STYLE: 'static',
         },
         processTag,
         stdin: '/dev/null',
@@ -182,27 +184,27 @@ export class Shell {
       paths,
     );
     const tail = new Tail(maxTailLength);
-    const failureCollector = new FailureCollector();
     const obstacleFinder = new ObstacleFinder(() => sandbox.blockedHosts());
-    const testCounter = new TestCounter();
+    const reader = new OutputReader(paths.clone, (line) => {
+      obstacleFinder.push(stripControlCharacters(line).replaceAll(paths.clone, ''));
+      tail.push(line);
+      onEvent({ type: 'output', stage, command, line });
+    });
     const unroutableDials = await sandbox.countUnroutableDials?.();
     let hasEnded = false;
     const exit = await runWithTimeLimits(confinedCommand, limits, signal, (line) => {
-      if (hasEnded) return;
-      // Strip the clone's path so that outputs are comparable. Without a sandbox, the base commit is tested in another
-      // folder.
-      const text = stripControlCharacters(line).replaceAll(paths.clone, '');
-      obstacleFinder.push(text);
-      for (const collector of [failureCollector, testCounter])
-        collector.push(oneLine(text, 500).replaceAll(/ +/g, ' '));
-      tail.push(line);
-      onEvent({ type: 'output', stage, command, line });
+      if (!hasEnded) reader.push(line);
     });
     hasEnded = true;
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: async () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
-    const exitDescription = describeFailedExit(exit, limits);
+    const { tests, summary } = reader.end();
+    // A pipe or `|| true` loses the runner's exit code.
+    const reportsFailures = (stage === 'test' || stage === 'check') && tests?.failed !== undefined;
+    const exitDescription =
+      describeFailedExit(exit, limits) ??
+      (reportsFailures ? 'reported failed tests, although its exit code was 0' : null);
     const failure: CommandFailure | null =
       exitDescription === null
         ? null
@@ -212,7 +214,7 @@ export class Shell {
             exitDescription,
             exitCode: exit.type === 'exited' ? exit.code : null,
             tail: tail.text,
-            summary: failureCollector.end(),
+            summary,
             obstacle: this.isConfined
               ? await obstacleFinder.find(confinedCommand.visiblePaths ?? [], sandboxHomeOf(paths))
               : null,
@@ -222,7 +224,7 @@ export class Shell {
                 : { code: 'no-route', subject: command.name },
           };
     onEvent({ type: 'ended', stage, command, durationMs: performance.now() - startedAt, failure, hasLeftServers });
-    return { failure, tests: testCounter.end() };
+    return { failure, tests };
   }
 
   /** Resumes the suspended servers, runs `action`, and suspends the servers again. */

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { writeFileAtomicSync } from '../../base/files/atomic.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { CheckReasons } from '../../protocol/checks.ts';
+import { summaryVersion } from '../shell/failures.ts';
 
 /** What did not work last week may work today, for reasons that the peer cannot see. */
 const maxAgeMs = 7 * 24 * 60 * 60_000;
@@ -22,6 +23,7 @@ const failureSchema = z.object({
   exitCode: z.int().nullable(),
   tail: z.string(),
   summary: z.object({
+    version: z.literal(summaryVersion),
     failureLines: z
       .array(z.tuple([z.string(), z.array(z.string()).readonly()]))
       .transform((lines): ReadonlyMap<string, readonly string[]> => new Map(lines)),
@@ -43,7 +45,7 @@ const checkSchema = z.object({
   tests: z
     .object({ ecosystems: z.array(z.string()).readonly(), passed: z.int().nullable(), skipped: z.int().optional() })
     .nullable(),
-  failure: failureSchema.optional(),
+  failure: failureSchema.optional().catch(undefined),
 });
 
 const jobSchema = z.object({
