@@ -5,7 +5,7 @@ import { messageOf } from '../base/exit.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import { checkResultText, foldChecks, proofTexts } from '../view/check-text.ts';
+import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../view/check-text.ts';
 import { followUpGoalOf } from '../view/follow-ups.ts';
 import { verdictText } from '../view/status-label.ts';
 import type { TaskJson } from '../view/task-json.ts';
@@ -134,7 +134,7 @@ function Fold(props: { title: ComponentChildren; isOpen: boolean; children: Comp
 const checkTones: Readonly<Record<string, string>> = { passed: 'good', failed: 'act', removed: 'act' };
 
 function Checks({ head }: { head: Head }) {
-  const { checks = [], omittedChecks, testProblem, proof } = head.checkedBy?.result ?? {};
+  const { checks = [], omittedChecks, testProblem, proof, oldTests } = head.checkedBy?.result ?? {};
   const { shown, folded, summary } = foldChecks(checks, omittedChecks);
   const toRow = ({ command, ...check }: CheckRow) => (
     <p key={command} class="row check">
@@ -149,6 +149,7 @@ function Checks({ head }: { head: Head }) {
         <code class="quiet">{head.commit?.slice(0, 7)}</code>
       </h3>
       {shown.map(toRow)}
+      {oldTests && <p>{oldTestsTexts[oldTests]}</p>}
       {proof && <p>{proofTexts[proof]}</p>}
       {testProblem && <Line text={testProblemText(testProblem)} />}
       {summary && (

@@ -64,7 +64,7 @@ export const proofTexts: Readonly<Record<Proof, string>> = {
 export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
   pass: 'The tests also pass as they were before this change.',
   fail: 'Some tests now expect something else: as they were before, they fail with this change.',
-  unknown: 'This change edits tests or their settings, and it is not known whether the old tests still pass.',
+  unknown: 'This change may weaken the tests: it is not known whether the old ones still run and pass.',
 };
 
 const maxShownRows = 9;

@@ -45,6 +45,10 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
       return `the repository's CI first runs ${subject}, which did not run on ${pcDescription}: do its work in \`setup\``;
     case 'no-tests':
       return `${subject} ran no test`;
+    case 'no-count':
+      return `${subject} no longer shows that any test has run`;
+    case 'unrun-file':
+      return `nothing here has run ${subject}`;
     case 'removed':
       return `${subject} runs fewer tests than without the change`;
     case 'fails-on-base':

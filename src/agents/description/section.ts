@@ -7,6 +7,7 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import type { PullText } from '../../forge/forge.ts';
 import { indentMarkers } from '../../forge/text/description.ts';
 import { sanitizeSummary } from '../../forge/text/summary.ts';
+import { topPattern } from '../../forge/text/warning.ts';
 
 /** GitHub's limit. */
 export const maxDescriptionLength = 65_536;
@@ -40,7 +41,7 @@ const markedPattern =
   /^<!-- issue-mesh:text (?<version>\w+) -->(?<text>.*?)^<!-- issue-mesh:text-end (?<uploads>[^>]*)-->/ms;
 /** A person's description, or that of an older version: all that stands before the verdict. */
 const unmarkedPattern = new RegExp(
-  String.raw`(?<=^(?:Closes #\d+\.\n\n)?)(?!Closes #\d+\.\n\n)(?<text>.*?)(?=(?:${checksHeading}\n\n)?<!-- issue-mesh:verdict |$)`,
+  String.raw`^(?<text>.*?)(?=(?:${checksHeading}\n\n)?<!-- issue-mesh:verdict |$)`,
   's',
 );
 
@@ -48,9 +49,11 @@ const unmarkedPattern = new RegExp(
 export function parseAgentSection({ title, body }: PullText) {
   // A browser saves a description with CRLF.
   const whole = body.replaceAll('\r\n', '\n');
-  const match = markedPattern.exec(whole) ?? unmarkedPattern.exec(whole);
+  const [top = ''] = topPattern.exec(whole) ?? [];
+  const rest = whole.slice(top.length);
+  const match = markedPattern.exec(rest) ?? unmarkedPattern.exec(rest);
   const { version, text = '', uploads = '' } = match?.groups ?? {};
-  const start = match?.index ?? 0;
+  const start = top.length + (match?.index ?? 0);
   return {
     title,
     text: text.trim(),

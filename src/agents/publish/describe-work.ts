@@ -1,5 +1,5 @@
 import { awaitAll } from '../../base/await-all.ts';
-import { findWeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
+import { findDeletedTests } from '../../git/commit/checks/deleted-tests.ts';
 import { isUnfinishedCommit } from '../../git/commit/commit.ts';
 import { listCommits } from '../../git/commit/history.ts';
 import { isSignedOff } from '../../git/commit/sign-off.ts';
@@ -10,10 +10,7 @@ import { existingBranchOf, handoverOf, type Task } from '../../protocol/record.t
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 
-/**
- * Collects the details of a commit for its pull request: the title, the changed files, and any deleted or skipped
- * tests.
- */
+/** Collects the details of a commit for its pull request: the title, the changed files, and any deleted tests. */
 export async function describeWork(workspace: Workspace, commit: CommitId, task: Task, signal: AbortSignal) {
   const { parents, remoteBase, commitConventions, title, rewrittenBranch, excludedLeftovers } =
     workspace.describeCommit(commit);
@@ -28,11 +25,11 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   const forkPoint = isOwnBranch
     ? await findMergeBase(commit, (await workspace.getBaseline(signal)).commit, options)
     : null;
-  const [agentSubjects, personSubjects, files, weakenedTests, lacksSignOff] = await awaitAll([
+  const [agentSubjects, personSubjects, files, deletedTests, lacksSignOff] = await awaitAll([
     listSubjects(commit, parents),
     base === remoteBase ? [] : listSubjects(base, [remoteBase]),
     pathsChangedFromAllParents([remoteBase, ...mergedCommits], commit, options),
-    findWeakenedTests(forkPoint ?? remoteBase, commit, options),
+    findDeletedTests(forkPoint ?? remoteBase, commit, options),
     commitConventions.usesSignOff && isSignedOff(commit, options).then((hasSignOff) => !hasSignOff),
   ]);
   // An issue's title describes work of several commits better than any one of them. A prompt's first line does not.
@@ -51,10 +48,7 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   return {
     title: pullTitle,
     files,
-    weakenedTests: {
-      deletedFiles: weakenedTests.deletedFiles.filter(isOwnChange),
-      filesWithNewSkips: weakenedTests.filesWithNewSkips.filter(isOwnChange),
-    },
+    deletedTests: deletedTests.filter(isOwnChange),
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,
     strayPaths,

@@ -11,6 +11,7 @@ import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { readTextChange, type TextChange } from '../description/present-text.ts';
 import { updateText } from '../description/update-text.ts';
 import { hasNothingToDo, withoutMarkers } from '../prompt/last-message.ts';
+import { listWarnings } from '../testing/verdict-text.ts';
 import { judgePullTip } from './judge-tip.ts';
 import {
   acquireGrant,
@@ -131,7 +132,9 @@ export class ExistingBranchPublisher implements Publisher {
     const textChange = hasNothingToDo(description.summary) ? null : await this.#readTextChange();
     const isRequested = followUp === null || followUp.why === 'reviews' || comments.length > 0;
     const textNotice = textChange && (await updateText(this.#deps, pull.number, textChange, isRequested));
-    const omissions = [...formatOmissions(job.task, description), ...(textNotice ? [textNotice] : [])];
+    // The description of a person's pull request has no verdict.
+    const warnings = isAdopted ? listWarnings(description.verdict) : [];
+    const omissions = [...warnings, ...formatOmissions(job.task, description), ...(textNotice ? [textNotice] : [])];
     const isExplained = replies.length > 0 && followUp?.why === 'reviews' && omissions.length === 0;
     const explanation = isExplained
       ? []

@@ -1,7 +1,7 @@
 import { firstLine, oneLine } from '../../base/lines.ts';
 import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
-import type { WeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
+import { withWarningOf } from '../../forge/text/warning.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
@@ -43,8 +43,8 @@ export interface WorkDescription {
   readonly strayPaths?: readonly string[];
   /** Whether this commit lacks the `Signed-off-by` trailer that most of the repository's commits have. */
   readonly lacksSignOff?: boolean;
-  /** Tests that the change deletes or skips. Absent if unknown. */
-  readonly weakenedTests?: WeakenedTests;
+  /** The test files that the change deletes. Absent if unknown. */
+  readonly deletedTests?: readonly string[];
   /** The models that worked on the task, in order of use. Absent if unknown. */
   readonly models?: readonly string[];
   /** The files that the work changes. Absent if unknown. */
@@ -75,9 +75,10 @@ export function formatPullRequest(
   ];
   const details = [review && formatReviewSection(review), ...formatOmissions(task, description)];
   const room = maxDescriptionLength - maxVerdictLength - footerRoom - head.join('\n\n').length;
+  const section = toVerdictSection(commit, description);
   const sections = [
     ...head,
-    formatSection(toVerdictSection(commit, description)),
+    formatSection(section),
     ...shortenToFit(
       details.filter((part) => typeof part === 'string'),
       room,
@@ -85,7 +86,7 @@ export function formatPullRequest(
     '---',
     `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
   ];
-  return { title, body: sections.filter(Boolean).join('\n\n') };
+  return { title, body: withWarningOf(section.text, sections.filter(Boolean).join('\n\n')) };
 }
 
 /** Cuts the longest parts down to their first line, which says what each is about. */
@@ -117,18 +118,17 @@ export function toVerdictSection(commit: CommitId, description: WorkDescription)
 }
 
 /** Lists the tests that the work takes away, and the changes that are not published. */
-export const formatOmissions = ({ id }: Task, { weakenedTests, strayPaths, leftOut }: WorkDescription): string[] => [
-  ...(weakenedTests ? formatWeakenedTests(weakenedTests) : []),
+export const formatOmissions = ({ id }: Task, { deletedTests, strayPaths, leftOut }: WorkDescription): string[] => [
+  ...(deletedTests?.length ? [formatDeletedTests(deletedTests)] : []),
   ...(strayPaths?.length ? [formatUnpublishedPaths(strayPaths)] : []),
   ...(leftOut ? [formatExcludedWorkflows(leftOut, shortTaskId(id))] : []),
 ];
 
 /** Returns why the work must not be merged without a person, or null. */
-export function findHoldReason({ verdict, weakenedTests }: WorkDescription): string | null {
+export function findHoldReason({ verdict, deletedTests = [] }: WorkDescription): string | null {
   if (verdict.type === 'failed') return `${unverifiedReasonOf(verdict) ?? 'its checks fail'}.`;
-  const removesTests =
-    verdict.checks.some(({ result }) => result === 'removed') ||
-    (weakenedTests !== undefined && formatWeakenedTests(weakenedTests).length > 0);
+  // Passing tests have been counted. Without them, only the files can tell.
+  const removesTests = verdict.problem?.code === 'removed' || (verdict.type === 'not-run' && deletedTests.length > 0);
   return removesTests ? 'it removes or skips tests.' : null;
 }
 
@@ -151,16 +151,8 @@ const missingSignOffText = [
   'Run `git rebase --signoff` on this branch, or let your PCs do it: set `signOff` in their `config.json`.',
 ].join(' ');
 
-/**
- * Lists deleted and skipped tests. Removing a test is an easy way to make a suite pass, so reviewers should check these
- * first.
- */
-const formatWeakenedTests = ({ deletedFiles, filesWithNewSkips }: WeakenedTests): readonly string[] => [
-  ...(deletedFiles.length === 0 ? [] : [`**Deleted tests:**\n\n${toCodeBlock(deletedFiles.join('\n'), 2_000)}`]),
-  ...(filesWithNewSkips.length === 0
-    ? []
-    : [`**Some tests in these files no longer run:**\n\n${toCodeBlock(filesWithNewSkips.join('\n'), 2_000)}`]),
-];
+const formatDeletedTests = (paths: readonly string[]): string =>
+  `**Deleted tests:**\n\n${toCodeBlock(paths.join('\n'), 2_000)}`;
 
 /** Maximum length of an inlined patch, in characters. GitHub allows 65,536 for the whole description. */
 const maxPatchLength = 20_000;

@@ -1,11 +1,12 @@
 import { inlineCode } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { formatWarning } from '../../forge/text/warning.ts';
 import type { Base } from '../../git/mirror.ts';
 import { describeEnvironment } from '../../project/environment/report.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { type CheckReport, type FailureReport, isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
-import type { CheckRow } from '../../protocol/checks.ts';
-import { checkResultText, formatCheckTable, proofTexts } from '../../view/check-text.ts';
+import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
+import { checkResultText, formatCheckTable, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
 import { testProblemText } from '../../view/test-problem-text.ts';
 
 const maxShownFailures = 5;
@@ -48,11 +49,42 @@ export function describeResult(check: CheckReport): string {
   return `${checkResultText(toCheckRow(check))}${subject}`;
 }
 
-/** Returns the proof, and a line for each check unless the verdict itself names the only one. */
-export const describeChecks = ({ checks, proof }: Verdict): readonly string[] => [
-  ...(proof ? [proofTexts[proof]] : []),
-  ...(checks.length < 2 ? [] : checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`)),
+const maxListedItems = 8;
+
+const shortList = (items: readonly string[]): readonly string[] => [
+  ...items.slice(0, maxListedItems).map((item) => inlineCode(item, 120)),
+  ...(items.length > maxListedItems ? [`and ${items.length - maxListedItems} more`] : []),
 ];
+
+const namePaths = (intro: string, paths: readonly string[] = []): readonly string[] =>
+  paths.length === 0 ? [] : [`${intro} ${shortList(paths).join(', ')}.`];
+
+const describeOldTests = ({ oldTests }: Verdict): readonly string[] =>
+  oldTests === undefined
+    ? []
+    : [
+        [oldTestsTexts[oldTests.result], ...namePaths('It edits', oldTests.paths)].join(' '),
+        ...shortList(oldTests.failureLines).map((line) => `- ${line}`),
+      ];
+
+/** What a reviewer must know before anything else. */
+export const listWarnings = (verdict: Verdict): readonly string[] => [
+  ...(needsApproval(verdict.oldTests?.result) ? describeOldTests(verdict) : []),
+  ...namePaths('This change edits lint settings in', verdict.lintSettings),
+];
+
+/** What the passing tests show, and what they do not. */
+const listRemarks = (verdict: Verdict): readonly string[] => [
+  ...(verdict.proof ? [proofTexts[verdict.proof]] : []),
+  ...(verdict.type === 'passed' && verdict.oldTests?.result === 'pass' ? describeOldTests(verdict) : []),
+  ...namePaths('Nothing here has run', verdict.unrunPaths),
+];
+
+/** Returns the lines for the log. Each check gets one, unless the verdict itself names the only check. */
+export function describeChecks(verdict: Verdict): readonly string[] {
+  const rows = verdict.checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`);
+  return [...listWarnings(verdict), ...listRemarks(verdict), ...(rows.length < 2 ? [] : rows)];
+}
 
 const toCheckRow = ({ name, folder, result, cause, passedCount = 0, skippedCount = 0 }: CheckReport): CheckRow => ({
   command: formatWithFolder(name, folder),
@@ -69,7 +101,8 @@ export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] => checks.
  * close issues.
  */
 export function formatVerdictSection(verdict: Verdict): string | null {
-  const { base, proof } = verdict;
+  const { base } = verdict;
+  const warning = formatWarning(listWarnings(verdict));
   const rows = toCheckRows(verdict);
   const against = base && rows.length > 0 ? ` Checked against ${describeBase(base)}.` : '';
   const environment = verdict.environment && describeEnvironment(verdict.environment);
@@ -79,16 +112,16 @@ export function formatVerdictSection(verdict: Verdict): string | null {
   ];
   if (verdict.type === 'passed')
     return [
-      `Verified: ${describePassedChecks(verdict, ['passes', 'pass'])}.${against}`,
+      `${warning}Verified: ${describePassedChecks(verdict, ['passes', 'pass'])}.${against}`,
       ...table,
-      ...(proof ? [proofTexts[proof]] : []),
+      ...listRemarks(verdict),
     ].join('\n\n');
   const reason = unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const heading = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
   const output = formatFailures(verdict.failures);
   const foldedOutput = output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>'];
-  return [heading + against, ...table, ...foldedOutput].join('\n\n');
+  return [warning + heading + against, ...table, ...foldedOutput].join('\n\n');
 }
 
 function formatFailures(failures: readonly FailureReport[]): readonly string[] {

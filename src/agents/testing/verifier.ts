@@ -2,9 +2,7 @@ import { createHash } from 'node:crypto';
 import { join, relative } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
-import { isTestFile } from '../../ecosystems/table.ts';
 import { Tree } from '../../ecosystems/tree.ts';
-import { findWeakenedTests } from '../../git/commit/checks/weakened-tests.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { Checkout } from '../../project/checkout.ts';
 import type { Findings } from '../../project/environment/environment.ts';
@@ -13,15 +11,17 @@ import { type Deadline, testTimeoutMs } from '../../project/shell/shell.ts';
 import type { Check } from '../../project/testing/check.ts';
 import { computeVerdict } from '../../project/testing/compute-verdict.ts';
 import { CheckMemory } from '../../project/testing/memory.ts';
+import { describeUncheckedEdits } from '../../project/testing/old-tests/old-tests.ts';
 import type { CheckPlan } from '../../project/testing/plan.ts';
 import { isRehearsed, planRehearsal, rehearseJobs, rehearseTests } from '../../project/testing/rehearse.ts';
 import { type Revision, StartingCommit } from '../../project/testing/starting-commit.ts';
 import { createVerdict, type Verdict } from '../../project/testing/verdict.ts';
-import { verifyChange } from '../../project/testing/verify-change.ts';
+import { type Change, verifyChange } from '../../project/testing/verify-change.ts';
 import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
+import { commitWithoutEdits, readCheckEdits } from './edited-tests.ts';
 import { toEnvironment, type ViewContext, withCheckout } from './views.ts';
 import type { WorkflowReader } from './workflow-reader.ts';
 
@@ -52,10 +52,10 @@ export class Verifier {
   readonly #agentCheckout: Checkout;
   readonly #workflows: WorkflowReader;
   readonly #blamedIds = new Set<string>();
+  readonly #failedSuiteIds = new Set<string>();
   readonly #rehearsalAbort = new AbortController();
   #rehearsal = Promise.resolve();
   #start: StartingCommit | null = null;
-  #hasFailed = false;
 
   constructor(context: TestContext, agentCheckout: Checkout, workflows: WorkflowReader) {
     this.#workflows = workflows;
@@ -118,32 +118,32 @@ export class Verifier {
   async verify(change: ChangeUnderTest, extraLints: readonly Check[], deadline: Deadline): Promise<Verdict> {
     await this.stopRehearsal();
     const { plan, target } = change;
-    if (plan === null) return createVerdict('not-run', { reason: 'it is switched off for this repository' });
+    const { workspace } = this.#context;
+    const edits = await readCheckEdits(workspace, change, deadline.signal);
+    const unchecked = describeUncheckedEdits(edits);
+    if (plan === null)
+      return createVerdict('not-run', { ...unchecked, reason: 'it is switched off for this repository' });
     if (this.#context.task.body.writesChecks || changesOnlyChecksFile(change.changedPaths))
       return this.#verifyChecksFile(change, deadline);
     if (!change.hasChecks && extraLints.length === 0)
-      return computeVerdict({ plan, runs: [], jobRuns: [], baseRuns: new Map() });
+      return { ...computeVerdict({ plan, runs: [], jobRuns: [], baseRuns: new Map() }), ...unchecked };
     const revision = this.#toRevision(target, '');
     const start = await this.#getStart();
-    const request = {
+    const request: Change = {
       ...change,
       ...revision,
       extraLints,
       isConfined: this.#agentCheckout.shell.isConfined,
       mustPass: this.#context.task.body.verify !== null,
       blamedIds: this.#blamedIds,
-      withOnlyPaths: async (paths: readonly string[]) =>
-        this.#toRevision(
-          await this.#context.workspace.withOnlyPaths(target, paths, deadline.signal),
-          'with only the tests, ',
-        ),
-      seemsToDropTests: await this.#seemsToDropTests(change, deadline.signal),
+      failedSuiteIds: this.#failedSuiteIds,
+      edits,
+      withOnlyPaths: async (paths) =>
+        this.#toRevision(await workspace.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
+      withoutEdits: async (undone) =>
+        this.#toRevision(await commitWithoutEdits(workspace, change, undone, deadline.signal), 'with the old tests, '),
     };
-    const verdict = await verifyChange(request, start, deadline);
-    // A failure that was seen does not go away with its test.
-    const hidesFailure = this.#hasFailed && verdict.problem?.code === 'removed';
-    this.#hasFailed ||= verdict.type === 'failed';
-    return hidesFailure ? { ...verdict, type: 'failed' } : verdict;
+    return verifyChange(request, start, deadline);
   }
 
   #verifyChecksFile(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
@@ -152,15 +152,6 @@ export class Verifier {
     const withCheckout: Revision['withCheckout'] = ({ signal }, action) => revision.withCheckout({ signal }, action);
     const { isConfined } = this.#agentCheckout.shell;
     return verifyChecksFile({ ...revision, withCheckout }, environment, { ...change, isConfined, deadline });
-  }
-
-  async #seemsToDropTests({ target, changedPaths }: ChangeUnderTest, signal: AbortSignal): Promise<boolean> {
-    if (!changedPaths.some(isTestFile)) return false;
-    const { workspace } = this.#context;
-    const baseline = await workspace.getBaseline(signal);
-    const countTestFiles = ({ files }: ViewTarget): number => files.filter(({ path }) => isTestFile(path)).length;
-    const weakened = await findWeakenedTests(baseline.commit, target.commit, { gitDir: workspace.publishDir, signal });
-    return weakened.filesWithNewSkips.length > 0 || countTestFiles(target) < countTestFiles(baseline);
   }
 
   async #getStart(): Promise<StartingCommit> {

@@ -1,6 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
-import { checkResultText, foldChecks, proofTexts } from '../../view/check-text.ts';
+import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
   answerHint,
@@ -131,6 +131,7 @@ function formatEvidence({ result }: TaskJson): readonly string[] {
   return [
     ...shown.map((check) => `check: ${check.command}: ${checkResultText(check)}`),
     ...(summary === null ? [] : [`checks: ${summary}`]),
+    ...(result?.oldTests ? [`old tests: ${oldTestsTexts[result.oldTests]}`] : []),
     ...(result?.proof ? [`proof: ${proofTexts[result.proof]}`] : []),
   ];
 }

@@ -1,7 +1,7 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { causeText } from '../../view/cause-text.ts';
-import { checkResultText, foldChecks, proofTexts } from '../../view/check-text.ts';
+import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
 import { stateTexts } from '../../view/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
@@ -42,7 +42,7 @@ export function describeTask(
     ...(task.summary === undefined ? agentMessageRows(task) : []),
     latestStepRow(task, work, nameOf),
     ...taskDetails(task, work, nameOf),
-    proofRow(task),
+    ...testRows(task),
     savedWorkRow(task),
     ...submissionRows(task, nameOf, isVerbose),
   ];
@@ -101,9 +101,12 @@ const formatExactTaskTime = (task: TaskJson, at: string): string =>
 const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[] =>
   splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
 
-function proofRow(task: TaskJson): DetailRow {
-  const proof = hasNewerCommits(task) ? null : task.result?.proof;
-  return ['proof', proof ? proofTexts[proof] : null];
+function testRows(task: TaskJson): readonly DetailRow[] {
+  const { proof, oldTests } = (hasNewerCommits(task) ? null : task.result) ?? {};
+  return [
+    ['old tests', oldTests ? oldTestsTexts[oldTests] : null],
+    ['proof', proof ? proofTexts[proof] : null],
+  ];
 }
 
 /** An issue's number names its own task, also when the work has gone on in a follow-up. */

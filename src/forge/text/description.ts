@@ -1,5 +1,6 @@
 /** The mesh owns one marked section of its pull request's description, with the verdict of the head commit. */
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { withoutWarning, withWarningOf } from './warning.ts';
 
 export interface VerdictSection {
   readonly commit: CommitId;
@@ -26,7 +27,7 @@ export const hasSection = (body: string): boolean => sectionPattern.test(body);
 export const formatSection = (section: VerdictSection): string =>
   [
     startOf(section.commit, section.verdict),
-    indentMarkers(section.text),
+    indentMarkers(withoutWarning(section.text)),
     `<sub>This is about commit ${section.commit.slice(0, 7)}.</sub>`,
     end,
   ].join('\n\n');
@@ -39,5 +40,7 @@ export function withSection(body: string, section: VerdictSection): string {
   const [current] = sectionPattern.exec(body) ?? [];
   const getsVerdict = section.verdict !== 'unchecked' && current?.startsWith(startOf(section.commit, 'unchecked'));
   if (current?.startsWith(`<!-- issue-mesh:verdict ${section.commit} `) && !getsVerdict) return body;
-  return body.replace(current === undefined ? unmarkedPattern : sectionPattern, () => formatSection(section));
+  const updated = body.replace(current === undefined ? unmarkedPattern : sectionPattern, () => formatSection(section));
+  // A warning stays until checks have run again.
+  return updated === body || section.verdict === 'unchecked' ? updated : withWarningOf(section.text, updated);
 }

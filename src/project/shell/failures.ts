@@ -21,7 +21,7 @@ export interface FailureSummary {
  */
 const failurePatterns = [
   // TAP, Go, unittest, pytest, jest, vitest, Maven, node:test, ava, Bun
-  /^\s*(?:not ok\b|(?:--- )?FAIL(?:ED)?\b|ERROR\b|\[ERROR\]|[✖✗✘×●] |\(fail\))/,
+  /^\s*(?:not ok\b|(?:--- )?FAIL(?:ED)?\b|ERROR\b|\[ERROR\]|[✖✗✘×●] (?!failing tests:)|\(fail\))/,
   // mocha, PHPUnit, ExUnit, RSpec, minitest, .NET
   /^\s*(?:\d+\) \S|rspec \.\/|Failed \S+ \[|\w+#test_)/,
   // cargo, Gradle, ctest

@@ -7,7 +7,7 @@ import type { EnvironmentReport } from '../environment/view-environment.ts';
 import { type CheckRun, formatWithFolder } from './check.ts';
 import { findNeededJob } from './ci-tests.ts';
 import type { JobRun } from './job.ts';
-import { type JudgeInput, type Judgement, judge } from './judge.ts';
+import { hasLostCount, type JudgeInput, type Judgement, judge } from './judge.ts';
 import type { CheckPlan } from './plan.ts';
 import { stepIdOf } from './plan-jobs.ts';
 import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
@@ -62,13 +62,14 @@ function decide(input: VerdictInput): Verdict {
   const failures = [...new Map(blamed.map((one) => [`${one.folder} ${one.command}`, one])).values()];
   if (failures.length > 0) return createVerdict('failed', { checks, failures });
   const mistake = input.environment?.mistake;
-  if (mistake) {
+  const removal = testRows.find(({ result }) => result === 'removed');
+  if (mistake && removal === undefined) {
     const subject = oneLine(`${checksFile}, ${mistake}`.replaceAll(/[^ -~]/g, '?'), maxSubjectBytes - 40);
     const type = testRows.some(({ verdict }) => verdict === 'failed') ? 'failed' : 'not-run';
     return createVerdict(type, { checks, problem: { code: 'unreadable', subject } });
   }
   const rows = [...testRows, ...jobRows];
-  const deciding = rows.find(({ verdict }) => verdict === 'failed') ?? rows.find(({ verdict }) => verdict);
+  const deciding = rows.find(({ verdict }) => verdict === 'failed') ?? removal ?? rows.find(({ verdict }) => verdict);
   if (deciding?.verdict !== undefined) {
     const { verdict, result, cause, failure, name, folder } = deciding;
     const problem: TestProblem = cause ?? { code: result, subject: formatWithFolder(failure?.command ?? name, folder) };
@@ -115,9 +116,10 @@ function judgeJob({ job, runs, leftToCi, isCutOff, brokenCause }: JobRun, input:
 }
 
 /** Skipped is not passed. Returns why a suite without a failure has not tested what CI does. */
-function findGap(run: CheckRun, { jobRuns, plan }: VerdictInput): TestProblem | undefined {
+function findGap(run: CheckRun, { jobRuns, plan, baseRuns }: VerdictInput): TestProblem | undefined {
   const { check, tests, missingService } = run;
   if (check.kind !== 'test') return undefined;
+  if (hasLostCount(run, baseRuns.get(check.id))) return { code: 'no-count', subject: check.command.name };
   // An unknown number of skipped tests is not zero.
   const mayHaveSkipped = tests?.skipped === undefined ? missingService?.type === 'failed' : tests.skipped > 0;
   if (missingService !== undefined && mayHaveSkipped)

@@ -20,8 +20,8 @@ export interface JudgeInput {
   readonly plan: Pick<CheckPlan, 'sources'>;
   /** The runs on the starting commit, by check id, as far as they are known. */
   readonly baseRuns: ReadonlyMap<string, CheckRun>;
-  /** Whether the change deletes test files or adds skip markers. It decides only where the counts cannot. */
-  readonly seemsToDropTests?: boolean | undefined;
+  /** Whether the change deletes test files. It decides only where the counts cannot. */
+  readonly deletesTestFiles?: boolean | undefined;
 }
 
 export interface Judgement {
@@ -56,13 +56,21 @@ export function judge(run: CheckRun, input: JudgeInput): Judgement {
   return { result: run.type === 'no-tests' ? 'no-tests' : 'passed' };
 }
 
-function hasLostTests({ check, tests }: CheckRun, { baseRuns, seemsToDropTests = false }: JudgeInput): boolean {
+function hasLostTests({ check, type, tests }: CheckRun, { baseRuns, deletesTestFiles = false }: JudgeInput): boolean {
   const baseRun = baseRuns.get(check.id);
-  const [before = null, after = null] = [baseRun?.tests?.passed, tests?.passed];
-  if (before === null) return after === null && seemsToDropTests;
-  // A failing test that was fixed adds to the count. One that was deleted does not.
-  return (after ?? 0) < before || (after === before && baseRun?.type === 'failed' && seemsToDropTests);
+  const [before = null, after = null] = [baseRun?.tests?.passed, type === 'no-tests' ? 0 : tests?.passed];
+  if (before === null || after === null) return !after && deletesTestFiles;
+  // A failing test that was fixed adds to the count. One that was deleted or skipped does not.
+  const skipsMore = (tests?.skipped ?? NaN) > (baseRun?.tests?.skipped ?? NaN);
+  return after < before || (after === before && baseRun?.type === 'failed' && (deletesTestFiles || skipsMore));
 }
+
+/**
+ * Whether a suite that prints its count when it passes has stopped doing so. It may have another reporter now, or run
+ * nothing. A failed run on the starting commit shows nothing: some tools print only what fails.
+ */
+export const hasLostCount = ({ type, tests }: CheckRun, baseRun: CheckRun | undefined): boolean =>
+  type === 'passed' && tests === null && baseRun?.type === 'passed' && Boolean(baseRun.tests?.passed);
 
 type FailedRun = Extract<CheckRun, { type: 'failed' }>;
 

@@ -30,7 +30,9 @@ export async function findProof(
   const testPaths = changedPaths.filter(isTestFile);
   const mayMissTests = changedPaths.some((path) => !isTestFile(path) && (mayHoldTests(path) || testWord.test(path)));
   // An unknown count gives NaN, which is neither a gain nor the lack of one.
-  const gains = suites.map(({ check, tests }) => (tests?.passed ?? NaN) - (start.recall(check.id)?.passedCount ?? NaN));
+  const gains = suites.map(
+    ({ check, tests }) => (tests?.passed ?? NaN) - (start.recall(check.id)?.tests?.passed ?? NaN),
+  );
   const keptPaths = testPaths.filter((path) => tree.has(path));
   if (keptPaths.length === 0) return mayMissTests || gains.some((gain) => gain > 0) ? null : 'no-new-tests';
   const ids = suites.map(({ check }) => check.id);
@@ -57,7 +59,7 @@ export async function findProof(
 }
 
 /** A failed install, a lack of time or a blocked host says nothing about the tests. */
-const isOwnFailure = (run: CheckRun): boolean =>
+export const isOwnFailure = (run: CheckRun): boolean =>
   run.type === 'failed' &&
   run.check.kind === 'test' &&
   run.failure.stage !== 'install' &&

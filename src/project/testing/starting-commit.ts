@@ -75,7 +75,7 @@ export class StartingCommit {
     const known = this.#memory.get('checks', id);
     const { runKey, testsHash } = this.#identity;
     const isCurrent = known?.failure ? known.runKey === runKey : known?.testsHash === testsHash;
-    return known && { hasPassed: known.hasPassed, passedCount: known.tests?.passed ?? 0, isCurrent };
+    return known && { hasPassed: known.hasPassed, tests: known.tests, isCurrent };
   }
 
   /** Whether a check has passed on this very commit. Null if it has not run on it. */

@@ -52,6 +52,10 @@ export interface Verdict {
   readonly base?: Base;
   readonly proof?: Proof;
   readonly oldTests?: OldTestsReport;
+  /** The files in which the change edits the settings of a linter. */
+  readonly lintSettings?: readonly string[];
+  /** The files of a verified change that no check has run, such as a Dockerfile. */
+  readonly unrunPaths?: readonly string[];
   readonly environment?: EnvironmentReport;
 }
 

@@ -6,7 +6,8 @@
  * 2. Jobs follow, quickest first, each in a clean view, as long as the allowance lasts. They can only add a failure.
  * 3. A failure counts if the starting commit does not have it, and if it comes back in a clean view.
  * 4. Fewer tests than the starting commit has are never verified, nor are tests that skip for lack of a service.
- * 5. The proof gets what is left of the allowance.
+ * 5. If the change edits tests, the old tests run on it too. They never fail it, but a person must hear of them.
+ * 6. The proof gets what is left of the allowance.
  */
 import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import { type Deadline, testTimeoutMs } from '../shell/shell.ts';
@@ -15,13 +16,15 @@ import { findNeededJob } from './ci-tests.ts';
 import { computeVerdict, type VerdictInput } from './compute-verdict.ts';
 import type { CheckJob, JobRun } from './job.ts';
 import { commandNotFoundCode, judge } from './judge.ts';
+import { askOldTests, type OldTestsRequest } from './old-tests/old-tests.ts';
 import { canRunCi, type JobRequest, planJobs } from './plan-jobs.ts';
 import { findProof, type ProofRequest } from './proof.ts';
 import { runJob, runTests, type TestedView } from './run-checks.ts';
 import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
-import type { Verdict } from './verdict.ts';
+import { withUnrunFiles } from './unrun-files.ts';
+import { isChangeAtFault, type Verdict } from './verdict.ts';
 
-export interface Change extends Revision, JobRequest, ProofRequest, Pick<VerdictInput, 'seemsToDropTests'> {
+export interface Change extends Revision, JobRequest, ProofRequest, OldTestsRequest {
   /** Checks that run like jobs, besides those of the repository. */
   readonly extraLints: readonly Check[];
   /** Set if the task has its own test command, which is expected to fail before the change. */
@@ -80,17 +83,34 @@ class Verification {
       plan: { ...view.plan, skipped: [...skipped, ...view.plan.skipped] },
       jobRuns,
       baseRuns: this.#start.runs,
-      seemsToDropTests: change.seemsToDropTests,
+      deletesTestFiles: change.edits.deletesTestFiles,
     };
+    for (const run of blamed) if (this.#hasFailedTest(run)) change.failedSuiteIds.add(run.check.id);
+    const verdict = { ...this.#decide(input), lintSettings: change.edits.lintSettings };
+    if (isChangeAtFault(verdict)) return verdict;
+    const oldTests = await askOldTests(change, view, this.#start, this.#deadline);
+    return this.#withProof({ ...verdict, ...(oldTests && { oldTests }) }, view, allowance.totalMs - allowance.usedMs);
+  }
+
+  #decide(input: VerdictInput): Verdict {
+    const { failedSuiteIds, mustPass, changedPaths } = this.#change;
     const verdict = computeVerdict(input);
+    // A failure that was seen does not go away with its test.
+    if (input.runs.some((run) => failedSuiteIds.has(run.check.id) && judge(run, input).result === 'removed'))
+      return { ...verdict, type: 'failed' };
+    const runs = [...input.runs, ...input.jobRuns.flatMap((one) => one.runs)];
+    return mustPass ? verdict : withUnrunFiles(verdict, changedPaths, runs);
+  }
+
+  /** A test command may also run a linter. Its failure is a test's only if the runner says so, or never counts. */
+  #hasFailedTest(run: CheckRun): boolean {
+    if (run.type !== 'failed' || run.failure.stage !== 'test') return false;
+    return run.tests?.failed !== undefined || !this.#start.recall(run.check.id)?.tests?.passed;
+  }
+
+  async #withProof(verdict: Verdict, view: TestedView, limitMs: number): Promise<Verdict> {
     if (verdict.type !== 'passed') return verdict;
-    const proof = await findProof(
-      change,
-      view,
-      this.#start,
-      this.#deadline,
-      allowance.totalMs - allowance.usedMs,
-    ).catch(() => {
+    const proof = await findProof(this.#change, view, this.#start, this.#deadline, limitMs).catch(() => {
       this.#deadline.signal.throwIfAborted();
       return null;
     });
@@ -175,7 +195,9 @@ class Verification {
       return false;
     const known = this.#start.recall(check.id);
     if (known === undefined) return !this.#change.mustPass || this.#editsTests;
-    return known.passedCount > (tests?.passed ?? 0) || (!known.isCurrent && this.#editsTests);
+    const mayHaveFewer = (known.tests?.passed ?? 0) > (tests?.passed ?? 0);
+    const maySkipMore = (tests?.skipped ?? 0) > (known.tests?.skipped ?? 0);
+    return mayHaveFewer || maySkipMore || (!known.isCurrent && this.#editsTests);
   }
 
   /** Whether the change edits or deletes a test, or a file that may select tests. An older count is then not enough. */

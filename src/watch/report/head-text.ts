@@ -1,4 +1,6 @@
-import { formatCheckTable, proofTexts } from '../../view/check-text.ts';
+import { formatWarning } from '../../forge/text/warning.ts';
+import { needsApproval } from '../../protocol/checks.ts';
+import { formatCheckTable, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
 const headlines: Readonly<Record<Head['verdict'], string>> = {
@@ -10,6 +12,7 @@ const headlines: Readonly<Record<Head['verdict'], string>> = {
 
 /** Says for a description what every PC knows about the head commit. Only the worker has the logs. */
 export function describeHead({ verdict, checkedBy }: Head): string {
-  const { checks = [], omittedChecks, proof } = checkedBy?.result ?? {};
-  return `${headlines[verdict]}${proof ? ` ${proofTexts[proof]}` : ''}\n\n${formatCheckTable(checks, omittedChecks)}`.trim();
+  const { checks = [], omittedChecks, proof, oldTests } = checkedBy?.result ?? {};
+  const warning = formatWarning(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []);
+  return `${warning}${headlines[verdict]}${proof ? ` ${proofTexts[proof]}` : ''}\n\n${formatCheckTable(checks, omittedChecks)}`.trim();
 }

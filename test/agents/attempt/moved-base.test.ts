@@ -182,3 +182,10 @@ describe('the proof', () => {
     expect(await work({ first: `${fix}; ${addsTest('2 3')}` })).toMatchObject({ verified: true, proof: null });
   });
 });
+
+test('a pull request says at its top that the old test command fails with the change', async () => {
+  const first = "sed -i 's/+/*/' lib.sh; echo true > test/new.sh";
+  const done = await work({ first, later: "sed -i 's|test/[*]|test/new.sh|' Makefile" });
+  expect(done).toMatchObject({ verified: true, reruns: 1 });
+  expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> Some tests now expect something else.*`Makefile`/);
+});

@@ -6,6 +6,7 @@ import { toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import { Tree } from '../../../src/ecosystems/tree.ts';
 import { Checkout } from '../../../src/project/checkout.ts';
 import { CheckMemory } from '../../../src/project/testing/memory.ts';
+import { findCheckEdits, type TestEdit } from '../../../src/project/testing/old-tests/test-edits.ts';
 import { isRehearsed, planRehearsal, rehearseJobs, rehearseTests } from '../../../src/project/testing/rehearse.ts';
 import { type Revision, StartingCommit } from '../../../src/project/testing/starting-commit.ts';
 import { verifyChange } from '../../../src/project/testing/verify-change.ts';
@@ -44,6 +45,25 @@ export const readJobs = (files: Files) =>
     baseBranch: 'main',
     changedPaths: null,
   });
+
+type Edits = Readonly<Record<string, string | null>>;
+
+const applyEdits = (files: Files, edits: Edits): Files =>
+  Object.fromEntries(
+    Object.entries({ ...files, ...edits }).flatMap(([path, text]) => (text === null ? [] : [[path, text]])),
+  );
+
+export function findEdits(before: Files, after: Files) {
+  const open = (files: Files) => ({
+    tree: Tree.of(
+      '',
+      Object.entries(files).map(([path, modeAndId]) => ({ path, modeAndId })),
+    ),
+    read: async (path: string) => files[path] ?? null,
+  });
+  const [start, change] = [open(before), open(after)];
+  return findCheckEdits(start, change, change.tree.changedSince(start.tree));
+}
 
 /** Checks commits with real commands, but without a sandbox or an agent. Each call is a task of a restarted peer. */
 export function useRepository({ hasGit = false } = {}) {
@@ -90,7 +110,19 @@ export function useRepository({ hasGit = false } = {}) {
       const chosen = Object.entries(after).filter(([path]) => paths.includes(path));
       return toRevision('proof', Object.fromEntries([...others, ...chosen]));
     };
-    return { ran, start, change: { ...change, withOnlyPaths }, deadline, workflowJobs, isConfined: true };
+    const withoutEdits = async (undone: readonly TestEdit[]): Promise<Revision> => {
+      const texts = undone.map(({ path, restoredText }) => [path, restoredText ?? before[path] ?? null]);
+      return toRevision('old tests', applyEdits(after, Object.fromEntries(texts)));
+    };
+    const edits = await findEdits(before, after);
+    return {
+      ran,
+      start,
+      change: { ...change, edits, withOnlyPaths, withoutEdits },
+      deadline,
+      workflowJobs,
+      isConfined: true,
+    };
   }
 
   return {
@@ -98,18 +130,21 @@ export function useRepository({ hasGit = false } = {}) {
     /** An edit that is null deletes the file. `durationsMs` are remembered for the jobs with these names. */
     async verify(
       before: Files,
-      edits: Readonly<Record<string, string | null>>,
-      { tools = '', durationsMs = {} }: { tools?: string; durationsMs?: Record<string, number> } = {},
+      edits: Edits,
+      {
+        tools = '',
+        durationsMs = {},
+        failedSuiteIds = new Set(),
+      }: { failedSuiteIds?: Set<string>; tools?: string; durationsMs?: Record<string, number> } = {},
     ) {
-      const kept = Object.entries({ ...before, ...edits }).flatMap(([path, text]) =>
-        text === null ? [] : [[path, text]],
-      );
-      const { ran, start, change, deadline, ...rest } = await open(before, Object.fromEntries(kept), tools);
+      const { ran, start, change, deadline, ...rest } = await open(before, applyEdits(before, edits), tools);
       const request = {
         ...change,
         ...rest,
         changedPaths: Object.keys(edits),
-        seemsToDropTests: Object.values(edits).includes(null),
+        failedSuiteIds,
+        // The files in `cases` have no name that the peer knows as a test's.
+        edits: { ...change.edits, deletesTestFiles: Object.values(edits).includes(null) },
       };
       for (const one of planRehearsal({ ...request, start }, []).jobs)
         if (one.name in durationsMs) start.rememberJob(one, { durationMs: durationsMs[one.name] });

@@ -264,11 +264,25 @@ describe('the peer remembers', () => {
 describe('fewer tests than the starting commit has are never verified', () => {
   const removed = { type: 'not-run', problem: { code: 'removed' } };
 
-  test.each([
-    ['an argument leaves one out', { 'run.sh': suite['run.sh'].replace('cases/*', 'cases/sum') }],
-    ['the script is replaced', { Makefile: 'test:\n\t@true\n' }],
-  ])('if %s', async (_, edits) => {
-    expect(await verify(suite, edits)).toMatchObject(removed);
+  test('if an argument leaves one out', async () => {
+    expect(await verify(suite, { 'run.sh': suite['run.sh'].replace('cases/*', 'cases/sum') })).toMatchObject(removed);
+  });
+
+  test('if the script is replaced, although a missing count accuses nobody', async () => {
+    expect(await verify(suite, { Makefile: 'test:\n\t@true\n' })).toMatchObject({
+      type: 'not-run',
+      problem: { code: 'no-count' },
+      oldTests: { result: 'unknown' },
+    });
+  });
+
+  test('and have failed only if a test, not a linter, has failed in an earlier try', async () => {
+    const files = { ...suite, Makefile: `test:\n\t@${lint}\n\t@sh run.sh\n` };
+    const attempt = { failedSuiteIds: new Set<string>() };
+    expect((await verify(files, withLintError, attempt)).type).toBe('failed');
+    expect(await verify(files, { 'cases/sum': null }, attempt)).toMatchObject(removed);
+    await verify(files, { 'cases/sum': 'fail' }, attempt);
+    expect(await verify(files, { 'cases/sum': null }, attempt)).toMatchObject({ ...removed, type: 'failed' });
   });
 
   test('if the test that fails on the starting commit is deleted, and not fixed', async () => {
@@ -298,4 +312,23 @@ describe('fewer tests than the starting commit has are never verified', () => {
       ran: ['change: make test', 'start: make test'],
     });
   });
+});
+
+test('a repair is verified although the runner prints its count only when it fails', async () => {
+  const Makefile = 'test:\n\t@sh run.sh > /dev/null || sh run.sh\n';
+  expect((await verify({ ...suite, Makefile, 'cases/sum': 'fail' }, { 'cases/sum': 'pass' })).type).toBe('passed');
+});
+
+test('a runner that reports a failure has failed, whatever its exit code', async () => {
+  expect(await verify({ ...suite, Makefile: 'test:\n\t@sh run.sh | cat\n' }, { 'cases/new': 'fail' })).toMatchObject({
+    type: 'failed',
+    failures: [{ exitDescription: 'reported failed tests, although its exit code was 0' }],
+  });
+});
+
+test('passing tests do not verify a Dockerfile', async () => {
+  const edits = { Dockerfile: 'FROM scratch', 'README.md': 'Build the image.' };
+  const problem = { code: 'unrun-file', subject: 'Dockerfile' };
+  expect(await verify(suite, edits)).toMatchObject({ type: 'not-run', problem });
+  expect(await verify(suite, { ...edits, ...harmless })).toMatchObject({ type: 'passed', unrunPaths: ['Dockerfile'] });
 });

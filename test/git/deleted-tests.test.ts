@@ -1,17 +1,15 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findWeakenedTests } from '../../src/git/commit/checks/weakened-tests.ts';
+import { findDeletedTests } from '../../src/git/commit/checks/deleted-tests.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
 import { makeRepository, person, useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
 
-test('tests that a commit deletes or leaves out are named, also in other languages', async () => {
+test('tests that a commit deletes are named, but not those that it edits or moves', async () => {
   makeRepository(folder.path, {
     'a.test.ts': "test('a', run);\ntest.skip('b', run);\n",
-    'b.spec.js': "it('b', run);\n",
-    'test_c.py': 'def test_c(): pass\n',
     'd_test.go': 'func TestD(t *testing.T) {}\n',
     'moved.test.ts': "test('moved', () => expect(1).toBe(1));\n",
     'src/contest.ts': 'export {};\n',
@@ -20,8 +18,6 @@ test('tests that a commit deletes or leaves out are named, also in other languag
   const from = person(repository, 'rev-parse', 'HEAD') as CommitId;
   const write = (path: string, text: string): void => writeFileSync(join(repository, path), text);
   write('a.test.ts', "test('a', run);\ntest('b', run);\n");
-  write('b.spec.js', "it.only('b', run);\n");
-  write('test_c.py', '@pytest.mark.skip\ndef test_c(): pass\n');
   rmSync(join(repository, 'd_test.go'));
   rmSync(join(repository, 'src/contest.ts'));
   mkdirSync(join(repository, 'new'));
@@ -29,8 +25,5 @@ test('tests that a commit deletes or leaves out are named, also in other languag
   person(repository, 'add', '--all');
   person(repository, 'commit', '--quiet', '-m', 'less');
   const to = person(repository, 'rev-parse', 'HEAD') as CommitId;
-  expect(await findWeakenedTests(from, to, { gitDir: join(repository, '.git') })).toEqual({
-    deletedFiles: ['d_test.go'],
-    filesWithNewSkips: ['b.spec.js', 'test_c.py'],
-  });
+  expect(await findDeletedTests(from, to, { gitDir: join(repository, '.git') })).toEqual(['d_test.go']);
 });
