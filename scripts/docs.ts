@@ -1,10 +1,12 @@
-/** Writes the generated documents. Run it after changing a flag, a setting, a variable or a field. */
+/** Writes the generated documents. Run it after changing a command's help, a setting, a variable or a field. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { withRequestTable } from './docs/api.ts';
+import { commandsPage } from './docs/commands.ts';
 import { configurationPage } from './docs/configuration.ts';
 import { howToGoOn, record } from './surface/record.ts';
 import { surface } from './surface/surface.ts';
 
+writeFileSync(new URL('../docs/commands.md', import.meta.url), await commandsPage());
 writeFileSync(new URL('../docs/configuration.md', import.meta.url), configurationPage());
 const apiPage = new URL('../docs/api.md', import.meta.url);
 writeFileSync(apiPage, withRequestTable(readFileSync(apiPage, 'utf8')));

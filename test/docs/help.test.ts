@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { commandsPage } from '../../scripts/docs/commands.ts';
 import { flagsOfCommands } from '../../scripts/docs/help.ts';
 import { blocksOf, documents, proseOf, root } from './markdown.ts';
 
@@ -40,6 +41,16 @@ it('the manual names every command', async () => {
     inManual.flatMap(({ words: [program, name, below] }) => (program === 'peer' ? [name, `${name} ${below}`] : [])),
   );
   expect([...(await flagsOfCommands()).keys()].filter((name) => !named.has(name))).toEqual([]);
+});
+
+it('docs/commands.md is up to date: `npm run docs` writes it', async () => {
+  expect(readFileSync(`${root}docs/commands.md`, 'utf8')).toBe(await commandsPage());
+});
+
+it('the reference has every command, with its examples', async () => {
+  const page = await commandsPage();
+  for (const name of (await flagsOfCommands()).keys()) expect(page).toContain(`\nUsage: peer ${name} `);
+  expect(page).toContain('Examples:\n  peer run 7 ');
 });
 
 it('every npm script in a document exists', () => {
