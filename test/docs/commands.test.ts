@@ -55,7 +55,7 @@ it('compares what a document shows with what is printed', () => {
 const isKnown = (language: string, info: string): boolean =>
   languages.includes(language)
     ? info === '' || notRun.test(info) || onPc.test(info)
-    : ['text', 'json', 'markdown', 'ts'].includes(language);
+    : ['text', 'json', 'yaml', 'markdown', 'ts'].includes(language);
 
 interface Step {
   readonly command: string;
