@@ -2,7 +2,9 @@
 # npm runs this after `npm ci`, before `npm pack`, and when it installs from git. Versions of npm before 12 then do not
 # install what the build needs if the command has `--global`.
 if ! [ -d node_modules/rolldown ]; then
-  echo 'issue-mesh: the packages that build it are missing. In a clone, this installs the `peer` command:' >&2
+  echo 'issue-mesh: the packages that build it are missing. This installs the `peer` command from its git URL:' >&2
+  echo '    npm install -g --ignore-scripts "$(npm pack --silent git+URL)"' >&2
+  echo 'Or, in a clone:' >&2
   echo '    npm ci && npm install -g --ignore-scripts "$(npm pack --silent)"' >&2
   exit 1
 fi

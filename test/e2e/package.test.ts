@@ -111,6 +111,7 @@ async function works({ bin }: Pick<Installed, 'bin'>, env: NodeJS.ProcessEnv): P
 describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongRun, () => {
   const source = join(folder, 'source');
   const spec = `git+file://${source}`;
+  const installLine = 'npm install -g --ignore-scripts "$(npm pack --silent git+URL)"';
 
   beforeAll(() => {
     const isNeeded = (path: string): boolean => !/\/(?:node_modules|dist|test|\.[^/]+|[^/]+\.tgz)$/.test(path);
@@ -131,11 +132,22 @@ describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongR
     await works(await installInProject(spec, folder, env), env);
   });
 
+  it.for([oldest, newest])("of $name installs the program with the README's line", async ({ program }, { skip }) => {
+    skip(program === null, 'this Node is not on this machine');
+    expect(readFileSync(join(root, 'README.md'), 'utf8')).toContain(installLine);
+    const at = mkdtempSync(join(folder, 'machine-'));
+    const prefix = join(at, 'prefix');
+    const env = emptyMachine(at, program ?? '');
+    await run('npm', ['config', 'set', 'prefix', prefix], { cwd: at, env });
+    await run('sh', ['-c', installLine.replace('git+URL', spec)], { cwd: at, env });
+    await works({ bin: join(prefix, 'bin', 'peer') }, env);
+  });
+
   // Later versions of npm either build it or refuse all git repositories.
   it.skipIf(oldest.program === null)(`of ${oldest.name} says how to install the program globally`, async () => {
     const at = mkdtempSync(join(folder, 'machine-'));
-    await expect(installGlobally([spec], at, emptyMachine(at, oldest.program ?? ''))).rejects.toThrow(
-      'npm ci && npm install -g --ignore-scripts "$(npm pack --silent)"',
-    );
+    const install = installGlobally([spec], at, emptyMachine(at, oldest.program ?? ''));
+    await expect(install).rejects.toThrow(installLine);
+    await expect(install).rejects.toThrow('npm ci && npm install -g --ignore-scripts "$(npm pack --silent)"');
   });
 });
