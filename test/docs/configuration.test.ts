@@ -20,7 +20,9 @@ it('documents every environment variable that the code reads', () => {
     ...['SHELL', 'BROWSER', 'DISPLAY', 'WAYLAND_DISPLAY', 'WSL_DISTRO_NAME'],
   ];
   const known = [...ofTheSystem, ...Object.keys(environmentVariables).flatMap((names) => names.split(', '))];
-  const read = globSync('src/**/*.ts', { cwd: root }).flatMap((path) =>
+  // There, `env` is that of a repository's service, and not the peer's.
+  const exclude = ['src/project/environment/services/table.ts'];
+  const read = globSync('src/**/*.ts', { cwd: root, exclude }).flatMap((path) =>
     [...readFileSync(`${root}${path}`, 'utf8').matchAll(/\benv\.([A-Z][A-Z0-9_]+)/g)].map(([, name = '']) => name),
   );
   expect([...new Set(read)].filter((name) => !known.includes(name))).toEqual([]);

@@ -55,7 +55,9 @@ it('the reference has every command, with its examples', async () => {
 
 it('every npm script in a document exists', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { scripts: Record<string, string> };
-  const wrong = mentions.flatMap(({ path, words }) => {
+  // That page shows the scripts of the reader's application.
+  const ofThisProject = mentions.filter(({ path }) => path !== 'docs/applications.md');
+  const wrong = ofThisProject.flatMap(({ path, words }) => {
     const name = words[0] === 'npm' && words[1] === 'run' ? words[2] : undefined;
     return name === undefined || name in scripts ? [] : [`${path}: npm run ${name}`];
   });
