@@ -35,6 +35,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
     'The Python environment that you started the peer in. The [setup](testing.md) then leaves out `pip install`.',
   'NPM_CONFIG_USERCONFIG, PIP_EXTRA_INDEX_URL, NETRC':
     'Your [private registries](sandbox.md#private-registries). Similar variables apply too.',
+  'CONDARC, MAMBARC': 'The settings file of the micromamba that installs [tools](tools.md).',
   PEER_WATCHDOG: 'Only for the peer itself. Do not set it.',
   NO_COLOR: 'Set it to anything to switch colors off.',
 };

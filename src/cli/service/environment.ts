@@ -35,6 +35,8 @@ const SavedVariables: readonly string[] = [
   'CODEX_HOME',
   'OPENAI_API_KEY',
   'OPENAI_BASE_URL',
+  'CONDARC',
+  'MAMBARC',
   ...['HTTPS_PROXY', 'HTTP_PROXY', 'ALL_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
   ...registryLocationVariables,
   ...certificateVariables,
