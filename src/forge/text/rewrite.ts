@@ -75,7 +75,8 @@ class MarkdownWriter {
     const renderedBlocks: string[] = [];
     for (let token = this.#nextToken(); token !== undefined && token.nesting >= 0; token = this.#nextToken()) {
       const text = this.#renderBlock(token);
-      if (text.trim() !== '') renderedBlocks.push(text);
+      // Keep an empty cell, or the following cells would shift left.
+      if (text.trim() !== '' || token.tag === 'th' || token.tag === 'td') renderedBlocks.push(text);
     }
     return renderedBlocks;
   }
@@ -112,8 +113,7 @@ class MarkdownWriter {
         return this.#renderTableHead();
       case 'th_open':
       case 'td_open':
-        // Keep an empty cell, or the following cells would shift left.
-        return this.renderBlocks().join(' ').replaceAll('|', '\\|').replaceAll('\n', ' ') || '\u00A0';
+        return this.renderBlocks().join(' ').replaceAll('|', '\\|').replaceAll('\n', ' ');
       case 'tbody_open':
       case 'table_open':
         return this.renderBlocks().join('\n');

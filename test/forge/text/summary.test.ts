@@ -13,6 +13,7 @@ test('a summary keeps its formatting', () => {
 test.each([
   '## Checklist\n\n- [x] Tested\n- [ ] Documented\n  1. [X] In the manual',
   '| a | b |\n| --- | --- |\n| 1 | 2 |',
+  '|  | a | b |\n| --- | --- | --- |\n| 1 |  | 2 |',
   'As in #3, acme/other#7, [the manual](https://a.test/b_?c=1&d#2) and <https://a.test/@b>.',
 ])('Markdown stays Markdown: %j', (text) => expect(sanitizeSummary(text)).toBe(text));
 
