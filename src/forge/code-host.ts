@@ -71,6 +71,8 @@ export interface CodeHost {
   downloadAttachment(url: string, isPrivate: boolean): Promise<Uint8Array | null>;
   /** Uploads a picture for the text of a pull request, and returns its address. */
   uploadPicture(pull: number, picture: Picture): Promise<string>;
+  /** Removes an uploaded picture. Only a forge that shows unused ones below the text needs this. */
+  removePicture?(pull: number, url: string): Promise<void>;
   /** Returns the rules for pushing to `branch` and for merging it into `base`. */
   fetchCommitRules?(branch: string, base: string): Promise<CommitRules>;
   /** Returns another branch name for an issue if a rule forbids the usual one. Throws if no name is allowed. */

@@ -99,6 +99,7 @@ export interface Forge {
   updatePullText?(pull: number, text: Partial<PullText>): Promise<void>;
   /** Uploads a picture for the text of a pull request, and returns its address. */
   uploadPicture?(pull: number, picture: Picture): Promise<string>;
+  removePicture?(pull: number, url: string): Promise<void>;
   /** Asks the forge anew, because a repository may become public while an agent works. */
   isPrivate?(): Promise<boolean>;
   isPullOpen?(pull: number): Promise<boolean>;

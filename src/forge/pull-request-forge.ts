@@ -109,6 +109,10 @@ export class PullRequestForge implements Forge {
     return (await this.#current()).host.uploadPicture(pull, picture);
   }
 
+  async removePicture(pull: number, url: string): Promise<void> {
+    await (await this.#current()).host.removePicture?.(pull, url);
+  }
+
   async isPrivate(): Promise<boolean> {
     return (await this.#repository.host.fetchInfo()).isPrivate;
   }

@@ -17,6 +17,7 @@ export class PathForge implements Forge {
   readonly holds: (Hold & { readonly isPushed: boolean })[] = [];
   readonly sections: VerdictSection[] = [];
   readonly uploads: Picture[] = [];
+  readonly removedPictures: string[] = [];
   isPublic = true;
   readonly ready: number[] = [];
   readonly pushes: CommitId[] = [];
@@ -85,6 +86,10 @@ export class PathForge implements Forge {
   async uploadPicture(_pull: number, picture: Picture): Promise<string> {
     this.#fail('upload');
     return `https://forge.example/pictures/${this.uploads.push(picture)}`;
+  }
+
+  async removePicture(_pull: number, url: string): Promise<void> {
+    this.removedPictures.push(url);
   }
 
   async isPrivate(): Promise<boolean> {

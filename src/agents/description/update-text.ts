@@ -19,7 +19,7 @@ import {
 } from './section.ts';
 
 export interface UpdateDeps {
-  readonly forge: Pick<Forge, 'fetchPullText' | 'updatePullText' | 'uploadPicture' | 'isPrivate'>;
+  readonly forge: Pick<Forge, 'fetchPullText' | 'updatePullText' | 'uploadPicture' | 'removePicture' | 'isPrivate'>;
   /** Whether an agent of this work had lent files or passed secrets. No mask can read a picture. */
   readonly hadSecrets: () => boolean;
   /** The delay before each retry of a request to the forge. */
@@ -73,7 +73,10 @@ export async function updateText(
     : restoreLines(text, present.text);
   const body = [before, section, after].filter(Boolean).join('\n\n');
   const update = async () => forge.updatePullText?.(pull, { body, ...(title !== present.title && { title }) });
-  return (await tryRequest(deps, update)) === null ? stays('the server refused the change') : null;
+  if ((await tryRequest(deps, update)) === null) return stays('the server refused the change');
+  for (const url of present.uploads.values())
+    if (!body.includes(url)) await tryRequest(deps, async () => forge.removePicture?.(pull, url));
+  return null;
 }
 
 const tryRequest = <T>({ backoffMs, signal }: UpdateDeps, request: () => Promise<T>): Promise<T | null> =>
@@ -88,7 +91,7 @@ function restoreLines(text: string, original: string): string {
 async function uploadPictures(deps: UpdateDeps, pull: number, output: AgentOutput, present: AgentSection) {
   const { forge } = deps;
   const addresses = findShownPictures(present.text);
-  const uploads = new Map<string, string>();
+  const uploads = new Map([...present.uploads].filter(([, url]) => output.body.includes(url)));
   const notices = [...output.notices];
   const mayUpload = !deps.hadSecrets() || (await tryRequest(deps, async () => forge.isPrivate?.())) === true;
   const reason = mayUpload

@@ -147,6 +147,13 @@ export class GiteaCodeHost implements CodeHost {
     return this.#api.parse(attachmentSchema, answer).browser_download_url;
   }
 
+  async removePicture(pull: number, url: string): Promise<void> {
+    const path = `${this.#path}/issues/${pull}/assets`;
+    const attachments = await this.#api.get(z.array(attachmentSchema.extend({ id: z.int() })), path);
+    const id = attachments.find((attachment) => attachment.browser_download_url === url)?.id;
+    if (id !== undefined) await this.#api.send({ method: 'DELETE', path: `${path}/${id}` });
+  }
+
   async downloadImage(_issue: number, id: string): Promise<Uint8Array | null> {
     const info = await nullIfFailed(this.fetchInfo());
     return this.downloadAttachment(`${this.#api.url}/attachments/${id}`, info?.isPrivate === true);

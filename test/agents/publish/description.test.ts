@@ -1,10 +1,15 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/executor.ts';
+import { findScreenshotCommand } from '../../../src/agents/prompt/screenshot.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
 import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
+import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
+import { conversation, type Script, says, turn, uses } from '../../support/messages-api/script.ts';
+import { MessagesApi } from '../../support/messages-api/server.ts';
 import { type Attempt, asModel, usePc, validMs } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -113,6 +118,7 @@ describe('a follow-up', () => {
   test('replaces a picture that is taken again, and has a commit subject of its own', async () => {
     await followUp(`echo c > c.txt; ${draws('cart.png', 'new')}`, 'checks').answered();
     expect(pull().body).toContain('![Cart](https://forge.example/pictures/2)');
+    expect(pc.forge.removedPictures).toEqual(['https://forge.example/pictures/1']);
     expect(pc.onBranch(first.job.task, 'log', '-1', '--format=%s')).toBe('Make the checks pass');
   });
 
@@ -157,4 +163,35 @@ test('a fix round adds nothing to a summary', async () => {
   const command = 'if test -f bad; then rm bad; echo Oops.; else touch bad c; echo Adds c.; fi';
   await pc.start(command, jobFor(pc.task({ verify: 'test ! -f bad' }))).published();
   expect(pull().body).toContain('Adds c.\n\n<!--');
+});
+
+test('the prompt’s command takes a screenshot in the sandbox', async ({ skip }) => {
+  const problem = await whyNoSandbox();
+  if (problem !== null) skip(problem);
+  const sandboxes = await sandboxesFor(pc.home);
+  if ((await findScreenshotCommand({ ...sandboxes, name: sandboxes.name ?? '' })) === null)
+    skip('no browser runs in the sandbox');
+  const takes = 'eval "$(sed -n \'s/.*address in: `\\(.*\\) http.*/\\1/p\') file://$PWD/b.html"';
+  await pc
+    .start(`echo Hello > b.html; ${takes}; ${describes('![After](after.png)')}`, jobFor(pc.task()), { sandboxes })
+    .published();
+  const widths = pc.forge.uploads.map(({ bytes }) => Buffer.from(bytes).readUInt32BE(16));
+  expect(widths).toEqual([1_280]);
+});
+
+test('the anthropic agent reaches the folder with its file tools and its shell', async () => {
+  const script: Script = (call) => {
+    const [, folder] = /PEER_OUTPUT_DIR` \((.*?)\)/.exec(JSON.stringify(call.messages)) ?? [];
+    const write = uses('write', { file_path: `${folder}/pull-request.md`, content: '# Written' });
+    return conversation([
+      turn([write, uses('bash', { command: `touch b.txt; echo ' twice' >> ${file}` })]),
+      turn([says('Done.')]),
+    ])(call);
+  };
+  const apiKey = 'sk-ant-a-key-for-tests';
+  await using api = await new MessagesApi(script, [apiKey]).start();
+  await pc
+    .start(new AnthropicExecutor({ apiKey, baseUrl: api.url, backoffMs: [], selfHostedModel: null, headers: {} }))
+    .published();
+  expect(pull().title).toBe('Written twice');
 });

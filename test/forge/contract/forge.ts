@@ -320,6 +320,8 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     await forge.updatePullText(number, text);
     expect(await forge.fetchPullText(number)).toEqual(text);
     expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true });
+    await forge.removePicture(number, url);
+    expect(await forge.fetchAttachment(url)).toEqual(world.forge.host.removePicture ? null : bytes);
   });
 
   test('auto-merge is refused while no rule demands anything', async () => {
