@@ -116,23 +116,17 @@ test.for(Object.entries(samples))(
   },
 );
 
-test("Go's suite counts the tests that pass, and those that skip themselves", async ({ skip }) => {
-  skip((await findSearchPath(samples.Go as Sample)) !== searchPaths[0], 'it needs go');
-  const source = 'package a\nimport "testing"\nfunc TestA(t *testing.T) {}\nfunc TestB(t *testing.T) { t.Skip() }\n';
-  const { runs, printed } = await prepare({ 'go.mod': 'module a\ngo 1.19\n', 'a_test.go': source })();
-  expect(runs.at(-1)?.tests, printed).toMatchObject({ passed: 1, skipped: 1 });
-});
-
 test("Go's suite shows only what fails, and no test's output changes its count", async ({ skip }) => {
   skip((await findSearchPath(samples.Go as Sample)) !== searchPaths[0], 'it needs go');
   const source = `package a
 import "testing"
 func TestA(t *testing.T) { print("chatter without a newline") }
 func TestB(t *testing.T) { println("12 passing"); t.Error("it is wrong") }
+func TestC(t *testing.T) { t.Skip() }
 `;
   const files = { 'go.mod': 'module a\ngo 1.19\n', 'a_test.go': source, 'b/b_test.go': 'package b\nvar b = c\n' };
   const { runs, printed } = await prepare(files)();
-  expect(runs.at(-1)?.tests, printed).toEqual({ ecosystems: ['Go'], passed: 1, skipped: 0, failed: 1 });
+  expect(runs.at(-1)?.tests, printed).toEqual({ ecosystems: ['Go'], passed: 1, skipped: 1, failed: 1 });
   for (const text of ['it is wrong', '--- FAIL: TestB', 'undefined: c']) expect(printed).toContain(text);
   expect(printed).not.toMatch(/chatter|"Action"/);
 });
