@@ -69,10 +69,10 @@ function formatStateCell(task: TaskJson): string {
 }
 
 function formatResultCell(task: TaskJson): string {
-  const { branch, branchState = '', pullRequest } = task.result ?? {};
+  const { branch, branchState = '', pullRequest, nothingToDo } = task.result ?? {};
   const resultLabel =
     pullRequest == null
-      ? branch && `${branch} ${branchState}`
+      ? branch && (nothingToDo ? 'no change' : `${branch} ${branchState}`)
       : `PR #${pullRequest.number} ${pullStateText(pullRequest)}`;
   return [resultLabel?.trim(), nextRoundText(task)].filter(Boolean).join(', ');
 }
