@@ -1,5 +1,6 @@
 import { pluralize } from '../../base/console-text.ts';
-import { sanitizeForForge, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { oneLine } from '../../base/lines.ts';
+import { sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import type { ReviewTrailer } from '../../git/commit/commit.ts';
 
@@ -29,10 +30,9 @@ const maxReasonLength = 500;
  */
 export function formatReviewSection({ by, remarks, details, isAnswered }: Review): string {
   if (remarks === null) {
-    const reason = sanitizeLineForForge(details ?? 'could not do it in an earlier attempt', maxReasonLength).replace(
-      /\.$/,
-      '',
-    );
+    const reason = sanitizeForForge(
+      oneLine(details ?? 'could not do it in an earlier attempt', maxReasonLength),
+    ).replace(/\.$/, '');
     return `**Nobody has reviewed this change yet:** ${by} ${reason}.`;
   }
   if (remarks === 0) return `Reviewed by ${by}, which found nothing to correct.`;

@@ -48,7 +48,7 @@ describe('a job', () => {
     agents.publish(job.run, 'push', validMs);
     expect(await reports.wait('done')).toEqual({
       type: 'done',
-      result: { branch: resultBranchOf(job.task), commit: ready.commit, pullRequest: null },
+      result: { branch: resultBranchOf(job.task), commit: ready.commit, pullRequest: null, base: expect.any(String) },
       costUsd: null,
       summary: 'working',
     });
