@@ -213,7 +213,7 @@ test('a description fits on GitHub when each of its parts is as long as it can b
     verdict: createVerdict('failed', { failures: Array.from({ length: 5 }, () => failure) }),
     review: { by: 'codex', remarks: 9, details: 'y'.repeat(30_000) },
     leftOut: { files: ['.github/workflows/ci.yml'], patch: '+x\n'.repeat(6_000) },
-    weakenedTests: { deletedFiles: paths, filesWithNewSkips: paths },
+    deletedTests: paths,
     strayPaths: paths,
   };
   const { body } = formatPullRequest(taskFor('/r', { source }), 1, head, description, 0);
